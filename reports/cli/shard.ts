@@ -45,9 +45,21 @@ export function shardOfRunner(
   return undefined;
 }
 
-/** Returns the shard of `--shard`. Without that flag, prints and returns the shard of the CI runner. @throws UsageError */
-export function shardOfFlag(flag: string | undefined): Shard | undefined {
+interface ShardFlags {
+  readonly shard?: string;
+  readonly seeds?: unknown;
+  readonly searchS?: number;
+}
+
+/**
+ * Returns the shard of `--shard`. Without that flag, a command with several seeds prints and returns the shard of the CI
+ * runner.
+ *
+ * @throws UsageError
+ */
+export function shardOfFlags({ shard: flag, seeds, searchS }: ShardFlags): Shard | undefined {
   if (flag === undefined) {
+    if (seeds === undefined && searchS === undefined) return undefined;
     const shard = shardOfRunner(process.env);
     if (shard !== undefined) {
       const { index, count, runner } = shard;
@@ -61,4 +73,12 @@ export function shardOfFlag(flag: string | undefined): Shard | undefined {
   if (shard === undefined)
     throw new UsageError(`--shard ${flag}: give a shard like 2/8, counted from 1, of at most ${shardsMax} shards`);
   return shard;
+}
+
+/** @throws UsageError if the variables of a CI runner leave a job without runs, so that it would pass unnoticed */
+export function requireRunsInShard(runs: number, { shard }: ShardFlags): void {
+  if (runs > 0 || shard !== undefined) return;
+  throw new UsageError(
+    "no seed of --seeds belongs to the shard of this machine: give more seeds, or add --shard 1/1 to run all of them here",
+  );
 }

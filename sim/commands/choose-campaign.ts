@@ -14,7 +14,7 @@ import {
   seedsOf,
   tellScenariosWithoutRun,
 } from "../../reports/cli/seeds.ts";
-import { type Shard, shardOfFlag } from "../../reports/cli/shard.ts";
+import { requireRunsInShard, type Shard, shardOfFlags } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
@@ -118,7 +118,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   named.forEach(isOfEtcd ? requireRunsOnEtcd : requireSimulated);
   const scenarios = named.length > 0 ? named : isOfEtcd ? scenariosOfEtcd() : simulatedScenarios;
   const only = named.length > 0 || flags.withoutInvariants || isOfEtcd ? scenarioScope : flags.scope;
-  const shard = shardOf(flags);
+  const shard = shardOfFlags(flags);
   // This is no error, because the shard may come from a CI runner, which has none with one job.
   if (shard === undefined && flags.blob !== undefined) {
     process.stderr.write(`faultline: ${flags.blob} is not written, because this is no shard; add --shard 1/1\n`);
@@ -129,11 +129,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const selection = { named, scenarios, files, builds, shard, scopes: only === undefined ? scopeNames : [only] };
   const seeds = chooseSeeds(selection, flags);
   const search = chooseSearch(selection, flags);
-  if (seeds.count === 0 && search === undefined && flags.shard === undefined) {
-    throw new UsageError(
-      "no seed of --seeds belongs to the shard of this machine: give more seeds, or add --shard 1/1 to run all of them here",
-    );
-  }
+  if (search === undefined) requireRunsInShard(seeds.count, flags);
   const threads = flags.jobs ?? defaultJobs();
   const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
   return {
@@ -268,8 +264,4 @@ const isEtcdTarget = ({ target }: CampaignFlags): boolean => etcdSourcesOf(targe
 function requireRunsOnEtcd(scenario: Scenario): void {
   const reason = whyNotOnEtcd(scenario);
   if (reason !== undefined) throw new UsageError(`scenario ${scenario.name} does not run on etcd: ${reason}`);
-}
-
-function shardOf({ shard, seeds, searchS }: CampaignFlags): Shard | undefined {
-  return shard === undefined && seeds === undefined && searchS === undefined ? undefined : shardOfFlag(shard);
 }

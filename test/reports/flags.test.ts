@@ -78,7 +78,11 @@ test.each([
   ["runbook --target raft", "takes faultline or etcd"],
   ["run --jobs 65 true", "give at most 64"],
   ["run --seeds 1000001 true", "at most 1000000 seeds"],
-  ["drill --excuse known", "--excuse needs --search-s"],
+  ["drill --known known", "give --excuse"],
+  ["drill --shrink-s 5", "add --search-s"],
+  ["drill --shard 1/2", "add --seeds or --search-s"],
+  ["drill --seeds 4 --jobs 2 --network netns", "give --network proxy"],
+  ["drill --seeds 4 --jobs 2 --target 127.0.0.1:1", "is one cluster; leave --jobs out"],
   ["shrink plan.json --shrink-s 0", "give more, or use faultline replay"],
   ["shrink plan.json --shrink-s 5 --budget-s 5", "cannot be used with"],
   ["sim --known=", "--known is empty"],
@@ -111,13 +115,19 @@ const namesOfRuns = (stdout: string): string[] =>
     .flatMap((line) => (line === "" ? [] : JSON.parse(line)))
     .map(({ scenario, seed }) => `${scenario} ${seed}`);
 
-test("a count of seeds begins with --seed, and a drill pairs them with its scenarios as the simulator does", async () => {
+test.each(["sim", "drill"])("%s pairs the same seeds with scenarios and shards, and can be merged", async (name) => {
   const folder = temporaryFolder({ "even.ts": shortScenario("even"), "odd.ts": shortScenario("odd") });
-  const flags = `--from ${folder}/even.ts --from ${folder}/odd.ts --seed 7 --seeds 2 --json --out ${folder}/out`;
-  for (const name of ["sim --jobs 1", "drill"]) {
-    const { stdout, stderr } = await printedFor(`${name} ${flags}`);
-    expect(namesOfRuns(stdout), stderr).toEqual(["odd 7", "even 8"]);
-  }
+  const from = `--from ${folder}/even.ts --from ${folder}/odd.ts`;
+  const shard = (flags: string) => printedFor(`${name} ${from} --no-shrink --json --out ${folder}/out ${flags}`);
+  const merged = async () => JSON.parse((await printedFor(`merge ${folder}/out --json --out ${folder}/all`)).stdout);
+  const first = await shard("--seed 7 --seeds 4 --shard 2/3 --jobs 2");
+  expect(namesOfRuns(first.stdout), first.stderr).toEqual(["odd 7", "even 10"]);
+  expect(await merged()).toMatchObject({ runs: 2, missingShards: [1, 3] });
+  const second = await shard("--seeds 7..10 --shard 3/3");
+  expect(namesOfRuns(second.stdout), second.stderr).toEqual(["even 8"]);
+  expect(await merged()).toMatchObject({ runs: 3, missingShards: [1] });
+  expect(await shard("--seeds 7..8 --shard 1/3")).toMatchObject({ code: 0, stdout: "" });
+  await expectRefusal(`merge ${folder}/out --out ${folder}/all`, "differ in config");
 });
 
 test("a search of the simulator takes named scenarios in turn, with the seeds of its shard", async () => {

@@ -1,5 +1,5 @@
 /*
- * `faultline drill`: runs scenarios on real processes, one after the other. It first tests and prints which faults this
+ * `faultline drill`: runs scenarios on real processes. It first tests and prints which faults this
  * machine supports. Ctrl-C ends the current run in order: its processes stop and its report is written.
  */
 
@@ -12,15 +12,16 @@ import { newCommand, repeated, runVerb } from "../../../reports/cli/command.ts";
 import { applyNoShrink, defaultOut, drilledTargets, flag, targetFlag } from "../../../reports/cli/flags.ts";
 import {
   chooseRuns,
+  rangeText,
   requireAtMost,
   type SeedRange,
   type Seeds,
   seedsOf,
   tellScenariosWithoutRun,
 } from "../../../reports/cli/seeds.ts";
+import { requireRunsInShard, type Shard, shardOfFlags } from "../../../reports/cli/shard.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
-import { ToldCauses } from "../../../reports/explain/campaign/causes.ts";
-import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
+import { openKnownFailures } from "../../../reports/files/known-failures.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileStore } from "../../../reports/files/scenario-file/compile-store.ts";
@@ -28,7 +29,6 @@ import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
-import type { Judgement } from "../../../scenarios/findings/judgement.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
@@ -36,18 +36,12 @@ import { Interruption } from "../../cluster/process/interruption.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { capabilityLines, type NetworkKind } from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
-import {
-  type DrilledRun,
-  type DrillOptions,
-  drillSideBySide,
-  exitCodeOfDrillError,
-  generateDrill,
-  writeOverview,
-} from "../record/drill-plans.ts";
+import { type DrillOptions, exitCodeOfDrillError, generateDrill } from "../record/drill-plans.ts";
 import { chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
+import { runPlans } from "./run-plans.ts";
 import { runSearch } from "./search-command.ts";
 import { runTrial } from "./trial.ts";
 
@@ -55,6 +49,7 @@ interface DrillFlags extends SearchFlags, TargetOptions {
   readonly target: string;
   readonly seed?: number;
   readonly seeds?: SeedRange;
+  readonly plan?: string;
   readonly probe?: boolean;
   readonly out: string;
   readonly json?: boolean;
@@ -76,11 +71,11 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--from"))
     .addOption(flag("--search-s", "the findings are grouped by cause"))
     .addOption(flag("--excuse", "a new cause fails it, and is added"))
-    .addOption(new Option("--known <dir>", "the earlier name of --excuse").conflicts("excuse"))
+    .addOption(new Option("--known <dir>", "with --search-s: the earlier name of --excuse").conflicts("excuse"))
     .addOption(flag("--shrink-s", `with --search-s, for all new causes (default: ${shrinkSDefault})`))
     .addOption(flag("--no-shrink"))
-    .addOption(flag("--shard", "with --search-s"))
-    .addOption(flag("--jobs", "with --search-s (default: 2, or 1 on one core or with netns)"))
+    .addOption(flag("--shard").conflicts("plan"))
+    .addOption(flag("--jobs", "(default: 1; in a search 2, or 1 on one core or with netns)"))
     .option("--plan <file>", "run this plan.json instead of a scenario")
     .option(
       "--network <kind>",
@@ -115,6 +110,7 @@ Examples:
   faultline drill --search-s 600 --target etcd --excuse known-causes
   faultline drill leader-killed --target etcd --seed 7
   faultline drill leader-killed paused-leader --seeds 10
+  faultline drill --seeds 100 --jobs 2 --shard 1/4
   faultline drill leader-cut-off --network netns
   faultline drill leader-cut-off --tls
   faultline drill --probe --network netns --target etcd
@@ -139,18 +135,21 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
+  checkCombination(flags, target);
   const search = await chooseSearch(names, { ...flags, seed }, target);
-  if (search !== undefined && !target.startsMembers) {
-    throw new UsageError("--search-s starts a new cluster for each run; give a --target that the drill starts itself");
-  }
   const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
   if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
   const json = flags.json === true;
   let work: Work;
   if (search === undefined) {
+    const shard = shardOfFlags(flags);
     const plan = flags.plan === undefined ? undefined : readPlan(flags.plan, [...names, ...from]);
-    const plansFor = plan === undefined ? await plansOf({ names, from, runsAll }, target, seeds) : () => [plan];
-    work = (options) => reportDrills(fittedPlans(plansFor(profileOf(options)), options.target, runsAll), options, json);
+    const plansFor =
+      plan === undefined ? await plansOf({ ...flags, names, runsAll }, target, seeds, shard) : () => [plan];
+    const seedsText = "seed" in seeds ? `--seed ${seed}` : `--seeds ${rangeText(seeds)}`;
+    const config = ["drill", ...names, "on", target.name, seedsText, ...flagsOfShards(flags)].join(" ");
+    const how = { known: openKnownFailures(flags), shard, jobs: flags.jobs ?? 1, json, config };
+    work = (options) => runPlans(fittedPlans(plansFor(profileOf(options)), options.target, runsAll), options, how);
   } else {
     const how = { json, flags: flagsOfShards(flags), memberFlags: flags.memberFlag ?? [] };
     work = (options) => {
@@ -164,7 +163,43 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
   return runDrills(work, target, chosen.network, flags);
 }
 
-/** The flags that must be equal in all shards of a search. Their first seeds may differ, as the default ones do. */
+const jobsMax = 16;
+
+function checkCombination(flags: DrillFlags, target: Target): void {
+  const { searchS, seed, seeds, shrinkS = 0, jobs = 1, network } = flags;
+  const refuseIf = (isWrong: boolean, text: string): void => {
+    if (isWrong) throw new UsageError(text);
+  };
+  if (searchS === undefined) {
+    // In `faultline sim`, --known has the opposite meaning.
+    refuseIf(flags.known !== undefined, "--known is the earlier name of --excuse in a search: give --excuse");
+    refuseIf(shrinkS > 0, "a drill shrinks only the findings of a search: add --search-s, or leave --shrink-s out");
+    // The default seed differs between machines.
+    refuseIf(
+      flags.shard !== undefined && (seeds ?? seed) === undefined,
+      "--shard divides seeds: add --seeds or --search-s",
+    );
+  } else {
+    refuseIf(flags.plan !== undefined, "--search-s generates its own plans; leave --plan out");
+    // The verdict of a search excuses undecided runs, which fail a range of seeds.
+    refuseIf(
+      seeds !== undefined,
+      "--search-s and --seeds have separate verdicts in a drill; leave --seeds out, and run them with a second command",
+    );
+    refuseIf(
+      !target.startsMembers,
+      "--search-s starts a new cluster for each run; give a --target that the drill starts itself",
+    );
+  }
+  refuseIf(jobs > jobsMax, `--jobs ${jobs}: a drill drives at most ${jobsMax} clusters; use --shard for more`);
+  refuseIf(jobs > 1 && !target.startsMembers, `--target ${target.name} is one cluster; leave --jobs out`);
+  refuseIf(
+    jobs > 1 && network !== "proxy",
+    `--network ${network} has room for one cluster; leave --jobs out, or give --network proxy`,
+  );
+}
+
+/** The flags that must be equal in all shards. The first seeds of a search may differ, as the default ones do. */
 function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network, from = [] }: DrillFlags): string[] {
   const hashOf = (path: string): string => createHash("sha256").update(readTextFile(path)).digest("hex").slice(0, 16);
   return [
@@ -181,16 +216,18 @@ function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network
 const seedsMax = 1_000;
 
 async function plansOf(
-  given: { readonly names: readonly string[]; readonly from: readonly string[]; readonly runsAll: boolean },
+  given: DrillFlags & { readonly names: readonly string[]; readonly runsAll: boolean },
   target: Target,
   seeds: Seeds,
+  shard: Shard | undefined,
 ): Promise<(profile: WorldProfile) => readonly Plan[]> {
   if (!("seed" in seeds)) requireAtMost(seeds, seedsMax, "use --search-s for a longer campaign");
   const { runsAll } = given;
   const all = runsAll ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined) : [];
   const { scenarios: chosen, files } = await chooseScenarios(given, target, all);
-  const runs = chooseRuns({ scenarios: chosen, seeds, shard: undefined });
-  if (!runsAll) tellScenariosWithoutRun(chosen, runs);
+  const runs = chooseRuns({ scenarios: chosen, seeds, shard });
+  if (shard !== undefined) requireRunsInShard(runs.length, given);
+  else if (!runsAll) tellScenariosWithoutRun(chosen, runs);
   // A mistake in a file shows here, before the machine is probed.
   const makers = runs.map(({ scenario, seed }): ((profile: WorldProfile) => Plan | []) => {
     // As in a search, this plan depends on what the probe has found.
@@ -294,24 +331,4 @@ async function runDrills(work: Work, given: Target, network: NetworkKind, flags:
   } finally {
     interruption.close();
   }
-}
-
-/** @returns the exit code for the worst verdict */
-async function reportDrills(plans: readonly Plan[], options: DrillOptions, json: boolean): Promise<number> {
-  const results: DrilledRun[] = [];
-  const told = new ToldCauses();
-  const onRun = (done: DrilledRun): void => {
-    const { run, directory } = done;
-    results.push(done);
-    const text = json ? JSON.stringify(jsonOfRun(run, directory)) : told.linesOf(run, directory).join("\n");
-    process.stdout.write(`${text}\n`);
-  };
-  let judgement: Judgement;
-  try {
-    for (const plan of plans) if (!options.signal.aborted) await drillSideBySide([plan], { ...options, onRun });
-  } finally {
-    judgement = writeOverview(options.out, results, plans.length);
-  }
-  for (const line of linesOfProblems(judgement)) process.stderr.write(`${line}\n`);
-  return exitCodeOfJudgement(judgement, options.signal.aborted);
 }

@@ -8,14 +8,10 @@ import { messageOf } from "../../../core/text.ts";
 import { Progress } from "../../../reports/cli/command.ts";
 import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
-import { judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
-import { writeCampaign } from "../../../reports/files/campaign.ts";
-import { tellCi } from "../../../reports/files/ci.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
-import type { Judgement } from "../../../scenarios/findings/judgement.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
@@ -259,17 +255,3 @@ export function drillLine(
 }
 
 const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");
-
-/**
- * Writes an HTML page and a JUnit file over all runs of this command, if it has several, and prints the path.
- *
- * @param planned number of runs that were requested
- * @throws OutputError
- */
-export function writeOverview(out: string, results: readonly DrilledRun[], planned: number): Judgement {
-  const runs = results.map(({ summary, directory }) => ({ summary, directory }));
-  const campaign = judgeCampaign({ runs, planned });
-  tellCi(out, campaign);
-  if (planned > 1) process.stderr.write(`report   ${writing(out, () => writeCampaign(out, campaign))}\n`);
-  return campaign.judgement;
-}

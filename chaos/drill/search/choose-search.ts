@@ -2,8 +2,7 @@
  * Turns the command line of `faultline drill --search-s` into a search, before any process starts.
  */
 import { availableParallelism } from "node:os";
-import { type Shard, shardOfFlag } from "../../../reports/cli/shard.ts";
-import { UsageError } from "../../../reports/exit-code.ts";
+import { type Shard, shardOfFlags } from "../../../reports/cli/shard.ts";
 import { type KnownFailures, openKnownFailures } from "../../../reports/files/known-failures.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
@@ -29,7 +28,6 @@ export interface SearchFlags {
   readonly shard?: string;
   readonly jobs?: number;
   readonly from?: readonly string[];
-  readonly plan?: string;
   readonly network: string;
 }
 
@@ -54,7 +52,6 @@ export type ChosenSearch = (profile: WorldProfile) => Search;
 export const shrinkSDefault = 120;
 /** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
 const jobsDefaultMax = 2;
-const jobsMax = 16;
 
 /**
  * @returns undefined without `--search-s`
@@ -65,31 +62,10 @@ export async function chooseSearch(
   flags: SearchFlags & { readonly seed: number },
   target: Target,
 ): Promise<ChosenSearch | undefined> {
-  const { searchS, known, shrinkS, jobs } = flags;
-  if (searchS === undefined) {
-    const ofSearch = {
-      "--excuse": flags.excuse,
-      "--known": known,
-      "--shrink-s": shrinkS === 0 ? undefined : shrinkS,
-      "--shard": flags.shard,
-      "--jobs": jobs,
-    };
-    const given = Object.entries(ofSearch).find(([, value]) => value !== undefined)?.[0];
-    if (given !== undefined) throw new UsageError(`${given} needs --search-s: add it, or leave ${given} out`);
-    return undefined;
-  }
-  if (flags.plan !== undefined) throw new UsageError("--search-s generates its own plans; leave --plan out");
-  if (flags.seeds !== undefined)
-    throw new UsageError(
-      "--search-s runs seeds until its time is over; leave --seeds out, or give the first with --seed",
-    );
-  if ((jobs ?? 1) > jobsMax)
-    throw new UsageError(`--jobs ${jobs}: a search drives at most ${jobsMax} clusters; use --shard for more`);
-  if ((jobs ?? 1) > 1 && flags.network !== "proxy") {
-    throw new UsageError(`--network ${flags.network} has room for one cluster; leave --jobs out`);
-  }
+  const { searchS, shrinkS, jobs } = flags;
+  if (searchS === undefined) return undefined;
   const { scenarios, files } = await chooseScenarios({ ...flags, names }, target, [target.searchScenario ?? combined]);
-  const shard = shardOfFlag(flags.shard);
+  const shard = shardOfFlags(flags);
   const { index, count } = shard ?? { index: 1, count: 1 };
   const firstSeed = flags.seed + ((((index - 1 - flags.seed) % count) + count) % count);
   const knownFailures = openKnownFailures(flags);

@@ -91,7 +91,7 @@ export class ToldCauses {
   readonly #first = new Map<string, string>();
 
   linesOf(run: ExplainableRun, directory: string): string[] {
-    const group = groupOf(run);
+    const group = run.causes?.map(({ cause }) => cause).join("\n") ?? groupOf(run);
     const name = explanationOf(run)?.name;
     if (name === undefined) return linesOfRun(run, directory);
     const first = this.#first.get(group);

@@ -70,6 +70,17 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   },
 );
 
+test.skipIf(whyNoStockEtcd !== undefined)(
+  "a drill without a search adds a new cause, and then excuses it",
+  async () => {
+    writeScenario();
+    const drill = "drill --from future.ts --seed 1 --target etcd --excuse known --out out";
+    const cause = "watch: watch-progress-early";
+    expect(await faultline(drill)).toMatchObject({ code: 1, stdout: expect.stringContaining(`new      ${cause}`) });
+    expect(await faultline(drill)).toMatchObject({ code: 0, stdout: expect.stringContaining(`known    ${cause}`) });
+  },
+);
+
 test("shards search different seeds, keep no run that holds, and can be merged", async () => {
   writeScenario();
   const shards = await Promise.all([1, 2].map((index) => faultline(`${search} --shard ${index}/2`)));
@@ -89,6 +100,17 @@ test("a run of the search is repeated by the name combined and its seed", async 
   await faultline(`drill combined --seed ${name.split("-")[1]} --target etcd --out again`, env);
   const planIn = (out: string): string => readFileSync(join(directory, out, name, "plan.json"), "utf8");
   expect(planIn("again")).toBe(planIn("searched"));
+});
+
+test.each([
+  ["", 1],
+  [" --jobs 2", 2],
+])("drill --seeds 3%s starts %i at a time", async (jobs, started) => {
+  // This server ends at once, so no run follows the first ones.
+  const drill = `drill steady --seeds 3${jobs} --target etcd --shard 1/1 --json --out out`;
+  const { code, stdout } = await faultline(drill, { FAULTLINE_ETCD: "/bin/false" });
+  expect([code, stdout.trim().split("\n").length]).toEqual([3, started]);
+  expect(existsSync(join(directory, "out", "shard-1-of-1.json"))).toBe(false);
 });
 
 test("a merge has the verdict of one search over all runs, and lists the unknown ones", async () => {
@@ -143,7 +165,6 @@ test("a scenario that throws for a later seed ends the search with the reports o
 });
 
 test.each([
-  ["drill --known known", "--known needs --search-s"],
   ["drill --search-s 5 --plan plan.json", "leave --plan out"],
   ["drill --search-s 5 --target 127.0.0.1:1", "starts a new cluster for each run"],
   ["drill --search-s 5 --shard 3/2", "give a shard like 2/8"],
