@@ -67,6 +67,9 @@ const channelOptions = {
   "grpc.max_send_message_length": -1,
 };
 
+/** As in Go, `https_proxy` does not apply to these endpoints. The library would use it for all. */
+const loopback = /^(?:\w+:\/*)?(?:localhost|127(?:\.\d+){3}|\[::1\])(?::\d+)?$/;
+
 /** Servers close connections that send pings more often. Go's client has the same minimum. */
 const keepaliveLeastMs = 10_000;
 
@@ -80,6 +83,7 @@ export class EtcdClient {
   constructor(options: ClientOptions) {
     this.#client = new Client(options.endpoint, options.credentials ?? credentials.createInsecure(), {
       ...channelOptions,
+      ...(loopback.test(options.endpoint) && { "grpc.enable_http_proxy": 0 }),
       ...(options.keepaliveMs === undefined
         ? {}
         : { "grpc.keepalive_time_ms": Math.max(options.keepaliveMs, keepaliveLeastMs) }),

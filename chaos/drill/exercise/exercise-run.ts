@@ -257,6 +257,7 @@ export class ExerciseRun {
 
   #report(name: string, end: EarlyEnd, rule = end.rule): void {
     const place = end.call === undefined ? name : `${name}: ${withoutValues(end.call)}`;
-    this.#violations.push({ rule, text: `${name}: ${end.message}`, place, calls: [], watches: [] });
+    const text = `${name}: ${end.message}. The history does not show the calls of exercises`;
+    this.#violations.push({ rule, text, place, calls: [], watches: [] });
   }
 }

@@ -25,7 +25,9 @@ import {
   unless,
 } from "./story.ts";
 
-const denied = /permission denied|user name is empty|invalid auth token|revision of auth store is old|unknown method/;
+/** With TLS, a call without a token has the name of its certificate, which is no user. */
+const denied =
+  /permission denied|user name (?:is empty|not found)|invalid auth token|revision of auth store is old|unknown method/;
 const wrongPassword = /authentication failed|no password user/;
 const root = { name: "root", password: "root" };
 

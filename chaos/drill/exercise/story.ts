@@ -152,7 +152,7 @@ export async function expectRefusal(rule: string, what: string, call: Promise<un
       call.then(() => true),
     )) === true
   ) {
-    throw new Mismatch(rule, `${what} succeeded; expected the refusal ${reason.source}`, what);
+    throw new Mismatch(rule, `${what} succeeded; expected the refusal "${reason.source.split("|")[0]}"`, what);
   }
 }
 

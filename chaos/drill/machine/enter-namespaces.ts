@@ -63,9 +63,11 @@ const namespacesNow = (): string[] => ["net", "mnt"].map((kind) => readlinkSync(
 export async function runInside(entry: NamespaceEntry): Promise<number> {
   const [program = "", ...args] = process.argv.slice(1);
   const command = [...entry.flags, process.execPath, ...process.execArgv, program, ...args];
+  // The new network has no route to a proxy.
+  const inherited = Object.entries(process.env).filter(([name]) => !/^(?:grpc|https?)_proxy$/i.test(name));
   // The child gets its own session, so that signals of the terminal reach only this process, which forwards them once.
   const child = spawn(programNamed("unshare") ?? "unshare", command, {
-    env: { ...process.env, [variable]: namespacesNow().join(" ") },
+    env: { ...Object.fromEntries(inherited), [variable]: namespacesNow().join(" ") },
     stdio: ["inherit", "inherit", "inherit", "ipc"],
     detached: true,
   });

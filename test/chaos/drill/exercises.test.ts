@@ -1,6 +1,10 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { ownProgram } from "../../../chaos/cluster/own-program.ts";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
+import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
@@ -60,6 +64,19 @@ test("exercises act as root in a run whose users have enabled authentication", a
   const calls = operations.map((operation, position) => ({ id: position + 1, atMs: 200, operation }));
   const root = { client: 1, home: 0, timeoutMs: 5_000, failover: true, user: "root", calls };
   const check = await exercised({ after: ["records", "leases"] }, 1, { clients: [root], watches: [] });
+  expect(check).toMatchObject({ verdict: "holds" });
+});
+
+test("exercises hold over TLS, and ignore the proxy of the environment", async () => {
+  const proxy = createServer((socket) => socket.destroy());
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => {
+    proxy.close();
+    vi.unstubAllEnvs();
+  });
+  vi.stubEnv("grpc_proxy", `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+  vi.stubEnv("no_grpc_proxy", "other.invalid");
+  const check = await exercised({ after: ["rights"] }, 1, {}, programTarget(ownProgram, { tls: true }));
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
