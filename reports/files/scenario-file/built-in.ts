@@ -2,6 +2,8 @@
  * Finds the built-in scenario that a command line names.
  */
 import { scenarioNamed, scenarios } from "../../../scenarios/catalog/index.ts";
+import { searchScenarios, storeFaults } from "../../../scenarios/catalog/search/index.ts";
+import { mainTopics } from "../../../scenarios/catalog/search/topics.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import { UsageError } from "../../exit-code.ts";
@@ -10,7 +12,11 @@ import { UsageError } from "../../exit-code.ts";
 export function builtInScenario(name: string): Scenario {
   const scenario = scenarioNamed(name);
   if (scenario !== undefined) return scenario;
-  const known = scenarios.map((one) => one.name);
+  if (name === storeFaults.name)
+    throw new UsageError(`scenario ${name} needs another store: use faultline drill with a --target such as redis`);
+  if (mainTopics.some((topic) => topic.name === name))
+    throw new UsageError(`the topic ${name} runs only in the scenario combined: give that name instead`);
+  const known = [...scenarios, ...searchScenarios].map((one) => one.name);
   const remedy = /\.[cm]?[jt]s$/.test(name)
     ? `for a file, write --from ${name}`
     : didYouMean(name, known, "faultline list scenarios shows all");
