@@ -26,14 +26,25 @@ export function recordedDigest(path: string): string | undefined {
   return digest === undefined ? undefined : String(digest);
 }
 
+/** A simulation does not repeat a drill, so its result must say so. Undefined unless the path belongs to a drill. */
+export function noteOnDrill(path: string): string | undefined {
+  const { world, repeatPlan = "faultline drill --plan" } = verdictBeside(path);
+  return world === "real"
+    ? `this only simulated the plan of a drill, without its exercises; to repeat the drill: ${repeatPlan}`
+    : undefined;
+}
+
 /** If the run has several findings, puts the one first that the report in or beside this path explains. */
 export function withRecordedCause(run: RunResult<AnyPlan>, path: string): RunResult<AnyPlan> {
   const rankOf = (cause: string): number => {
-    const { causes } = verdictIn(statSync(path).isDirectory() ? path : dirname(path));
+    const { causes } = verdictBeside(path);
     return cause === causes?.[0]?.cause ? 0 : 1;
   };
   return scopeOf(run.plan).focus?.(run, rankOf) ?? run;
 }
+
+const verdictBeside = (path: string): Partial<RunSummary> =>
+  verdictIn(statSync(path).isDirectory() ? path : dirname(path));
 
 function verdictIn(directory: string): Partial<RunSummary> {
   const file = join(directory, "verdict.json");

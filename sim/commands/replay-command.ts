@@ -13,7 +13,7 @@ import { runNameOf } from "../../reports/files/run-directory.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { withPresentBuilds } from "../campaign/etcd-builds.ts";
-import { readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isEtcdPlan } from "../guest/etcd/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
@@ -78,7 +78,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
     repeat: flags.repeatAs ?? replayLine(path, mode, flags.target),
   };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
-  const notes = agreement === undefined ? [] : [agreement.detail];
+  const notes = [agreement?.detail, noteOnDrill(path)].filter((note) => note !== undefined);
   const recorded = recordedDigest(path);
   if (recorded !== undefined && recorded !== result.digest && !flags.verify && flags.target === undefined) {
     notes.push(`the recorded run has digest ${recorded}, this one ${result.digest}: the code has changed since`);

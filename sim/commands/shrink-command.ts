@@ -19,7 +19,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds } from "../campaign/etcd-builds.ts";
-import { readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrunkRunOf } from "./write-run-command.ts";
 
@@ -57,7 +57,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const failed = withRecordedCause(scopeOf(plan).run(plan, mode), path);
   const failure = firstRuleOf(failed);
   if (failure === undefined) {
-    throw new UsageError(`the plan in ${path} does not fail: shrinking needs a plan that violates a check`);
+    const why = noteOnDrill(path) ?? "shrinking needs a plan that violates a check";
+    throw new UsageError(`the plan in ${path} does not fail: ${why}`);
   }
   const isDirectory = statSync(path).isDirectory();
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");

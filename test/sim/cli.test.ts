@@ -119,6 +119,13 @@ describe("faultline replay and shrink", () => {
     expect(existsSync(join(folder, "steady-2-replay", "report.html"))).toBe(true);
   });
 
+  test.each(["replay", "shrink"])("%s says that it does not repeat a drill, and how to do that", async (command) => {
+    const repeatPlan = "faultline drill --plan plan.json --target etcd";
+    writeFileSync(join(folder, "verdict.json"), JSON.stringify({ world: "real", repeatPlan }));
+    await run([command, written(shortPlan(0))]);
+    expect(printed.stderr).toContain(`to repeat the drill: ${repeatPlan}`);
+  });
+
   test("replay --verify finds two runs of a plan equal", async () => {
     expect(await run(["replay", written(shortPlan(0)), "--verify"])).toBe(0);
     expect(printed.stderr).toMatch(/two runs of the plan agree in all \d+ events/);
