@@ -8,7 +8,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, watch } from 
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
-import { exitCodes } from "../../reports/exit-code.ts";
+import { text } from "node:stream/consumers";
+import type { RunSummary } from "../../scenarios/run.ts";
 import { checkout, type PlantedBug } from "../campaign/bugs/planted-bugs.ts";
 
 export interface DrilledBug {
@@ -59,8 +60,8 @@ export async function searchByDrills(
     if (!search.killed && readdirSync(causesPath, { withFileTypes: true }).some((entry) => entry.isDirectory()))
       search.kill("SIGINT");
   });
-  const { code, lastLine } = await endOf(search).finally(() => watcher.close());
-  if (!existsSync(summaryPath)) throw new Error(`the search ends with exit code ${code}: ${lastLine}`);
+  const { lastLine } = await endOf(search).finally(() => watcher.close());
+  if (!existsSync(summaryPath)) throw new Error(`the search ends with exit code ${search.exitCode}: ${lastLine}`);
   const { seconds, runs, undecided, causes }: SearchSummary = JSON.parse(readFileSync(summaryPath, "utf8"));
   const [first] = causes;
   if (first === undefined && seconds < order.budgetS) throw new Error(`the search was interrupted after ${seconds} s`);
@@ -77,28 +78,37 @@ export async function searchByDrills(
   };
 }
 
+const controlRunsMax = 3;
+
 /** One run cannot prove that a rare finding needs the bug, but it shows every false alarm that repeats. */
 async function requireNeedsBug({ cause, run }: SearchSummary["causes"][number], out: string): Promise<void> {
-  const { code, lastLine } = await endOf(startDrill([`--plan=${join(run, "plan.json")}`, `--out=${out}`]));
-  if (code === exitCodes.failed) throw new Error(`the plan of "${cause}" also fails without the bug; see ${out}`);
-  if (!existsSync(out)) throw new Error(`the run without the bug ends with exit code ${code}: ${lastLine}`);
+  for (let attempt = 1; attempt <= controlRunsMax; attempt++) {
+    const { output, lastLine } = await endOf(
+      startDrill([`--plan=${join(run, "plan.json")}`, `--out=${out}`, "--json"]),
+    );
+    if (output === "") throw new Error(`the run without the bug has no result: ${lastLine}`);
+    const { verdict }: RunSummary = JSON.parse(output);
+    if (verdict === "holds") return;
+    if (verdict === "violated") throw new Error(`the plan of "${cause}" also fails without the bug; see ${out}`);
+  }
+  throw new Error(`the plan of "${cause}" has no verdict without the bug; see ${out}`);
 }
 
-type Drill = ChildProcessByStdio<null, null, Readable>;
+type Drill = ChildProcessByStdio<null, Readable, Readable>;
 
 /** @param member absent: the member without a bug */
 const startDrill = (flags: readonly string[], member?: string): Drill =>
   spawn(process.execPath, [join(checkout, "dist", "faultline.js"), "drill", ...flags], {
     env: { ...process.env, FAULTLINE_MEMBER: member },
-    stdio: ["ignore", "ignore", "pipe"],
+    stdio: ["ignore", "pipe", "pipe"],
   });
 
-async function endOf(drill: Drill): Promise<{ readonly code: number | null; readonly lastLine: string }> {
-  const ended = once(drill, "close");
+async function endOf(drill: Drill): Promise<{ readonly output: string; readonly lastLine: string }> {
+  const [ended, output] = [once(drill, "close"), text(drill.stdout)];
   let lastLine = "";
   for await (const line of createInterface({ input: drill.stderr })) lastLine = line;
   await ended;
-  return { code: drill.exitCode, lastLine };
+  return { output: await output, lastLine };
 }
 
 /** The results as a Markdown table. */
