@@ -149,7 +149,11 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
     const seedsText = "seed" in seeds ? `--seed ${seed}` : `--seeds ${rangeText(seeds)}`;
     const config = ["drill", ...names, "on", target.name, seedsText, ...flagsOfShards(flags)].join(" ");
     const how = { known: openKnownFailures(flags), shard, jobs: flags.jobs ?? 1, json, config };
-    work = (options) => runPlans(fittedPlans(plansFor(profileOf(options)), options.target, runsAll), options, how);
+    work = (options) => {
+      const plans = fittedPlans(plansFor(profileOf(options)), options.target, runsAll);
+      if (shard !== undefined) requireRunsInShard(plans.length, flags);
+      return runPlans(plans, options, how);
+    };
   } else {
     const how = { json, flags: flagsOfShards(flags), memberFlags: flags.memberFlag ?? [] };
     work = (options) => {
@@ -226,8 +230,7 @@ async function plansOf(
   const all = runsAll ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined) : [];
   const { scenarios: chosen, files } = await chooseScenarios(given, target, all);
   const runs = chooseRuns({ scenarios: chosen, seeds, shard });
-  if (shard !== undefined) requireRunsInShard(runs.length, given);
-  else if (!runsAll) tellScenariosWithoutRun(chosen, runs);
+  if (shard === undefined && !runsAll) tellScenariosWithoutRun(chosen, runs);
   // A mistake in a file shows here, before the machine is probed.
   const makers = runs.map(({ scenario, seed }): ((profile: WorldProfile) => Plan | []) => {
     // As in a search, this plan depends on what the probe has found.

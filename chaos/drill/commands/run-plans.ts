@@ -14,7 +14,7 @@ import { type DrilledRun, type DrillOptions, drillSideBySide, writing } from "..
 import { CampaignFiles, type CampaignParts } from "./campaign-files.ts";
 
 interface PlanRuns extends CampaignParts {
-  /** So many plans start together. The next ones start when all of them have ended. */
+  /** The number of plans that start together. The next ones start when all of them have ended. */
   readonly jobs: number;
   readonly json: boolean;
   /** Equal for all shards of one campaign. */
