@@ -38,11 +38,11 @@ export const symptomsOf = ({ checks }: Checked): string[] =>
 export const storeChecks = ["linearizable", "durable", "replicas"];
 /** Wrong stored data also violates these, `progress` through the alarm CORRUPT. A single wrong answer does not. */
 const dependentChecks = ["serializable", "watch", "leases", "locks", "final-reads", "progress", "exercises"];
-/** These compare replies only with their request and with each other. No other violation explains them. */
+/** These do not depend on the stored keys, so no other violation explains them. */
 const independentRules = [
   ...["watch-progress-back", "watch-progress-early", "watch-before-start", "watch-before-created"],
   ...["watch-range", "watch-filter", "watch-after-end", "watch-after-cancel"],
-  "allowed-without-right",
+  ...["allowed-without-right", "login-accepted", "served-without-quorum", "shutdown-error"],
 ];
 
 /** All causes of a run, with their circumstances. A wrong store comes first. */

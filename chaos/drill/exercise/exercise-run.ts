@@ -22,7 +22,7 @@ import { keys, refusedRead } from "./keys.ts";
 import { leases } from "./leases.ts";
 import { type ApiOptions, MemberApi, MemberSession } from "./member-api.ts";
 import { monitoring } from "./monitoring.ts";
-import { type EarlyEnd, lostRevision, Mismatch, Unsettled } from "./outcomes.ts";
+import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./outcomes.ts";
 import { followProcedure, followUps } from "./procedures.ts";
 import { queues } from "./queues.ts";
 import { defragmentAll } from "./quota.ts";
@@ -238,8 +238,8 @@ export class ExerciseRun {
       this.#finished += 1;
     } catch (error) {
       if (error instanceof Unsettled) return error;
-      if (!(error instanceof Mismatch)) throw error;
-      this.#report(name, error);
+      if (!(error instanceof Mismatch || error instanceof Mismatches)) throw error;
+      for (const mismatch of error instanceof Mismatches ? error.all : [error]) this.#report(name, mismatch);
     }
     return undefined;
   }

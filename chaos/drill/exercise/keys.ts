@@ -150,14 +150,15 @@ async function manyRefusals(story: Story, prefix: string): Promise<void> {
   }
 }
 
+const futureRead: Operation = { request: { case: "requestRange", value: { key: bytesOf("x"), revision: 2n ** 40n } } };
+
 /**
  * A transaction puts a key and reads a future revision. Only the client's member needs the result of the read, but all
  * members must refuse the put. etcd before 3.7 diverges here, so this story must be the last one of a run.
  */
 export const refusedRead: Exercise = async (story) => {
   const key = `x/${story.name}/refused`;
-  const read: Operation = { request: { case: "requestRange", value: { key: bytesOf(key), revision: 2n ** 40n } } };
-  const call = story.write(KV.method.txn, { success: [putOf(key, "first"), read] });
+  const call = story.write(KV.method.txn, { success: [putOf(key, "first"), futureRead] });
   await expectRefusal("invalid-write-accepted", "a transaction with a future revision", call, /future revision/);
   for (const member of story.stage.members()) {
     const { count } = await member.call(KV.method.range, { key: bytesOf(key), countOnly: true });
@@ -180,6 +181,8 @@ function refusedWrite(story: Story, prefix: string): Promise<void> {
     ["a duplicate key", /duplicate key/, () => [putOf(key, "again")]],
     ["an unknown lease", /lease not found/, () => [putOf(`${key}2`, "", 12_345n)]],
     ["the value of a missing key", /key not found/, () => [{ request: { case: "requestPut", value: missing } }]],
+    // Other programs get it only in `refusedRead`.
+    ...(story.stage.isOwn ? [["a future revision", /future revision/, () => [futureRead]] as const] : []),
     [
       "too many operations",
       /too many operations/,

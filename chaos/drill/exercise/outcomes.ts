@@ -17,6 +17,16 @@ export abstract class EarlyEnd extends Error {
 /** An answer that no correct member gives, whatever the faults are. */
 export class Mismatch extends EarlyEnd {}
 
+/** Wrong answers to calls that do not depend on each other. */
+export class Mismatches extends Error {
+  readonly all: readonly Mismatch[];
+
+  constructor(all: readonly Mismatch[]) {
+    super(all.map(({ message }) => message).join("; "));
+    this.all = all;
+  }
+}
+
 /** Something that a healthy cluster does soon has not happened. A fault or an election may explain that. */
 export class Unsettled extends EarlyEnd {}
 

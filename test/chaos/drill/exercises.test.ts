@@ -8,6 +8,7 @@ import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
 import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { bugsFolder, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
@@ -80,12 +81,19 @@ test("exercises hold over TLS, and ignore the proxy of the environment", async (
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
+const isLate = (check: CheckResult | undefined): boolean =>
+  check?.violations.some(({ rule }) => rule.endsWith("-when-healed")) === true;
+
 test.skipIf(whyNoStockEtcd !== undefined)(
   `etcd before 3.7 applies a refused transaction at the other members, which has one cause ${whyNoStockEtcd ?? ""}`,
   async () => {
     // No story of `during` ends within this phase, so only the last story runs.
     const phases = { safetyMs: 0, progressBoundMs: 15_000, settleMs: 0 };
-    const check = await exercised({ during: ["keys"] }, 3, { clients: [], watches: [], phases }, etcdTarget());
+    const run = () => exercised({ during: ["keys"] }, 3, { clients: [], watches: [], phases }, etcdTarget());
+    let check = await run();
+    // A slow machine can miss the time limit of an earlier story, which ends the exercises.
+    for (let repeats = 0; repeats < 2 && (check?.verdict === "unknown" || isLate(check)); repeats++)
+      check = await run();
     const expected = /^etcd 3\.[0-6]\./.test(await stockEtcd.title()) ? ["refused-write-applied at keys"] : [];
     expect(check?.violations.map(({ rule, place }) => `${rule} at ${place}`)).toEqual(expected);
   },
