@@ -1,5 +1,5 @@
 /*
- * What other code knows about a program that takes etcd's flags. `own-program.ts` and `stock-etcd.ts` implement it.
+ * The interface of a program that takes etcd's flags. `own-program.ts` and `stock-etcd.ts` implement it.
  */
 import type { Tested, Variables } from "../../scenarios/history/tested.ts";
 import { hasSocketTable } from "./link/connection-owner.ts";

@@ -370,7 +370,7 @@ const rows = {
     repair: "restart",
     mayStop: true,
   }),
-  /** A drill fails if the member takes longer, or reports an error. The simulator kills it at once. */
+  /** A drill fails if the member reports an error, or is late; etcd gets more time. The simulator kills it at once. */
   shutDown: row({
     meaning: "A member is asked to shut down (SIGTERM), and must end in order within a time limit.",
     fields: { target, withinMs: milliseconds },

@@ -8,7 +8,7 @@ export type Program = "faultline" | "etcd";
 interface Installation {
   /** Precedes the names `etcd` and `etcdutl`. */
   readonly toolPrefix: string;
-  /** What a page says about the tools. */
+  /** The text of a page about the tools. */
   readonly toolsNote: string;
   /** The lines of a systemd unit that limit restarts. */
   readonly restartLimits: readonly string[];

@@ -26,11 +26,11 @@ export function recordedDigest(path: string): string | undefined {
   return digest === undefined ? undefined : String(digest);
 }
 
-/** A simulation does not repeat a drill, so its result must say so. Undefined unless the path belongs to a drill. */
+/** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */
 export function noteOnDrill(path: string): string | undefined {
-  const { world, repeatPlan = "faultline drill --plan" } = verdictBeside(path);
+  const { world, repeatPlan = "use the command in its report.html" } = verdictBeside(path);
   return world === "real"
-    ? `this only simulated the plan of a drill, without its exercises; to repeat the drill: ${repeatPlan}`
+    ? `this only simulated the plan of a run on real processes; to repeat that run: ${repeatPlan}`
     : undefined;
 }
 

@@ -89,7 +89,7 @@ export interface SimulateOptions<Fixture = unknown> {
 
 type Defaulted = "budgetMs" | "limitMs" | "shrink" | "out" | "reportAll";
 
-/** What the option `target` means. */
+/** The settings that the option `target` selects. */
 interface TargetSettings extends Pick<PlanSettings, "isSimulated" | "keepsV2InKeys"> {
   /** As the user gave it. */
   readonly target: string;

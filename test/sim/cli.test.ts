@@ -123,7 +123,7 @@ describe("faultline replay and shrink", () => {
     const repeatPlan = "faultline drill --plan plan.json --target etcd";
     writeFileSync(join(folder, "verdict.json"), JSON.stringify({ world: "real", repeatPlan }));
     await run([command, written(shortPlan(0))]);
-    expect(printed.stderr).toContain(`to repeat the drill: ${repeatPlan}`);
+    expect(printed.stderr).toContain(`to repeat that run: ${repeatPlan}`);
   });
 
   test("replay --verify finds two runs of a plan equal", async () => {

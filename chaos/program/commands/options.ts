@@ -54,7 +54,7 @@ const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "stalls"];
 interface RunTarget {
   /** The program of real members. Absent: the target exists only in virtual time. */
   readonly real?: "faultline" | "etcd";
-  /** What its members take in virtual time. Absent: they exist only as real processes. */
+  /** The settings of its members in virtual time. Absent: they exist only as real processes. */
   readonly virtual?: { readonly takesUser: boolean; readonly takesFlags: boolean };
 }
 
@@ -67,7 +67,7 @@ const namedTargets = new Map<string, RunTarget>([
 export const runTargetOf = (text: string): RunTarget =>
   namedTargets.get(text) ?? { virtual: { takesUser: false, takesFlags: true } };
 
-/** What depends on whether a command runs in real or in virtual time. */
+/** The parts that depend on whether a command runs in real or in virtual time. */
 export interface WorldOptions {
   readonly target: NonNullable<RunTarget["real"]> | "sim";
   readonly faults: readonly ProgramFaultKind[];
