@@ -58,6 +58,8 @@ export class PeerChannel {
   #state: "new" | "started" | "stopped" = "new";
   #isAnswered = false;
   #isRefused = false;
+  /** True until a connection to the addresses of the last {@link move} is in use. */
+  #isMoving = false;
   #flushing = false;
   #retryTimer: NodeJS.Timeout | undefined;
   #retryMs = retryMinMs;
@@ -98,12 +100,13 @@ export class PeerChannel {
   }
 
   /**
-   * Connects to new addresses immediately. The existing connection stays in use until then: the member may not know its
-   * new URLs yet, or not listen there.
+   * Connects to new addresses immediately, and again with each tick. The existing connection stays in use until then: the
+   * member may not know its new URLs yet, or not listen there.
    */
   move(addresses: readonly string[]): void {
     if (addresses.join() === this.#addresses.join()) return;
     this.#addresses = addresses;
+    this.#isMoving = true;
     this.#attempts = 0;
     this.#retryMs = retryMinMs;
     this.#cancelDial();
@@ -144,6 +147,7 @@ export class PeerChannel {
     this.#candidate?.tick();
     if (this.#candidate !== undefined && this.#candidate.silentMs > this.#answerTimeoutMs) this.#cancelDial();
     if (current === undefined) return;
+    if (this.#isMoving) this.#dial();
     if (current.silentMs > this.#options.writeTimeoutMs && current.socket.writableLength > 0) {
       this.#options.onFailure({ kind: "stuck", text: "write: i/o timeout" });
       current.socket.destroy();
@@ -238,6 +242,7 @@ export class PeerChannel {
   #adopt(connection: PeerConnection): void {
     const previous = this.#current;
     this.#current = connection;
+    this.#isMoving = false;
     this.#dialling = undefined;
     this.#candidate = undefined;
     // Messages queued for the previous connection are outdated.

@@ -4,6 +4,7 @@
  */
 import { connect, createServer, type Socket } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import type { Log } from "../../../chaos/member/log/log.ts";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import {
@@ -229,6 +230,25 @@ describe("links", () => {
     await elsewhere.start(new Map([[first, "127.0.0.1:1"]]));
     await waitUntil(() => one.connected === 1, "no connection");
     one.moved(second, `127.0.0.1:${elsewhere.number}`);
+    await waitUntil(
+      () => {
+        one.send(heartbeat(1));
+        return elsewhere.received.length > 0;
+      },
+      () => `nothing arrived, ${two.received.length} at the old place`,
+    );
+  });
+
+  test("a link moves when the member begins to listen at its new address, although the old connection works", async () => {
+    const [one, two] = await pair();
+    const elsewhere = new End(second);
+    ends.push(elsewhere);
+    [elsewhere.number = 0] = await freePorts(1);
+    await waitUntil(() => one.connected === 1, "no connection");
+    one.moved(second, `127.0.0.1:${elsewhere.number}`);
+    // The first attempt is refused.
+    await sleep(10 * quietMs);
+    await elsewhere.start(new Map([[first, "127.0.0.1:1"]]));
     await waitUntil(
       () => {
         one.send(heartbeat(1));
