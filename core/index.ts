@@ -7,6 +7,7 @@ export { keyEntryCheck, type LoggedRequest, logPlaceKeys, restoredLog, restoreSt
 export { assert, InvariantViolation, unreachable } from "./assert.ts";
 export type { AuthChange } from "./auth/change.ts";
 export type { Credential } from "./auth/identity.ts";
+export { indexOfToken } from "./auth/token-table.ts";
 export { ByteWriter, bytesOfId } from "./bytes/byte-io.ts";
 export { ByteSlab } from "./bytes/byte-slab.ts";
 export {

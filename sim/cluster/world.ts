@@ -267,9 +267,9 @@ export class World implements HostWorld<MemberHost> {
     this.recorder.record({ type: "autoCompaction", atMs: this.#nowMs(), member: host.name, revision, retention });
   }
 
-  stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[]): void {
+  stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[], sole?: Input): void {
     if (host.member !== undefined && this.checksInvariants) this.invariants.afterStep(host.slot, host.member);
-    this.#rules.afterStep(host.slot, inputs, outputs);
+    this.#rules.afterStep(host.slot, inputs, outputs, sole);
     this.#faults.beforeOutputs(host, outputs);
   }
 

@@ -28,7 +28,8 @@ export const configOf = ({ settings }: ServerSetup) => ({ ...defaultMemberConfig
 export interface MemberStep {
   readonly host: MemberHost;
   readonly member: Member;
-  readonly inputs: readonly Input[];
+  /** The input that was all the work of the step. */
+  readonly sole: Input | undefined;
   readonly outputs: readonly Output[];
 }
 
@@ -59,12 +60,12 @@ export class ServerCluster extends World {
     return this.timeUs / 1_000;
   }
 
-  override stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[]): void {
-    super.stepped(host, inputs, outputs);
+  override stepped(host: MemberHost, inputs: readonly Input[], outputs: readonly Output[], sole?: Input): void {
+    super.stepped(host, inputs, outputs, sole);
     // The members first start during the constructor of `World`, before this class has any field.
     if (this.onStep === undefined) return;
     const member = this.#starts.members.get(host.name);
-    if (member !== undefined) this.onStep({ host, member, inputs, outputs });
+    if (member !== undefined) this.onStep({ host, member, sole, outputs });
   }
 
   /** Starts a stopped member as the sole member of its cluster. */

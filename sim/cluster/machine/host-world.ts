@@ -54,8 +54,12 @@ export interface HostWorld<Host> {
   roleChanged(host: Host, role: Role, term: number): void;
   alarmsChanged(host: Host, alarms: readonly AlarmRecord[]): void;
   compactedByItself(host: Host, revision: number, retention: Retention): void;
-  /** The member has started or made a step. Its outputs are not carried out yet. */
-  stepped(host: Host, inputs: readonly Input[], outputs: readonly Output[]): void;
+  /**
+   * The member has started or made a step. Its outputs are not carried out yet.
+   *
+   * @param sole the input that was all the work of the step; see sole-work.ts
+   */
+  stepped(host: Host, inputs: readonly Input[], outputs: readonly Output[], sole?: Input): void;
   processStarted(host: Host): void;
   processEnded(host: Host, detail: string): void;
   /** The member stopped for good, because others told it that it was removed. */

@@ -30,6 +30,7 @@ import { SimClock } from "./clock.ts";
 import { HostDisk } from "./host-disk.ts";
 import type { HostOptions, HostWorld, SimMember } from "./host-world.ts";
 import { inputOf, type PasswordResult } from "./passwords.ts";
+import { soleWorkOf } from "./sole-work.ts";
 
 /** A crash that happens after a number of outputs. */
 interface ArmedCrash {
@@ -287,6 +288,7 @@ export class MemberHost {
   }
 
   #advance(member: SimMember, inputs: readonly Input[]): void {
+    const sole = soleWorkOf(member, inputs);
     let outputs: readonly Output[];
     try {
       outputs = member.stepAll(inputs);
@@ -294,7 +296,7 @@ export class MemberHost {
       this.#failed(error);
       return;
     }
-    this.#world.stepped(this, inputs, outputs);
+    this.#world.stepped(this, inputs, outputs, sole);
     if (outputs.length > 0) this.#carryOut(outputs);
     this.disk.stepped();
     const isFull = this.disk.takeSpaceChange();

@@ -17,9 +17,6 @@ import { ReplicatedState, type StatesByIndex } from "./replicated-state.ts";
 import type { WatchedProcess } from "./watched-process.ts";
 
 interface ProcessRules {
-  readonly member: WatchedProcess["member"];
-  /** Whether the previous step left work for this one. */
-  hadPostponed: boolean;
   readonly outputs: OutputRules;
   readonly links: LostLinks;
   readonly writes: HeldWrites;
@@ -46,8 +43,6 @@ export class ClusterRules {
     const watched: WatchedProcess = { name, member, config, backend: disk.backend, fail };
     const links = new LostLinks(watched);
     this.#rules[slot] = {
-      member,
-      hadPostponed: member.hasPostponed,
       outputs: new OutputRules(watched),
       links,
       writes: new HeldWrites(watched, links.lost),
@@ -63,7 +58,7 @@ export class ClusterRules {
     if (starts === 3) fail("incarnation-repeated", `three of its processes had the incarnation ${disk.incarnation}`);
   }
 
-  afterStep(slot: number, inputs: readonly Input[], outputs: readonly Output[]): void {
+  afterStep(slot: number, inputs: readonly Input[], outputs: readonly Output[], sole: Input | undefined): void {
     const rules = this.#rules[slot];
     if (rules === undefined) return;
     for (let position = 0; position < inputs.length; position++) {
@@ -79,10 +74,6 @@ export class ClusterRules {
         rules.requests.noteLink(input);
       } else if (type === "diskSpace") rules.duties.noteDisk(input.isFull);
     }
-    // The state after a step is the one in which its input was handled, unless the step did more. A member holds
-    // requests while it loads a snapshot, and it applies postponed entries after the input.
-    const sole = inputs.length === 1 && !rules.hadPostponed ? inputs[0] : undefined;
-    rules.hadPostponed = rules.member.hasPostponed;
     rules.outputs.afterStep(outputs);
     if (sole !== undefined) rules.links.checkInput(sole, outputs);
     rules.writes.afterStep(inputs, outputs);

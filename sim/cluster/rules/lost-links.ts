@@ -35,8 +35,6 @@ export class LostLinks {
     // No leader can check a promotion now, so the member must refuse it at once.
     const promotes =
       request.type === "memberPromote" || (request.type === "memberReconfigure" && request.promote.length > 0);
-    // A request with a token may first wait until the member has applied the login.
-    if (input.credential?.type === "token") return;
     if (promotes && !outputs.some((output) => output.type === "reply" && output.requestId === requestId)) {
       fail("promotion-unchecked", "it accepted the promotion of a learner although it cannot reach a leader");
     }

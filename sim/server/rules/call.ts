@@ -219,15 +219,15 @@ function isLinearizable(read: Sent): boolean {
 }
 
 /** Checks what an answer says about the member itself. */
-function checkMember(sent: Sent, { header, answer }: Reply & { ok: true }, { host, member, inputs }: MemberStep): void {
+function checkMember(sent: Sent, { header, answer }: Reply & { ok: true }, { host, member, sole }: MemberStep): void {
   const { raft, identity } = member;
   const early = (text: string): never => fail(host.name, "answered-too-early", `${serverOperationText(sent)}: ${text}`);
   if (sent.op === "compact" && sent.physical === true && member.compactedPhysically < sent.revision)
     early(`it has removed the history only up to revision ${member.compactedPhysically}`);
-  // With several inputs, the state at the reply is unknown.
-  if (inputs.length !== 1) return;
+  // With other work in the step, the state at the reply is unknown.
+  if (sole === undefined) return;
   if (sent.op === "moveLeader" && raft.leaderId !== BigInt(sent.id)) early("it does not know the target as its leader");
-  if (inputs[0]?.type !== "clientRequest") return;
+  if (sole.type !== "clientRequest") return;
   const own = { clusterId: identity.clusterId, memberId: identity.memberId, raftTerm: raft.term };
   const status = {
     leaderId: raft.leaderId,
@@ -236,6 +236,6 @@ function checkMember(sent: Sent, { header, answer }: Reply & { ok: true }, { hos
     committedIndex: raft.commitIndex,
     isLearner: raft.configuration.learners.includes(raft.id),
   };
-  if (fits(own, { ...header }) && (answer.type !== "status" || member.hasPostponed || fits(status, answer))) return;
+  if (fits(own, { ...header }) && (answer.type !== "status" || fits(status, answer))) return;
   fail(host.name, "wrong-reply", `it describes itself as ${show([header, answer])}, but has ${show([own, status])}`);
 }

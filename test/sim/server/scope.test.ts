@@ -1,3 +1,4 @@
+import { readdirSync, readFileSync } from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
 import { type Reply, revisionOf } from "../../../core/index.ts";
 import { Outbox } from "../../../core/store-only.ts";
@@ -38,6 +39,11 @@ test("generated runs hold, and their plans are valid and repeat them", () => {
     expect(scopes.server.issueOf?.(JSON.parse(JSON.stringify(plan)))).toBeUndefined();
     if (seed <= 3) expect(scopes.server.run(plan).digest).toBe(digest);
   }
+});
+
+const plans = new URL("plans/", import.meta.url);
+test.each(readdirSync(plans))("the earlier failure %s does not return", (name) => {
+  expect(runSteps(serverScope, JSON.parse(readFileSync(new URL(name, plans), "utf8"))).broken).toBeUndefined();
 });
 
 test.each(["heal", "restartAll", "forceNewCluster"] as const)("a write survives the final check %s", (finalCheck) => {
