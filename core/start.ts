@@ -78,7 +78,7 @@ export function startMember(start: MemberStart): MemberStarted {
   const { memberId } = identity;
   const log =
     start.forceNewCluster === true
-      ? forceNewCluster({ memberId, membership: machine.membership, log: opened })
+      ? forceNewCluster({ memberId, membership: machine.membership, appliedIndex: applied.index, log: opened })
       : opened;
   if (!log.ok) return log;
   reached("membership/started-in-joint-configuration", configuration.outgoing.length > 0);

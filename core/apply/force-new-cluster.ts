@@ -13,12 +13,14 @@ import { compareIds, hexOf, indexOf, type MemberId, termOf } from "../ids.ts";
 import { noRegistrations } from "../raft/hard-state.ts";
 import type { Entry } from "../raft/message.ts";
 import type { OpenedLog } from "../storage/open-log.ts";
-import { type ConfigurationRequest, decodeCommand, encodeCommand } from "./command.ts";
+import { type CommandRequest, type ConfigurationRequest, decodeCommand, encodeCommand } from "./command.ts";
 import type { Membership } from "./membership.ts";
 
 export interface Survivor {
   readonly memberId: MemberId;
+  /** The members after the entry at `appliedIndex`. The later entries of the log may change them. */
   readonly membership: Membership;
+  readonly appliedIndex: number;
   readonly log: OpenedLog;
 }
 
@@ -44,9 +46,15 @@ export function forceNewCluster(survivor: Survivor): OpenedLog | { readonly ok: 
       notes: [...log.notes, "force-new-cluster: this member is already the only one; nothing was changed"],
     };
   }
+  const pending = changesAfter(survivor.appliedIndex, log);
+  const { voters, learners } = membership.configuration;
+  if (![...voters, ...learners].includes(memberId) || pending.some((change) => removes(change, memberId))) {
+    return refuse("this member's log contains its removal from the cluster; use another member, or restore a snapshot");
+  }
+  const mayBeLearner = self.isLearner || pending.some((change) => demotes(change, memberId));
   const changes: ConfigurationRequest[] = [
     { type: "leaveJoint" },
-    ...(self.isLearner ? [{ type: "memberPromote", memberId } as const] : []),
+    ...(mayBeLearner ? [{ type: "memberPromote", memberId } as const] : []),
     ...others.map((other) => ({ type: "memberRemove", memberId: other }) as const),
   ];
   const term = termOf(log.hardState.term + 1);
@@ -74,12 +82,22 @@ const refuse = (reason: string): { readonly ok: false; readonly reason: string }
   reason: `force-new-cluster: ${reason}`,
 });
 
+const changesAfter = (index: number, { entries }: OpenedLog): CommandRequest[] =>
+  [...entries]
+    .filter((entry) => entry.kind === "configuration" && entry.index > index)
+    .map(({ data }) => decodeCommand(data).request);
+
+const removes = (change: CommandRequest, memberId: MemberId): boolean =>
+  (change.type === "memberRemove" && change.memberId === memberId) ||
+  (change.type === "memberReconfigure" && change.remove.includes(memberId));
+
+const demotes = (change: CommandRequest, memberId: MemberId): boolean =>
+  change.type === "memberReconfigure" && change.demote.includes(memberId);
+
 /** All other members, including those that an entry may still add. In id order. */
 function othersEver({ memberId, membership, log }: Survivor): readonly MemberId[] {
   const ids = new Set(membership.records.map((record) => record.memberId));
-  for (const entry of log.entries) {
-    if (entry.kind !== "configuration") continue;
-    const { request } = decodeCommand(entry.data);
+  for (const request of changesAfter(0, log)) {
     if (request.type === "memberAdd") ids.add(request.memberId);
     else if (request.type === "memberReconfigure") for (const added of request.add) ids.add(added.memberId);
   }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { encodeCommand } from "../../core/apply/command.ts";
+import { type ConfigurationRequest, encodeCommand } from "../../core/apply/command.ts";
 import { forceNewCluster } from "../../core/apply/force-new-cluster.ts";
 import { StateMachine } from "../../core/apply/state-machine.ts";
 import { defaultMemberConfig } from "../../core/config.ts";
@@ -20,22 +20,22 @@ const record = (id: bigint, isLearner = false): MemberRecord => ({
   isLearner,
 });
 
-/** An entry that adds a member, appended by an earlier leader. */
-const adding = (index: number, id: bigint): Entry => ({
+/** An entry that changes the members, appended by an earlier leader. */
+const changing = (index: number, request: ConfigurationRequest): Entry => ({
   index: indexOf(index),
   term: termOf(2),
   kind: "configuration",
-  data: encodeCommand({
-    id: { origin: memberIdOf(2n), incarnation: 5, sequence: 1 },
-    request: {
-      type: "memberAdd",
-      memberId: memberIdOf(id),
-      peerUrls: [`http://m${id}:2380`],
-      isLearner: false,
-      learnersMax: 1,
-    },
-  }),
+  data: encodeCommand({ id: { origin: memberIdOf(2n), incarnation: 5, sequence: 1 }, request }),
 });
+const adding = (index: number, id: bigint): Entry =>
+  changing(index, {
+    type: "memberAdd",
+    memberId: memberIdOf(id),
+    peerUrls: [`http://m${id}:2380`],
+    isLearner: false,
+    learnersMax: 1,
+  });
+const noChange = { type: "memberReconfigure", add: [], remove: [], promote: [], demote: [], learnersMax: 1 } as const;
 
 function survivor(members: readonly MemberRecord[], entries: readonly Entry[], commitIndex: number) {
   const machine = new StateMachine({
@@ -63,7 +63,11 @@ function survivor(members: readonly MemberRecord[], entries: readonly Entry[], c
     isDamaged: false,
     doubtful: [],
   };
-  return { machine, alone: () => forceNewCluster({ memberId: one, membership: machine.membership, log }) };
+  const { membership } = machine;
+  return {
+    machine,
+    alone: () => forceNewCluster({ memberId: one, membership, appliedIndex: machine.appliedIndex, log }),
+  };
 }
 
 const empty = (index: number, term: number): Entry => ({
@@ -91,6 +95,32 @@ test("a forced new cluster makes a remaining learner the only voter", () => {
   if (!log.ok) throw new Error(log.reason);
   for (const entry of log.entries) machine.apply(entry, 0);
   expect(machine.membership.configuration).toEqual({ voters: [one], outgoing: [], learners: [] });
+});
+
+test("a forced new cluster makes its member the only voter although an unapplied entry demotes it", () => {
+  const { machine, alone } = survivor([record(1n), record(2n)], [changing(1, { ...noChange, demote: [one] })], 0);
+  const log = alone();
+  if (!log.ok) throw new Error(log.reason);
+  for (const entry of log.entries) machine.apply(entry, 0);
+  expect(machine.membership.configuration).toEqual({ voters: [one], outgoing: [], learners: [] });
+});
+
+test.each([
+  { when: "in an unapplied entry", request: { type: "memberRemove", memberId: one }, isApplied: false },
+  { when: "in an unapplied joint change", request: { ...noChange, remove: [one] }, isApplied: false },
+  { when: "at the end of the joint configuration", request: { ...noChange, remove: [one] }, isApplied: true },
+] as const)("force-new-cluster refuses a member that is removed $when", ({ request, isApplied }) => {
+  const entry = changing(1, request);
+  const { machine, alone } = survivor([record(1n), record(2n)], [entry], 1);
+  if (isApplied) machine.apply(entry, 0);
+  expect(alone()).toMatchObject({ ok: false, reason: expect.stringContaining("log contains its removal") });
+});
+
+test("force-new-cluster ignores a removal that was applied and refused", () => {
+  const entry = changing(1, { ...noChange, remove: [one, memberIdOf(7n)] });
+  const { machine, alone } = survivor([record(1n), record(2n)], [entry], 1);
+  machine.apply(entry, 0);
+  expect(alone().ok).toBe(true);
 });
 
 test("force-new-cluster leaves a sole member unchanged and refuses one without data or outside its cluster", () => {
