@@ -39,6 +39,8 @@ interface OpenCall {
   readonly id: number;
   readonly call: Call;
   readonly record: SentCall;
+  /** By slot: the process that ran at the request. */
+  readonly processes: readonly number[];
 }
 
 export class Clients {
@@ -75,7 +77,8 @@ export class Clients {
       proposals: write && this.#log.expect(host.memberId, write),
     });
     host.lastRequestId += 1;
-    const open = { id: host.lastRequestId, call, record: { sender, sent, isDecided: false } };
+    const processes = this.#cluster.hosts.map(({ processNumber }) => processNumber);
+    const open = { id: host.lastRequestId, call, processes, record: { sender, sent, isDecided: false } };
     this.#open.push(open);
     this.calls.push(open.record);
     const { credential } = exchange.presented;
@@ -182,7 +185,7 @@ export class Clients {
   }
 
   #checkReply(open: OpenCall, reply: Reply, step: MemberStep): void {
-    const { call, record } = open;
+    const { call, record, processes } = open;
     const result = reply.ok ? `revision ${reply.header.revision}` : `refused: ${reply.refusal}`;
     this.#trace?.(
       ...act(
@@ -201,7 +204,6 @@ export class Clients {
       if (grant !== undefined) this.#promises.promise(grant, call.exchange.sentMs);
     } else if (answer.type === "authenticate") {
       const { user, token, authRevision } = answer;
-      const processes = this.#cluster.hosts.map(({ processNumber }) => processNumber);
       // A token ends with the index of its entry. `entry` may be that of an overlapping login of the same user.
       const index = Number(token.split(".").at(-1));
       this.#logins.set(user, { user, token, authRevision, index, processes });

@@ -42,15 +42,17 @@ async function charactersThatRan(): Promise<Uint8Array> {
   await session.post("Profiler.enable");
   await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
   const scopes = scopeNames.filter((name) => name === (values.scope ?? name));
-  const order: SearchProcess.SearchOrder = {
+  const order = {
     search: { scopes, firstSeed: 1, seedStep: 1, isGuided: true, inherited: [] },
     mode: { verify: false, invariants: true },
     wallMs: Number.MAX_SAFE_INTEGER,
     cpuMs: 1_000 * Number(values["cpu-s"]),
     shrinkMs: 0,
-  };
+  } satisfies SearchProcess.SearchOrder;
   const search: typeof SearchProcess = await import(bundle);
   await search.run([JSON.stringify(order)]);
+  const { user, system } = process.cpuUsage();
+  if ((user + system) / 1_000 < order.cpuMs) throw new Error("the search ended early at a failed run; see above");
   const { result } = await session.post("Profiler.takePreciseCoverage");
   const ran = new Uint8Array(readFileSync(bundle, "utf8").length);
   // V8 lists a range after the ranges that contain it.

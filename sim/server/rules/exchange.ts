@@ -15,7 +15,7 @@ export interface Login {
   readonly index: number;
   readonly token: string;
   readonly authRevision: number;
-  /** By slot: the process that ran at the login. */
+  /** By slot: the process that ran when the login was sent. A later one may have started after its entry. */
   readonly processes: readonly number[];
 }
 
