@@ -289,3 +289,8 @@ function compareTarget(
   const [left, right] = [field(a), field(b)];
   return left < right ? -1 : left > right ? 1 : 0;
 }
+
+/** If one revision changes a key twice, a compaction at that revision keeps only the last change, as in etcd. */
+export const mayBeCompactedAway = ({ changes, compactRevision }: KvState, change: KvChange): boolean =>
+  change.revision <= compactRevision &&
+  changes.findLast(({ key, revision }) => revision === change.revision && key === change.key) !== change;

@@ -3,7 +3,7 @@
  * Source: etcd v3 API, Watch and Lease.
  */
 import { type RefusalName, refusals, type StreamReply, textOfBytes, type WatchReply } from "../../../core/index.ts";
-import { isInside } from "../../../scenarios/model/kv.ts";
+import { isInside, type KvChange, mayBeCompactedAway } from "../../../scenarios/model/kv.ts";
 import { show } from "../../store/rules/expect.ts";
 import type { FollowedLog } from "../followed-log.ts";
 import type { WatchStep } from "../plan.ts";
@@ -35,6 +35,9 @@ function checkAllowed({ host }: Exchange, accesses: readonly Access[]): void {
   if (!accesses.includes("allowed"))
     fail(host.name, "wrong-reply", `it serves a stream's request that it must refuse with ${accesses.at(-1)}`);
 }
+
+const changeText = ({ kv, key, revision }: KvChange): string =>
+  `${kv === undefined ? "delete" : "put"} ${key} at ${revision}`;
 
 /** A stream with one watch. */
 export class WatchStream implements Stream {
@@ -70,9 +73,15 @@ export class WatchStream implements Stream {
     if (reply.created) this.#checkCreation(reply);
     const changes = this.#changes();
     for (const { type, keyValue } of reply.events) {
-      const change = changes[this.#received++];
-      const expected = change && `${change.kv === undefined ? "delete" : "put"} ${change.key} at ${change.revision}`;
       const actual = `${type} ${textOfBytes(keyValue.key)} at ${keyValue.modRevision}`;
+      let change = changes[this.#received++];
+      while (
+        change !== undefined &&
+        changeText(change) !== actual &&
+        mayBeCompactedAway(this.#log.lastState.kv, change)
+      )
+        change = changes[this.#received++];
+      const expected = change && changeText(change);
       if (actual !== expected) fail(name, "wrong-event", `a watch gets ${show(actual)} instead of ${show(expected)}`);
     }
     if (!reply.canceled || reply.created) return;

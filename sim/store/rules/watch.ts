@@ -6,7 +6,7 @@
 import type { WatchEvent } from "../../../core/index.ts";
 import type { HistoryKeyValue } from "../../../scenarios/history/history.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
-import { contents, isInside, type KvChange } from "../../../scenarios/model/kv.ts";
+import { contents, isInside, type KvChange, mayBeCompactedAway } from "../../../scenarios/model/kv.ts";
 import { act } from "../../recording/recorder.ts";
 import { type MemberView, replyOf } from "../context.ts";
 import type { WatchOptions } from "../plan.ts";
@@ -56,7 +56,7 @@ export class Watch {
       const { key, revision } = change;
       const kv = change.kv ?? tombstoneOf(change);
       const received = actual[expected.length];
-      if (this.#mayBeRemoved(change) && firstDifference(kv, received?.kv) !== undefined) continue;
+      if (mayBeCompactedAway(state.kv, change) && firstDifference(kv, received?.kv) !== undefined) continue;
       // A put that creates its key has no previous value. Any other may lack it once its revision is compacted.
       const hasPrevious =
         this.options.prevKv === true &&
@@ -87,7 +87,7 @@ export class Watch {
   expectComplete(revision: number, rule: "wrong-event" | "watch-waits", reason: string): void {
     if (this.isCompacted) return;
     const next = this.#next;
-    const missed = this.#advanceTo(revision).find((change) => !this.#mayBeRemoved(change));
+    const missed = this.#advanceTo(revision).find((change) => !mayBeCompactedAway(this.#member.state.kv, change));
     // A watch that lacks no event may still be behind.
     if (rule === "watch-waits") this.#next = next;
     if (missed === undefined) return;
@@ -131,13 +131,6 @@ export class Watch {
         ({ revision, key, kv }) =>
           revision <= last && isInside(key, options) && !(kv === undefined ? options.noDelete : options.noPut),
       );
-  }
-
-  /** If one revision changes a key twice, a compaction at that revision keeps only the last change. */
-  #mayBeRemoved(change: KvChange): boolean {
-    const { changes, compactRevision } = this.#member.state.kv;
-    if (change.revision > compactRevision) return false;
-    return changes.findLast(({ key, revision }) => revision === change.revision && key === change.key) !== change;
   }
 }
 
