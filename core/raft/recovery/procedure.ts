@@ -57,6 +57,9 @@ export function tickRecovery(state: MemberState, procedure: RecoveryProcedure): 
   else if (!isChecking && !containsChange(state, procedure, registeredEnd(state, procedure))) {
     // A voter may apply the change later. Its answer then shows that its log is sufficient.
     for (const id of votersToAsk(state, procedure)) if (id !== state.id) ask(state, procedure, id);
+  } else if (isOnlyInDoubt(state.recovery) && !haveAllAnswered(state, procedure, procedure.answered)) {
+    // If no leader can be elected without this member, only the answers of all voters end its doubt.
+    askAll(state, procedure);
   }
 }
 
