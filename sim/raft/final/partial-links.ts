@@ -51,8 +51,12 @@ function cutOtherLinks({ cluster, leader, random }: Working, quorum: readonly Me
 
 function checkStaysInOffice(cluster: RaftCluster, leader: Member, rounds: number, situation: string): void {
   const term = leader.raft?.term;
-  for (let round = 0; round < rounds; round++) {
-    tickAll(cluster);
+  // With drifting clocks, a fast follower can tick three times before the heartbeat of a slow leader's round arrives.
+  // That may be a whole election timeout, so messages arrive after each single tick there.
+  const { clocks } = cluster.setup;
+  for (let turn = 0; turn < (clocks ? rounds * cluster.members.length : rounds); turn++) {
+    if (clocks) cluster.tick(cluster.clocks.next);
+    else tickAll(cluster);
     if (!leader.isLeader) fail("leader-gives-up", leader, `steps down in term ${term} ${situation}`);
     settle(cluster);
     if (leader.raft?.term !== term) fail("leader-disturbed", leader, `loses its term ${term} ${situation}`);
