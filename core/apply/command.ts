@@ -91,6 +91,14 @@ export type ConfigurationRequest =
   | ReconfigureCommand
   | LeaveJointCommand;
 
+export const isConfiguration = (request: CommandRequest): request is ConfigurationRequest =>
+  request.type === "memberAdd" ||
+  request.type === "memberRemove" ||
+  request.type === "memberUpdate" ||
+  request.type === "memberPromote" ||
+  request.type === "memberReconfigure" ||
+  request.type === "leaveJoint";
+
 export type CommandRequest =
   | AuthCommand
   | PutRequest

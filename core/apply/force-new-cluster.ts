@@ -13,7 +13,7 @@ import { compareIds, hexOf, indexOf, type MemberId, termOf } from "../ids.ts";
 import { noRegistrations } from "../raft/hard-state.ts";
 import type { Entry } from "../raft/message.ts";
 import type { OpenedLog } from "../storage/open-log.ts";
-import { type CommandRequest, type ConfigurationRequest, decodeCommand, encodeCommand } from "./command.ts";
+import { type ConfigurationRequest, decodeCommand, encodeCommand, isConfiguration } from "./command.ts";
 import type { Membership } from "./membership.ts";
 
 export interface Survivor {
@@ -47,10 +47,10 @@ export function forceNewCluster(survivor: Survivor): OpenedLog | { readonly ok: 
     };
   }
   const pending = changesAfter(survivor.appliedIndex, log);
-  const { voters, learners } = membership.configuration;
-  if (![...voters, ...learners].includes(memberId) || pending.some((change) => removes(change, memberId))) {
+  if (membership.preview([...pending, { type: "leaveJoint" }]).isRemoved(memberId)) {
     return refuse("this member's log contains its removal from the cluster; use another member, or restore a snapshot");
   }
+  // The promotion of a voter is refused, and has no effect.
   const mayBeLearner = self.isLearner || pending.some((change) => demotes(change, memberId));
   const changes: ConfigurationRequest[] = [
     { type: "leaveJoint" },
@@ -82,16 +82,13 @@ const refuse = (reason: string): { readonly ok: false; readonly reason: string }
   reason: `force-new-cluster: ${reason}`,
 });
 
-const changesAfter = (index: number, { entries }: OpenedLog): CommandRequest[] =>
+const changesAfter = (index: number, { entries }: OpenedLog): ConfigurationRequest[] =>
   [...entries]
     .filter((entry) => entry.kind === "configuration" && entry.index > index)
-    .map(({ data }) => decodeCommand(data).request);
+    .map(({ data }) => decodeCommand(data).request)
+    .filter(isConfiguration);
 
-const removes = (change: CommandRequest, memberId: MemberId): boolean =>
-  (change.type === "memberRemove" && change.memberId === memberId) ||
-  (change.type === "memberReconfigure" && change.remove.includes(memberId));
-
-const demotes = (change: CommandRequest, memberId: MemberId): boolean =>
+const demotes = (change: ConfigurationRequest, memberId: MemberId): boolean =>
   change.type === "memberReconfigure" && change.demote.includes(memberId);
 
 /** All other members, including those that an entry may still add. In id order. */

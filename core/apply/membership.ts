@@ -22,8 +22,12 @@ import { withFields } from "../with-fields.ts";
 import type { ConfigurationRequest, ReconfigureCommand } from "./command.ts";
 import { afterChange, decodeJoint, encodeJoint, type Joint, jointKey, refusalOfReconfigure } from "./joint.ts";
 
+type Storage = Pick<Backend, "scan" | "get" | "put" | "delete">;
+
+const noStorage: Storage = { scan() {}, get: () => undefined, put() {}, delete() {} };
+
 export class Membership {
-  readonly #backend: Backend;
+  readonly #backend: Storage;
   /** In id order. */
   #known: readonly MemberRecord[] = [];
   readonly #removed = new Set<MemberId>();
@@ -31,7 +35,7 @@ export class Membership {
   #joint: Joint | undefined;
 
   /** Empty until {@link reload}. */
-  constructor(backend: Backend) {
+  constructor(backend: Storage) {
     this.#backend = backend;
   }
 
@@ -49,6 +53,16 @@ export class Membership {
     });
     const joint = this.#backend.get("cluster", jointKey);
     this.#joint = joint === undefined ? undefined : decodeJoint(joint);
+  }
+
+  /** Returns the members after these changes. Neither this list nor the backend changes. */
+  preview(changes: readonly ConfigurationRequest[]): Membership {
+    const copy = new Membership(noStorage);
+    copy.#known = this.#known;
+    copy.#joint = this.#joint;
+    for (const memberId of this.#removed) copy.#removed.add(memberId);
+    for (const change of changes) copy.apply(change);
+    return copy;
   }
 
   /** Voters and learners, for Raft. */

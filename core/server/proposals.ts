@@ -8,8 +8,8 @@
 import {
   type Command,
   type CommandRequest,
-  type ConfigurationRequest,
   encodeCommand,
+  isConfiguration,
   type ProposalId,
 } from "../apply/command.ts";
 import type { Applied } from "../apply/state-machine.ts";
@@ -287,13 +287,5 @@ export class Proposals {
     return lostWithLeader ? "timedOutLeaderFailed" : "timedOut";
   }
 }
-
-const isConfiguration = (request: CommandRequest): request is ConfigurationRequest =>
-  request.type === "memberAdd" ||
-  request.type === "memberRemove" ||
-  request.type === "memberUpdate" ||
-  request.type === "memberPromote" ||
-  request.type === "memberReconfigure" ||
-  request.type === "leaveJoint";
 
 const nothing: readonly Settled[] = [];

@@ -116,11 +116,16 @@ test.each([
   expect(alone()).toMatchObject({ ok: false, reason: expect.stringContaining("log contains its removal") });
 });
 
-test("force-new-cluster ignores a removal that was applied and refused", () => {
-  const entry = changing(1, { ...noChange, remove: [one, memberIdOf(7n)] });
-  const { machine, alone } = survivor([record(1n), record(2n)], [entry], 1);
-  machine.apply(entry, 0);
-  expect(alone().ok).toBe(true);
+test("force-new-cluster ignores a removal that will be refused, because it would leave no voter", () => {
+  const entries = [2n, 1n].map((id, position) =>
+    changing(position + 1, { type: "memberRemove", memberId: memberIdOf(id) }),
+  );
+  const { machine, alone } = survivor([record(1n), record(2n)], entries, 0);
+  const log = alone();
+  if (!log.ok) throw new Error(log.reason);
+  expect(machine.membership.records).toHaveLength(2);
+  for (const entry of log.entries) machine.apply(entry, 0);
+  expect(machine.membership.configuration).toEqual({ voters: [one], outgoing: [], learners: [] });
 });
 
 test("force-new-cluster leaves a sole member unchanged and refuses one without data or outside its cluster", () => {
