@@ -3,7 +3,8 @@
  * ever with a bounded delay. Unsent messages are lost with their connection.
  *
  * When the connection is silent, a second one is opened, because TCP alone would need minutes to notice that packets
- * arrive again. The one that answers first is kept. So a member that was only busy loses no message.
+ * arrive again. The one that answers first is kept. So a member that was only busy loses no message. A move to
+ * other addresses works in the same way.
  */
 import type { Socket } from "node:net";
 import { addressOf } from "../flags/urls.ts";
@@ -100,8 +101,8 @@ export class PeerChannel {
   }
 
   /**
-   * Connects to new addresses immediately, and again with each tick. The existing connection stays in use until then: the
-   * member may not know its new URLs yet, or not listen there.
+   * Connects to new addresses immediately, and again with each tick. The existing connection stays in use until a new
+   * one answers: the member may not know its new URLs yet, or not listen there.
    */
   move(addresses: readonly string[]): void {
     if (addresses.join() === this.#addresses.join()) return;
@@ -222,7 +223,7 @@ export class PeerChannel {
     if (this.#current === undefined) this.#adopt(connection);
     else {
       this.#candidate = connection;
-      this.#answerTimeoutMs = Math.min(this.#answerTimeoutMs * 2, answerTimeoutMaxMs);
+      if (!this.#isAnswered) this.#answerTimeoutMs = Math.min(this.#answerTimeoutMs * 2, answerTimeoutMaxMs);
     }
   }
 

@@ -39,6 +39,8 @@ const refusalCauses: { readonly [start: string]: string } = {
   "cluster ID mismatch": " due to cluster ID mismatch",
   "incompatible version": " due to server version incompatibility",
 };
+/** Another server chooses the texts of its refusals, so their number needs a limit. */
+const loggedProblemsMax = 32;
 const standardQueuedBytesMax = 64 * 1024 * 1024;
 
 /** The messages that can be large, and those that should not overtake them. */
@@ -65,8 +67,7 @@ export class PeerLink {
   #dropped = 0;
   #tickedMs = 0;
   /** A problem that persists is logged once, not for each attempt. */
-  #lastRefusal = "";
-  #lastProblem = "";
+  readonly #loggedProblems = new Set<string>();
   #health: PeerHealth;
 
   constructor({ memberId, addresses }: PeerAddress, options: PeerLinkOptions, traffic: PeerTraffic) {
@@ -161,8 +162,7 @@ export class PeerLink {
     const isAlive = this.#control.isAnswered && this.#bulk.isAnswered;
     if (isAlive === (this.#connectedSinceMs !== undefined)) return;
     this.#connectedSinceMs = isAlive ? performance.now() : undefined;
-    this.#lastRefusal = "";
-    this.#lastProblem = "";
+    this.#loggedProblems.clear();
     this.#traffic.noteConnected(this.memberId, isAlive);
     if (isAlive) this.#log("info", "established TCP streaming connection with remote peer");
     else this.#log("warn", "lost TCP streaming connection with remote peer");
@@ -175,19 +175,24 @@ export class PeerLink {
     else if (kind === "stuck") {
       const timeoutMs = this.#options.writeTimeoutMs ?? peerTimeoutLeastMs;
       this.#log("warn", "closed connection to a peer that reads nothing", { "write-timeout": `${timeoutMs}ms` });
-    } else if (kind === "lasting" && text !== this.#lastProblem) {
-      this.#lastProblem = text;
+    } else if (kind === "lasting" && this.#isNew(text)) {
       this.#log("warn", "cannot connect to remote peer", { error: text });
     } else this.#log("debug", "connection to peer failed", { error: text });
   }
 
   #noteRefusal(reason: string): void {
-    if (reason !== this.#lastRefusal) {
+    if (this.#isNew(reason)) {
       const cause = Object.entries(refusalCauses).find(([start]) => reason.startsWith(start))?.[1] ?? "";
       this.#log("warn", `request sent was ignored by remote peer${cause}`, { error: reason });
     }
-    this.#lastRefusal = reason;
     if (reason === removedText) this.#options.onRemoved?.(this.memberId);
+  }
+
+  #isNew(problem: string): boolean {
+    if (this.#loggedProblems.has(problem)) return false;
+    if (this.#loggedProblems.size >= loggedProblemsMax) this.#loggedProblems.clear();
+    this.#loggedProblems.add(problem);
+    return true;
   }
 
   #log(level: "debug" | "info" | "warn", text: string, fields: LogFields = {}): void {
