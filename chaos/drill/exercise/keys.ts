@@ -181,7 +181,7 @@ function refusedWrite(story: Story, prefix: string): Promise<void> {
     ["a duplicate key", /duplicate key/, () => [putOf(key, "again")]],
     ["an unknown lease", /lease not found/, () => [putOf(`${key}2`, "", 12_345n)]],
     ["the value of a missing key", /key not found/, () => [{ request: { case: "requestPut", value: missing } }]],
-    // Other programs get it only in `refusedRead`.
+    // etcd before 3.7 diverges on this read, so only `refusedRead` sends it to other programs.
     ...(story.stage.isOwn ? [["a future revision", /future revision/, () => [futureRead]] as const] : []),
     [
       "too many operations",

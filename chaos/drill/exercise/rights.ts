@@ -11,7 +11,7 @@ import { putOf } from "./keys.ts";
 import { grantLasting } from "./leases.ts";
 import type { CallOptions, MemberApi } from "./member-api.ts";
 import { expectHealthy } from "./monitoring.ts";
-import { CallFailed, Mismatch, Mismatches, Unsettled } from "./outcomes.ts";
+import { CallFailed, EarlyEnd, Mismatch, Mismatches, Unsettled } from "./outcomes.ts";
 import { hashedPasswordOf } from "./records.ts";
 import {
   bytesOf,
@@ -111,25 +111,26 @@ const rightsOfUser: Exercise = async (story) => {
     const use = (member: MemberApi) => member.call(KV.method.put, { key: bytesOf(`${own}key`) }, as);
     // Each member has then decided about this user once, and may remember that.
     await Promise.all(story.stage.members().map(use));
-    const errors: unknown[] = [];
-    for (const options of [as, { token: "" }]) {
+    const ends: EarlyEnd[] = [];
+    const keep = (error: unknown): void => {
+      if (!(error instanceof EarlyEnd)) throw error;
+      ends.push(error);
+    };
+    const tryForbidden = async (options: typeof as, how: string): Promise<void> => {
       const member = story.anyMember();
       await catchUp(member);
       const calls = Object.entries(forbiddenCalls(member, { own, foreign, lease }, options));
       await Promise.all(
         calls.map(([what, call]) =>
-          expectRefusal(
-            "allowed-without-right",
-            `${what} at ${member.name} ${options === as ? "by a user without the right" : "without a token"}`,
-            call(),
-            denied,
-          ).catch((error: unknown) => errors.push(error)),
+          expectRefusal("allowed-without-right", `${what} at ${member.name} ${how}`, call(), denied).catch(keep),
         ),
       );
-    }
-    // Each hole has its own cause, so that an excused one hides no other.
-    const holes = errors.filter((error) => error instanceof Mismatch);
-    if (errors.length > 0) throw holes.length > 0 ? new Mismatches(holes) : errors[0];
+    };
+    await tryForbidden(as, "by a user without the right").catch(keep);
+    await tryForbidden({ token: "" }, "without a token").catch(keep);
+    // Report each call that was wrongly allowed, so that an excused one hides no other.
+    const allowed = ends.filter((end) => end instanceof Mismatch);
+    if (ends.length > 0) throw allowed.length > 0 ? new Mismatches(allowed) : ends[0];
     if (story.stage.hasV2) await forbiddenInV2(story);
     const [how, takeAway, newPassword] = oneOf<readonly [string, () => Promise<unknown>, string?]>(story.random, [
       [
