@@ -121,6 +121,7 @@ export class ExerciseRun {
     const { plan, cluster, signal } = this.#options;
     const { during, after, procedures } = plan.exercises;
     await Promise.all([...this.#running, cluster.stopDisarming()]);
+    await cluster.notePromotions();
     const phase = this.#phaseOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, signal);
     const tell = (name: ExerciseName) => this.#mustSucceed(name, exerciseOf[name], phase);
     const verifyFacts = () =>

@@ -19,6 +19,8 @@ export interface ExercisedCluster {
   /** The members whose processes run, including learners. */
   running(): readonly string[];
   isVoter(name: string): boolean;
+  /** Finds the learners that became voters unnoticed: automatically, or by a request whose reply was lost. */
+  notePromotions(): Promise<void>;
   /** The drill must no longer disarm alarms by itself. */
   stopDisarming(): Promise<void>;
   readonly kill: (name: string) => Promise<unknown>;
@@ -29,6 +31,8 @@ export interface ExercisedCluster {
   /** Deletes the member's data directory, and lets `create` make a new one. */
   replaceDisk(name: string, create: (member: MemberAddresses) => Promise<void>): Promise<void>;
 }
+
+const readTimeoutMs = 5_000;
 
 /** Returns undefined if the drill did not start the members, or if they are not etcd's or Faultline's. */
 export function exercisedClusterOf(
@@ -45,6 +49,11 @@ export function exercisedClusterOf(
     running: () =>
       names.filter((name) => processes.stateOf(name) === "running" && processes.membershipOf(name) === "now"),
     isVoter: (name) => cluster.servesClients(names.indexOf(name)),
+    notePromotions: async () => {
+      // A learner refuses linearizable reads.
+      for (const name of names.filter(cluster.isLearner))
+        if (await cluster.serves(names.indexOf(name), readTimeoutMs)) processes.promote(name);
+    },
     stopDisarming: () => cluster.stopDisarming(),
     kill: (name) => processes.kill(name),
     shutDown: (name, withinMs) => shutDown(name, { fault: "shutDown", target: name, withinMs }, processes),

@@ -31,12 +31,12 @@ async function exercised(
   const { checks } = await runDrill({
     plan: {
       ...plan,
-      ...changes,
       members: plan.members.map((member) => ({
         ...member,
         config: { requestBytesMax: 2_500_000 },
         flags: ["--bcrypt-cost=4"],
       })),
+      ...changes,
       exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned },
     },
     target,
@@ -65,6 +65,18 @@ test("exercises act as root in a run whose users have enabled authentication", a
   const calls = operations.map((operation, position) => ({ id: position + 1, atMs: 200, operation }));
   const root = { client: 1, home: 0, timeoutMs: 5_000, failover: true, user: "root", calls };
   const check = await exercised({ after: ["records", "leases"] }, 1, { clients: [root], watches: [] });
+  expect(check).toMatchObject({ verdict: "holds" });
+});
+
+test("exercises include a learner that was promoted automatically, and now leads", async () => {
+  const config = { promoteLearners: true, strictReconfig: false };
+  const members = drillPlanOf([], 0, 2).members.map((member, slot) => ({ ...member, config, joins: slot === 1 }));
+  const faults = [
+    { atMs: 100, fault: { fault: "addMember", target: "n2", learner: true } },
+    { atMs: 4_000, fault: { fault: "transferLeader", target: "n2" } },
+  ] as const;
+  const phases = { safetyMs: 7_000, progressBoundMs: 15_000, settleMs: 0 };
+  const check = await exercised({ after: ["administration", "administration"] }, 1, { members, faults, phases });
   expect(check).toMatchObject({ verdict: "holds" });
 });
 

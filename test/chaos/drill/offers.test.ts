@@ -158,6 +158,7 @@ beforeAll(async () => {
     directory: cluster.directory,
     running: () => cluster.members.map(({ name }) => name),
     isVoter: () => true,
+    notePromotions: async () => undefined,
     stopDisarming: async () => undefined,
     kill: unsupported,
     shutDown: unsupported,
