@@ -178,9 +178,9 @@ export class RecoveryRules {
   /** Recovering voters count only for a member in doubt, and only if all voters have answered. */
   #isRegistered(replies: readonly RegisterReply[] = this.#registerReplies): boolean {
     const certain = replies.filter(({ from }) => replies.some((reply) => reply.from === from && !reply.isRecovering));
-    // If the answers show that this member is the only voter, no voter is left for a second round.
-    const isAlone = isSoleVoter(this.#configuration(), this.#subject.member.id);
-    const haveAll = this.#haveAllAnswered(replies) && (isAlone || new Set(replies.map(({ round }) => round)).size >= 2);
+    // If the answers show that this member is the sole voter, no voter is left for a second round.
+    const isSole = this.#reported !== undefined && isSoleVoter(this.#configuration(), this.#subject.member.id);
+    const haveAll = this.#haveAllAnswered(replies) && (isSole || new Set(replies.map(({ round }) => round)).size >= 2);
     return haveAll || this.#haveRegisteredTwice(certain);
   }
 
