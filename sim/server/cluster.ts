@@ -28,7 +28,7 @@ export const configOf = ({ settings }: ServerSetup) => ({ ...defaultMemberConfig
 export interface MemberStep {
   readonly host: MemberHost;
   readonly member: Member;
-  /** The input that was all the work of the step. */
+  /** The step's only input, if the step did nothing else. */
   readonly sole: Input | undefined;
   readonly outputs: readonly Output[];
 }

@@ -57,7 +57,7 @@ export interface HostWorld<Host> {
   /**
    * The member has started or made a step. Its outputs are not carried out yet.
    *
-   * @param sole the input that was all the work of the step; see sole-work.ts
+   * @param sole the step's only input, if the step did nothing else; see sole-work.ts
    */
   stepped(host: Host, inputs: readonly Input[], outputs: readonly Output[], sole?: Input): void;
   processStarted(host: Host): void;

@@ -224,7 +224,7 @@ function checkMember(sent: Sent, { header, answer }: Reply & { ok: true }, { hos
   const early = (text: string): never => fail(host.name, "answered-too-early", `${serverOperationText(sent)}: ${text}`);
   if (sent.op === "compact" && sent.physical === true && member.compactedPhysically < sent.revision)
     early(`it has removed the history only up to revision ${member.compactedPhysically}`);
-  // With other work in the step, the state at the reply is unknown.
+  // If the step did more than handle one input, the state at the reply is unknown.
   if (sole === undefined) return;
   if (sent.op === "moveLeader" && raft.leaderId !== BigInt(sent.id)) early("it does not know the target as its leader");
   if (sole.type !== "clientRequest") return;

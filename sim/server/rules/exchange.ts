@@ -15,7 +15,7 @@ export interface Login {
   readonly index: number;
   readonly token: string;
   readonly authRevision: number;
-  /** By slot: the process that ran when the login was sent. A later one may have started after its entry. */
+  /** By slot: the process that ran when the login was sent. A later process may not know the token. */
   readonly processes: readonly number[];
 }
 
