@@ -70,7 +70,9 @@ test("exercises act as root in a run whose users have enabled authentication", a
 
 test("exercises include a learner that was promoted automatically, and now leads", async () => {
   const config = { promoteLearners: true, strictReconfig: false };
-  const members = drillPlanOf([], 0, 2).members.map((member, slot) => ({ ...member, config, joins: slot === 1 }));
+  const members = drillPlanOf([], 0, 2).members.map((member, slot) =>
+    slot === 1 ? { ...member, config, joins: true as const } : { ...member, config },
+  );
   const faults = [
     { atMs: 100, fault: { fault: "addMember", target: "n2", learner: true } },
     { atMs: 4_000, fault: { fault: "transferLeader", target: "n2" } },
