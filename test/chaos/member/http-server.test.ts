@@ -6,6 +6,7 @@ import { connect, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import { createHttpServer, httpLimits } from "../../../chaos/member/http/http-server.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const ports: Port[] = [];
 afterEach(() => {
@@ -135,7 +136,15 @@ test.runIf(process.platform === "linux")("the system probes accepted connections
       .map((line) => line.trim().split(/\s+/))
       .filter((columns) => columns[1] === local && columns[3] === "01")
       .map((columns) => columns[5]?.slice(0, 2));
-  while (timers().length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
-  expect(timers()).toEqual(["02"]);
+  // The table changes while it is read, so a line can be repeated or missing.
+  let seen = new Set<string | undefined>();
+  await waitUntil(
+    () => {
+      seen = new Set(timers());
+      return seen.has("02");
+    },
+    () => `the timers are ${[...seen].join(", ")}`,
+  );
+  expect([...seen]).toEqual(["02"]);
   socket.destroy();
 });
