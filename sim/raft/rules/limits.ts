@@ -55,6 +55,20 @@ export function checkLimitsOfSupport(subject: Subject, candidate: Member, known:
     throw new LimitReached(`no answer has told ${subject.member.name} of the last membership change`);
 }
 
+/**
+ * A recovering member votes only for a log that is as up to date as those reported to it. It leaves out the log of a voter
+ * that has lost state since, but only if enough other voters have registered it. That fails if a majority has lost state.
+ */
+function checkReportedLogs(members: readonly Member[], voterIds: readonly MemberId[]): void {
+  const voters = members.filter(({ id }) => voterIds.includes(id));
+  const isGone = (end: Member["lostLogEnds"][number]): boolean =>
+    voters.every(({ disk }) => isBehind(logEndOf(disk.log), end));
+  const hasLost = (id: MemberId): boolean =>
+    voters.some((one) => one.id === id && (one.hasLostState || one.hasBeenInDoubt));
+  if (hasMajority(voterIds, hasLost) && voters.some(({ lostLogEnds }) => lostLogEnds.some(isGone)))
+    throw new LimitReached("a majority has lost state, and a log that one of them had reported exists nowhere");
+}
+
 /** Checks a cluster that makes no progress. */
 export function checkRecoveryIsPossible(members: readonly Member[], history: History): void {
   const isWaiting = ({ mayLackState, isOnlyInDoubt }: Member): boolean => mayLackState || isOnlyInDoubt;
@@ -87,6 +101,7 @@ export function checkRecoveryIsPossible(members: readonly Member[], history: His
       throw new LimitReached("too few voters can register a recovering member");
   }
   const { configuration, voted } = history.state;
+  checkReportedLogs(members, configuration.voters);
   const intact = members.filter((one) => isVoter(configuration, one.id) && !isSilent(one.id) && !hasKnownLoss(one));
   if (intact.every(({ state }) => state.index < history.configurationIndex))
     throw new LimitReached("no voter with intact state has applied the last membership change");
