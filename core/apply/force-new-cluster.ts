@@ -50,7 +50,7 @@ export function forceNewCluster(survivor: Survivor): OpenedLog | { readonly ok: 
   if (membership.preview([...pending, { type: "leaveJoint" }]).isRemoved(memberId)) {
     return refuse("this member's log contains its removal from the cluster; use another member, or restore a snapshot");
   }
-  // The promotion of a voter is refused, and has no effect.
+  // If this member is still a voter then, its promotion is refused and does no harm.
   const mayBeLearner = self.isLearner || pending.some((change) => demotes(change, memberId));
   const changes: ConfigurationRequest[] = [
     { type: "leaveJoint" },
@@ -82,11 +82,15 @@ const refuse = (reason: string): { readonly ok: false; readonly reason: string }
   reason: `force-new-cluster: ${reason}`,
 });
 
-const changesAfter = (index: number, { entries }: OpenedLog): ConfigurationRequest[] =>
-  [...entries]
-    .filter((entry) => entry.kind === "configuration" && entry.index > index)
-    .map(({ data }) => decodeCommand(data).request)
-    .filter(isConfiguration);
+function changesAfter(index: number, { entries }: OpenedLog): ConfigurationRequest[] {
+  const changes: ConfigurationRequest[] = [];
+  for (const entry of entries) {
+    if (entry.kind !== "configuration" || entry.index <= index) continue;
+    const { request } = decodeCommand(entry.data);
+    if (isConfiguration(request)) changes.push(request);
+  }
+  return changes;
+}
 
 const demotes = (change: ConfigurationRequest, memberId: MemberId): boolean =>
   change.type === "memberReconfigure" && change.demote.includes(memberId);

@@ -79,6 +79,6 @@ export function shardOfFlags({ shard: flag, seeds, searchS }: ShardFlags): Shard
 export function requireRunsInShard(runs: number, { shard }: ShardFlags): void {
   if (runs > 0 || shard !== undefined) return;
   throw new UsageError(
-    "the shard of this machine has no seed of --seeds that can run on the target: give more seeds, or add --shard 1/1 to run all of them here",
+    "no seed in this machine's shard can run on the target: give more seeds, or add --shard 1/1 to run all of them here",
   );
 }

@@ -39,7 +39,7 @@ interface OpenCall {
   readonly id: number;
   readonly call: Call;
   readonly record: SentCall;
-  /** By slot: the process that ran at the request. */
+  /** By slot: the process that ran when the request was sent. */
   readonly processes: readonly number[];
 }
 

@@ -39,7 +39,7 @@ const refusalCauses: { readonly [start: string]: string } = {
   "cluster ID mismatch": " due to cluster ID mismatch",
   "incompatible version": " due to server version incompatibility",
 };
-/** Another server chooses the texts of its refusals, so their number needs a limit. */
+/** A peer can send any text as a refusal, so the number of remembered texts needs a limit. */
 const loggedProblemsMax = 32;
 const standardQueuedBytesMax = 64 * 1024 * 1024;
 
@@ -175,20 +175,21 @@ export class PeerLink {
     else if (kind === "stuck") {
       const timeoutMs = this.#options.writeTimeoutMs ?? peerTimeoutLeastMs;
       this.#log("warn", "closed connection to a peer that reads nothing", { "write-timeout": `${timeoutMs}ms` });
-    } else if (kind === "lasting" && this.#isNew(text)) {
+    } else if (kind === "lasting" && this.#noteProblem(text)) {
       this.#log("warn", "cannot connect to remote peer", { error: text });
     } else this.#log("debug", "connection to peer failed", { error: text });
   }
 
   #noteRefusal(reason: string): void {
-    if (this.#isNew(reason)) {
+    if (this.#noteProblem(reason)) {
       const cause = Object.entries(refusalCauses).find(([start]) => reason.startsWith(start))?.[1] ?? "";
       this.#log("warn", `request sent was ignored by remote peer${cause}`, { error: reason });
     }
     if (reason === removedText) this.#options.onRemoved?.(this.memberId);
   }
 
-  #isNew(problem: string): boolean {
+  /** Remembers the problem. Returns false if it was logged already. */
+  #noteProblem(problem: string): boolean {
     if (this.#loggedProblems.has(problem)) return false;
     if (this.#loggedProblems.size >= loggedProblemsMax) this.#loggedProblems.clear();
     this.#loggedProblems.add(problem);

@@ -1,12 +1,12 @@
 /*
- * Tells the rules which steps of a member they can check by the state after the step.
+ * Finds the steps in which a member handles one input and does nothing else.
  */
 import { type Input, indexOfToken } from "../../../core/index.ts";
 import type { SimMember } from "./host-world.ts";
 
 /**
- * Returns the input of the next step if the member will handle it in that step, and do nothing else. Only then is the
- * state after the step the one in which the input was handled, so that a rule can check it.
+ * Returns the input of the next step if the member will handle it in that step, and do nothing else. Only then can a
+ * rule check the outputs against the member's state after the step.
  *
  * A member holds requests while it loads a snapshot, and it applies postponed entries after the input. A request with a
  * token waits until the member has applied the login.

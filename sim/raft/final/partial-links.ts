@@ -51,8 +51,8 @@ function cutOtherLinks({ cluster, leader, random }: Working, quorum: readonly Me
 
 function checkStaysInOffice(cluster: RaftCluster, leader: Member, rounds: number, situation: string): void {
   const term = leader.raft?.term;
-  // With drifting clocks, a fast follower can tick three times before the heartbeat of a slow leader's round arrives.
-  // That may be a whole election timeout, so messages arrive after each single tick there.
+  // With drifting clocks, deliver messages after each tick. If they waited for the end of a round, a fast follower
+  // could tick three times between two heartbeats, which may be its whole election timeout.
   const { clocks } = cluster.setup;
   for (let turn = 0; turn < (clocks ? rounds * cluster.members.length : rounds); turn++) {
     if (clocks) cluster.tick(cluster.clocks.next);

@@ -32,7 +32,7 @@ export interface SharedState {
   observe(member: Member, raft: Raft, backend: StateBackend): ProcessObserver;
 }
 
-type LogEnd = Pick<RegisterReply, "lastIndex" | "lastTerm">;
+export type LogEnd = Pick<RegisterReply, "lastIndex" | "lastTerm">;
 
 /** The wall clock advances by this much from one start to the next. */
 const startIntervalMs = 8_000;

@@ -7,7 +7,7 @@
 import type { AppliedConfiguration, MemberId } from "../../../core/raft-only.ts";
 import { LimitReached } from "../failure.ts";
 import { hasMajority, hasQuorum, isListed, isVoter } from "../member/configuration.ts";
-import type { Member } from "../member/member.ts";
+import type { LogEnd, Member } from "../member/member.ts";
 import { isBehind, logEndOf } from "./elections.ts";
 import type { History } from "./history.ts";
 import type { Subject } from "./subject.ts";
@@ -56,13 +56,12 @@ export function checkLimitsOfSupport(subject: Subject, candidate: Member, known:
 }
 
 /**
- * A recovering member votes only for a log that is as up to date as those reported to it. It leaves out the log of a voter
- * that has lost state since, but only if enough other voters have registered it. That fails if a majority has lost state.
+ * A recovering member votes only for a log that is as up to date as those reported to it. It ignores the report of a voter
+ * that has since lost state only if enough other voters remain. Too few remain if a majority has lost state.
  */
 function checkReportedLogs(members: readonly Member[], voterIds: readonly MemberId[]): void {
   const voters = members.filter(({ id }) => voterIds.includes(id));
-  const isGone = (end: Member["lostLogEnds"][number]): boolean =>
-    voters.every(({ disk }) => isBehind(logEndOf(disk.log), end));
+  const isGone = (end: LogEnd): boolean => voters.every(({ disk }) => isBehind(logEndOf(disk.log), end));
   const hasLost = (id: MemberId): boolean =>
     voters.some((one) => one.id === id && (one.hasLostState || one.hasBeenInDoubt));
   if (hasMajority(voterIds, hasLost) && voters.some(({ lostLogEnds }) => lostLogEnds.some(isGone)))
