@@ -60,8 +60,8 @@ export const hasNewLeader = (run: Drilled): boolean => leadersOf(run).length > 1
 
 /**
  * Runs a plan, and repeats it more slowly if the machine did not keep up: a fault found no leader, the drill reports a
- * busy machine, or the situation that the test is about did not arise in time. A violation is never repeated. The caller
- * asserts everything on the run that is returned.
+ * busy machine, a kind of call got no answer before the end, or the situation that the test is about did not arise in
+ * time. A violation is never repeated. The caller asserts everything on the run that is returned.
  */
 export async function atMachineSpeed<Run extends Drilled>(
   plan: Plan,
@@ -85,8 +85,11 @@ export const saysBusy = (text: string): boolean => text.includes("this machine w
 
 const isViolated = (run: Drilled): boolean => failedChecks(run).some(({ verdict }) => verdict === "violated");
 
+const lacksAnswers = ({ verdict, detail }: Drilled["checks"][number]): boolean =>
+  verdict === "unknown" && /^(none of \d+|no call was answered)/.test(detail);
+
 const hasKeptUp = ({ checks, history }: Drilled): boolean =>
-  !checks.some(({ detail }) => saysBusy(detail)) &&
+  !checks.some((check) => saysBusy(check.detail) || lacksAnswers(check)) &&
   !history.some((event) => event.type === "fault" && event.detail.includes("knows a leader"));
 
 function slowed(plan: Plan, factor: number): Plan {
@@ -97,7 +100,12 @@ function slowed(plan: Plan, factor: number): Plan {
     members: plan.members.map((member) => ({ ...member, config: { ...config, tickMs: config.tickMs * factor } })),
     faults: plan.faults.map(later),
     clients: plan.clients.map((it) => ({ ...it, timeoutMs: it.timeoutMs * factor, calls: it.calls.map(later) })),
-    phases: { safetyMs: safetyMs * factor, progressBoundMs: progressBoundMs * factor, settleMs: settleMs * factor },
+    phases: {
+      ...plan.phases,
+      safetyMs: safetyMs * factor,
+      progressBoundMs: progressBoundMs * factor,
+      settleMs: settleMs * factor,
+    },
   };
 }
 

@@ -203,7 +203,8 @@ test.skipIf(whyNoFuse !== undefined).each(["defragmentStarted", "renamed"] as co
       at(1_500).kill("n1"),
       at(1_500).restart("all"),
     ];
-    const plan = drillPlanOf(faults, 1_600, 1);
+    // The error can stop the sole member before its first answer, so the checks need calls after its restart.
+    const plan = drillPlanOf(faults, 3_000, 1);
     // The log is truncated soon, so a start from an outdated backend fails.
     const config = { snapshotEntries: 5, snapshotCatchUpEntries: 0, segmentBytesMax: 1_024 };
     const run = await atMachineSpeed(plan, (timed) => {
