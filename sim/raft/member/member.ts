@@ -64,6 +64,8 @@ export class Member {
   /** The ends of logs that it has reported to a recovering member from its present disk, and from those it has lost. */
   reportedLogEnds: LogEnd[] = [];
   readonly lostLogEnds: LogEnd[] = [];
+  /** The reports that its present incarnation has received from other members. */
+  receivedReports: RegisterReply[] = [];
   /** Its last start had a reason to take its disk for an old copy. */
   isInDoubt = false;
   hasBeenInDoubt = false;
@@ -103,6 +105,7 @@ export class Member {
     const { disk } = this;
     const { config, setup, snapshots } = this.#environment;
     this.#beginIncarnation();
+    this.receivedReports = [];
     this.isInDoubt = setup.recovery && (disk.evidence === "copied" || config.distrustDisk);
     this.hasBeenInDoubt ||= this.isInDoubt;
     const log = disk.open(this, config);

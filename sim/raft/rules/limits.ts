@@ -4,7 +4,7 @@
  * evidence.ts check first that the members have done what they could.
  */
 
-import type { AppliedConfiguration, MemberId } from "../../../core/raft-only.ts";
+import type { AppliedConfiguration, MemberId, RegisterReply } from "../../../core/raft-only.ts";
 import { LimitReached } from "../failure.ts";
 import { hasMajority, hasQuorum, isListed, isVoter } from "../member/configuration.ts";
 import type { LogEnd, Member } from "../member/member.ts";
@@ -64,7 +64,14 @@ function checkReportedLogs(members: readonly Member[], voterIds: readonly Member
   const isGone = (end: LogEnd): boolean => voters.every(({ disk }) => isBehind(logEndOf(disk.log), end));
   const hasLost = (id: MemberId): boolean =>
     voters.some((one) => one.id === id && (one.hasLostState || one.hasBeenInDoubt));
-  if (hasMajority(voterIds, hasLost) && voters.some(({ lostLogEnds }) => lostLogEnds.some(isGone)))
+  const isLost = ({ from, lastIndex, lastTerm }: RegisterReply): boolean =>
+    voters.some(
+      ({ id, lostLogEnds }) =>
+        id === from && lostLogEnds.some((end) => end.lastIndex === lastIndex && end.lastTerm === lastTerm),
+    );
+  const waitsForLostLog = ({ raft, receivedReports }: Member): boolean =>
+    raft?.recoveryStatus === "recovering" && receivedReports.some((report) => isLost(report) && isGone(report));
+  if (hasMajority(voterIds, hasLost) && voters.some(waitsForLostLog))
     throw new LimitReached("a majority has lost state, and a log that one of them had reported exists nowhere");
 }
 

@@ -52,6 +52,7 @@ export class RecoveryRules {
     if (isListed(applied.configuration, member.id) && applied.index > (this.#reported?.index ?? -1))
       this.#reported = applied;
     if (type === "registerReply") {
+      member.receivedReports.push(message);
       this.#registerReplies.push(message);
       return;
     }
