@@ -10,6 +10,7 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { RunSummary } from "../../scenarios/run.ts";
+import { cleaningUp } from "../campaign/bugs/clean-ups.ts";
 import { checkout, type PlantedBug } from "../campaign/bugs/planted-bugs.ts";
 
 export interface DrilledBug {
@@ -105,10 +106,14 @@ const startDrill = (flags: readonly string[], member?: string): Drill =>
 
 async function endOf(drill: Drill): Promise<{ readonly output: string; readonly lastLine: string }> {
   const [ended, output] = [once(drill, "close"), text(drill.stdout)];
-  let lastLine = "";
-  for await (const line of createInterface({ input: drill.stderr })) lastLine = line;
-  await ended;
-  return { output: await output, lastLine };
+  // A signal to this process alone would leave the drill running until the end of its budget.
+  const end = (): void => void drill.kill("SIGTERM");
+  return cleaningUp(end, async () => {
+    let lastLine = "";
+    for await (const line of createInterface({ input: drill.stderr })) lastLine = line;
+    await ended;
+    return { output: await output, lastLine };
+  });
 }
 
 /** The results as a Markdown table. */

@@ -11,6 +11,7 @@ import type { Plugin } from "esbuild";
 import { bundleForBrowser, packScript } from "../../browser-bundle.ts";
 import { recordingPlugin } from "../search/recording-plugin.ts";
 import { bundle, plantingPlugin } from "./bundle.ts";
+import { cleaningUp } from "./clean-ups.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
 /** How a command ended. */
@@ -40,29 +41,6 @@ const pageScripts = (bug: PlantedBug): Plugin => ({
 });
 
 const main = 'import { run } from "./program.mjs";\nprocess.exitCode = await run(process.argv.slice(2));\n';
-
-/** Removes a copy, or ends its command. A signal ends this process without its `finally` blocks. */
-const cleanUps = new Set<() => void>();
-const signals = ["SIGINT", "SIGTERM"] as const;
-
-function onSignal(signal: NodeJS.Signals): void {
-  for (const cleanUp of [...cleanUps].reverse()) cleanUp();
-  for (const each of signals) process.off(each, onSignal);
-  process.kill(process.pid, signal);
-}
-
-/** Calls `cleanUp` after the work, or when a signal ends it. */
-async function cleaningUp<Result>(cleanUp: () => void, work: () => Promise<Result>): Promise<Result> {
-  if (cleanUps.size === 0) for (const signal of signals) process.on(signal, onSignal);
-  cleanUps.add(cleanUp);
-  try {
-    return await work();
-  } finally {
-    cleanUps.delete(cleanUp);
-    if (cleanUps.size === 0) for (const signal of signals) process.off(signal, onSignal);
-    cleanUp();
-  }
-}
 
 export class PlantedCopy {
   readonly path: string;

@@ -1,0 +1,16 @@
+import { expect, test, vi } from "vitest";
+import { cleaningUp } from "../../sim/campaign/bugs/clean-ups.ts";
+
+test("a signal runs the clean-ups of unfinished work, the newest first, and then ends the process", async () => {
+  const events: string[] = [];
+  vi.spyOn(process, "kill").mockImplementationOnce((_pid, signal) => events.push(String(signal)) > 0);
+  const before = process.listeners("SIGTERM");
+  const signal = async (): Promise<readonly string[]> => {
+    for (const listener of process.listeners("SIGTERM")) if (!before.includes(listener)) listener("SIGTERM");
+    return [...events];
+  };
+  const noting = (name: string) => () => void events.push(name);
+  const atSignal = await cleaningUp(noting("copy"), () => cleaningUp(noting("drill"), signal));
+  expect(atSignal).toEqual(["drill", "copy", "SIGTERM"]);
+  expect(process.listeners("SIGTERM")).toEqual(before);
+});
