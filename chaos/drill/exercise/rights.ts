@@ -53,15 +53,25 @@ export async function withAuthentication(story: Story, work: () => Promise<void>
     }, retryMs);
     await work();
     await expectHealthy(story);
-  } finally {
-    await story.eventually(async () => {
-      await unless(/authentication is not enabled/, logInAsRoot(story));
-      await story.write(Auth.method.authDisable, {});
-    }, retryMs);
-    for (const member of story.stage.members()) member.session.token = "";
-    // A member demands a user until it has applied that change.
-    await story.eventually(() => Promise.all(story.stage.members().map(catchUp)), retryMs);
+  } catch (error) {
+    const isWrongAnswer = error instanceof Mismatch || error instanceof Mismatches;
+    // A wrong answer need not repeat in the next attempt, so a failed call must not take its place.
+    await disableAuthentication(story).catch((later: unknown) => {
+      if (!(isWrongAnswer && later instanceof Unsettled)) throw later;
+    });
+    throw error;
   }
+  await disableAuthentication(story);
+}
+
+async function disableAuthentication(story: Story): Promise<void> {
+  await story.eventually(async () => {
+    await unless(/authentication is not enabled/, logInAsRoot(story));
+    await story.write(Auth.method.authDisable, {});
+  }, retryMs);
+  for (const member of story.stage.members()) member.session.token = "";
+  // A member demands a user until it has applied that change.
+  await story.eventually(() => Promise.all(story.stage.members().map(catchUp)), retryMs);
 }
 
 /** Such tokens can expire between two calls of a story. */
