@@ -137,6 +137,8 @@ export class ExerciseRun {
     await this.#mustSucceed("state", async (story) => void (await defragmentAll(story)), phase, 1);
     await Promise.all(after.filter((name) => !inTurn.includes(name)).map(tell));
     await Promise.all(this.#running);
+    // A learner that has caught up only after the faults may be promoted this late.
+    await cluster.notePromotions();
     for (const name of inTurn.filter((each) => after.includes(each))) await tell(name);
     await verifyFacts();
     if (procedures.length === 0)

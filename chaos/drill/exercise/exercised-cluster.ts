@@ -32,7 +32,7 @@ export interface ExercisedCluster {
   replaceDisk(name: string, create: (member: MemberAddresses) => Promise<void>): Promise<void>;
 }
 
-const readTimeoutMs = 5_000;
+const statusTimeoutMs = 5_000;
 
 /** Returns undefined if the drill did not start the members, or if they are not etcd's or Faultline's. */
 export function exercisedClusterOf(
@@ -50,9 +50,11 @@ export function exercisedClusterOf(
       names.filter((name) => processes.stateOf(name) === "running" && processes.membershipOf(name) === "now"),
     isVoter: (name) => cluster.servesClients(names.indexOf(name)),
     notePromotions: async () => {
-      // A learner refuses linearizable reads.
-      for (const name of names.filter(cluster.isLearner))
-        if (await cluster.serves(names.indexOf(name), readTimeoutMs)) processes.promote(name);
+      // Unlike a read, the status needs no leader.
+      for (const name of names.filter(cluster.isLearner)) {
+        const status = await cluster.status(names.indexOf(name), statusTimeoutMs);
+        if (status?.isLearner === false) processes.promote(name);
+      }
     },
     stopDisarming: () => cluster.stopDisarming(),
     kill: (name) => processes.kill(name),

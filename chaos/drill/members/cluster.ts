@@ -46,6 +46,8 @@ export interface MemberStatus {
   readonly leaderId: MemberId | undefined;
   readonly term: number;
   readonly revision: number;
+  /** Absent: the store has no learners. */
+  readonly isLearner?: boolean;
 }
 
 export class Cluster {
@@ -230,6 +232,6 @@ function startLimitMs(members: readonly PlannedMember[]): number {
 export async function statusOf(client: EtcdClient | undefined, timeoutMs: number): Promise<MemberStatus | undefined> {
   const status = await client?.ask({ type: "status" }, { timeoutMs });
   if (status === undefined) return undefined;
-  const { header, leaderId, raftTerm } = status;
-  return { memberId: header.memberId, leaderId, term: raftTerm, revision: header.revision };
+  const { header, leaderId, raftTerm, isLearner } = status;
+  return { memberId: header.memberId, leaderId, term: raftTerm, revision: header.revision, isLearner };
 }
