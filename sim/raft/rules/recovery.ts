@@ -180,7 +180,7 @@ export class RecoveryRules {
   #isRegistered(replies: readonly RegisterReply[] = this.#registerReplies): boolean {
     const certain = replies.filter(({ from }) => replies.some((reply) => reply.from === from && !reply.isRecovering));
     // If the answers show that this member is the sole voter, no voter is left for a second round.
-    const isSole = this.#reported !== undefined && isSoleVoter(this.#configuration(), this.#subject.member.id);
+    const isSole = this.#reported !== undefined && isSoleVoter(this.#reported.configuration, this.#subject.member.id);
     const haveAll = this.#haveAllAnswered(replies) && (isSole || new Set(replies.map(({ round }) => round)).size >= 2);
     return haveAll || this.#haveRegisteredTwice(certain);
   }

@@ -82,8 +82,28 @@ test("the plan for a whole cluster is valid, and keeps the faults in their order
 });
 
 const plans = new URL("plans/", import.meta.url);
-test.each(readdirSync(plans))("the repaired fault of %s stays repaired", (name) => {
-  expect(runSteps(raftScope, JSON.parse(readFileSync(new URL(name, plans), "utf8"))).broken).toBeUndefined();
+const planNamed = (name: string) => JSON.parse(readFileSync(new URL(name, plans), "utf8"));
+const limitsOfPlans: { readonly [name: string]: string } = {
+  "doubting-member-was-the-sole-voter.json": "too many voters have old copies of their disks",
+  "reported-log-exists-nowhere.json":
+    "a majority has lost state, and a log that one of them had reported exists nowhere",
+  "vote-after-lost-change.json": "no voter with intact state has applied the last membership change",
+};
+test.each(readdirSync(plans))("the plan %s breaks no rule, and reaches only its known limit", (name) => {
+  const { broken, limit } = runSteps(raftScope, planNamed(name));
+  expect({ broken, limit }).toEqual({ broken: undefined, limit: limitsOfPlans[name] });
+});
+
+test("a restart ends the wait for a reported log that exists nowhere", () => {
+  const plan = planNamed("reported-log-exists-nowhere.json");
+  const restart = [
+    { step: "start", member: "n2" },
+    { step: "run", ticks: 60 },
+    { step: "crash", member: "n1", seed: 0 },
+    { step: "start", member: "n1" },
+  ];
+  const { broken, limit } = runSteps(raftScope, { ...plan, steps: [...plan.steps, ...restart] });
+  expect({ broken, limit }).toEqual({ broken: undefined, limit: undefined });
 });
 
 test("a run that reaches a limit of recovery ends, and its trace names the limit", () => {
