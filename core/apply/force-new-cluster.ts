@@ -50,7 +50,7 @@ export function forceNewCluster(survivor: Survivor): OpenedLog | { readonly ok: 
   if (membership.preview([...pending, { type: "leaveJoint" }]).isRemoved(memberId)) {
     return refuse("this member's log contains its removal from the cluster; use another member, or restore a snapshot");
   }
-  // If this member is still a voter then, its promotion is refused and does no harm.
+  // If the demotion is refused, the promotion is refused too, which does no harm.
   const mayBeLearner = self.isLearner || pending.some((change) => demotes(change, memberId));
   const changes: ConfigurationRequest[] = [
     { type: "leaveJoint" },

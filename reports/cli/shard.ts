@@ -78,7 +78,5 @@ export function shardOfFlags({ shard: flag, seeds, searchS }: ShardFlags): Shard
 /** @throws UsageError if the variables of a CI runner leave a job without runs, so that it would pass unnoticed */
 export function requireRunsInShard(runs: number, { shard }: ShardFlags): void {
   if (runs > 0 || shard !== undefined) return;
-  throw new UsageError(
-    "no seed in this machine's shard can run on the target: give more seeds, or add --shard 1/1 to run all of them here",
-  );
+  throw new UsageError("this machine's shard has no run: give more seeds, or add --shard 1/1 to run all of them here");
 }

@@ -128,6 +128,14 @@ test("force-new-cluster ignores a removal that will be refused, because it would
   expect(machine.membership.configuration).toEqual({ voters: [one], outgoing: [], learners: [] });
 });
 
+test("force-new-cluster ignores a removal that was applied and refused, although it would succeed now", () => {
+  const entries = [changing(1, { type: "memberRemove", memberId: one }), adding(2, 2n)];
+  const { machine, alone } = survivor([record(1n)], entries, 2);
+  for (const entry of entries) machine.apply(entry, 0);
+  expect(machine.membership.records).toHaveLength(2);
+  expect(alone()).toMatchObject({ ok: true });
+});
+
 test("force-new-cluster leaves a sole member unchanged and refuses one without data or outside its cluster", () => {
   const already = survivor([record(1n)], [empty(1, 2)], 1).alone();
   expect(already).toMatchObject({

@@ -3,7 +3,10 @@ import { cleaningUp } from "../../sim/campaign/bugs/clean-ups.ts";
 
 test("a signal runs the clean-ups of unfinished work, the newest first, and then ends the process", async () => {
   const events: string[] = [];
-  vi.spyOn(process, "kill").mockImplementationOnce((_pid, signal) => events.push(String(signal)) > 0);
+  vi.spyOn(process, "kill").mockImplementationOnce((_pid, signal) => {
+    events.push(String(signal));
+    return true;
+  });
   const before = process.listeners("SIGTERM");
   const signal = async (): Promise<readonly string[]> => {
     for (const listener of process.listeners("SIGTERM")) if (!before.includes(listener)) listener("SIGTERM");
