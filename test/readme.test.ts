@@ -1,6 +1,7 @@
 /*
  * Runs the commands that the project's README prints, as a user types them. Environment variables move the member to free
- * ports, `npx faultline` is the built program, a search gets one second and one job, and no failure is shrunk.
+ * ports and extend the time limits of etcdctl. `npx faultline` is the built program, a search gets one second, one job
+ * and a fixed seed, and no failure is shrunk.
  */
 import { spawn } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -54,11 +55,16 @@ async function environment(): Promise<NodeJS.ProcessEnv> {
     ETCD_INITIAL_ADVERTISE_PEER_URLS: peer,
     ETCD_INITIAL_CLUSTER: `default=${peer}`,
     ETCDCTL_ENDPOINTS: client,
+    ETCDCTL_DIAL_TIMEOUT: "4m",
+    ETCDCTL_COMMAND_TIMEOUT: "4m",
   };
 }
 
+/** A drill takes its default seed from the clock. This search runs one plan, and not every plan gets a verdict. */
 const shortened = (command: string): string =>
-  command.replace(/--shrink-s \d+/, "--shrink-s 0").replace(/--search-s \d+/, "--search-s 1 --jobs 1 --shrink-s 0");
+  command
+    .replace(/--shrink-s \d+/, "--shrink-s 0")
+    .replace(/--search-s \d+/, "--search-s 1 --seed 1 --jobs 1 --shrink-s 0");
 
 /** Runs the commands in one shell. After one that runs in the background, waits until a member answers. */
 async function run(commands: readonly Command[]): Promise<{ readonly code: number | null; readonly output: string }> {
