@@ -39,7 +39,8 @@ test("without --checks, that finding is a warning, and the JSON has only the see
 });
 
 test("with --checks, a server that ends with exit code 0 after a fault has failed", async () => {
-  const options = [...aimed, "--checks", "all"];
+  // The lost key would fail the run first if the server needed longer than --recover-s for its exit.
+  const options = [...aimed, "--checks", "all", "--recover-s", "200"];
   const { code, stderr } = await start(options, [node, "register.mjs", "ends"], { FAULTLINE_SEED: "holder-cut-off" })
     .ended;
   expect(stderr).toMatch(/^instance 1 ended with exit code 0; .* give --restart/m);
@@ -56,7 +57,8 @@ test("a calm run that has missed the leased key of the seeds is repeated", async
 
 test("the set-up comes first, the faults wait for the restarted instances, and each has a port of its own", async () => {
   const options = [
-    ...["--members", "1", "--seed", "1", "--faults", "compactions", "--faults-s", "1", "--instances", "2"],
+    // The first fault of this seed is due after 13 ms, before the run first checks whether --faults-s has passed.
+    ...["--members", "1", "--seed", "6", "--faults", "compactions", "--faults-s", "1", "--instances", "2"],
     ...["--server", "--restart", "--free-ports", "http", "--report-all", "--json"],
     ...["--setup", "touch {dir}/set-up", "--beside", "touch {dir}/beside; sleep 600", "--during", "echo checked"],
     ...["--ready", `'${node}' -e 'fetch("http://127.0.0.1:{http-port}")' && echo ready`],
