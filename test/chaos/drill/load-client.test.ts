@@ -1,6 +1,7 @@
 /*
  * The lean client of drills, against our member and a stock etcd.
  */
+import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { LoadClient } from "../../../chaos/drill/load/load-client.ts";
 import { type WatchReply, watchIdOf } from "../../../core/index.ts";
@@ -9,6 +10,11 @@ import { valueOfBytes, valueOfSize } from "../../../scenarios/history/large-valu
 import { keyRangeOf, requestOf } from "../../../scenarios/session/convert.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
+
+/** SIGSTOP reaches one thread first. Until that thread gets a processor, the others can still answer calls. */
+const hasStopped = (pid: number | undefined): boolean =>
+  process.platform !== "linux" ||
+  readdirSync(`/proc/${pid}/task`).every((task) => readFileSync(`/proc/${pid}/task/${task}/stat`).includes(") T "));
 
 describe.each([
   { target: "faultline", tls: true },
@@ -61,6 +67,7 @@ describe.each([
       expect(pieces).toBeGreaterThan(replies.length);
 
       await member.pause();
+      await waitUntil(() => hasStopped(member.pid), "the stop of all threads");
       const read = requestOf({ op: "range", key: "k" });
       const waiting = client.call(read).result;
       expect(await client.call(read, { timeoutMs: 50 }).result).toMatchObject({ code: "DEADLINE_EXCEEDED" });
