@@ -253,7 +253,8 @@ test("a drill logs in, also after a restart, and runs the commands of a containe
     await expect(drill(planOf([], 1), targetOf(login))).rejects.toThrow("set user and password in");
   }
   const plan = planOf([{ fault: "kill", target: "n1", powerLoss: false }], 1_000);
-  const restarted = waitUntil(() => member.state === "down", "the kill").then(() => member.restart());
+  // After an earlier restart, the drill could miss the outage and take the kill for one without an effect.
+  const restarted = waitUntil(() => sent().includes("docker start db"), "the start").then(() => member.restart());
   const run = await drill(
     { ...plan, checks: ["linearizable", "watch"] },
     targetOf({ user: "root", password: "secret" }),
@@ -270,7 +271,7 @@ describe("a start that leaves its server in the background", () => {
     const folder = temporaryFolder();
     const start = `[ -e ${folder}/stop ] && exit; (while echo log >&2; do echo >>${folder}/beats; sleep 0.02; done) & echo $! >${folder}/pid${end}`;
     const nodes = [{ endpoint: "127.0.0.1:1", ...place }];
-    const text = JSON.stringify({ nodes, commands: { kill: ":", start }, "command-timeout": end === "" ? 240 : 1 });
+    const text = JSON.stringify({ nodes, commands: { kill: ":", start }, "command-timeout": 240 });
     const file = readNodesFile(write("background.json", text));
     const control = new NodeControl(file, folder);
     await control.make(file.nodes.map((node) => ({ node, damage: "kill" })));
@@ -281,7 +282,7 @@ describe("a start that leaves its server in the background", () => {
       process.kill(Number(readFileSync(join(folder, "pid"), "utf8")));
       writeFileSync(join(folder, "stop"), "");
     };
-    return { control, folder, expectServer };
+    return { control, folder, beats, expectServer };
   }
 
   test.each([{ container: "db" }, { ssh: "db" }])("has ended when it exits, on %j", async (place) => {
@@ -291,8 +292,16 @@ describe("a start that leaves its server in the background", () => {
   });
 
   test("keeps its server when it exceeds its time limit", async () => {
-    const { control, expectServer } = await killed({ container: "db" }, "; wait");
-    await expect(control.repair()).rejects.toThrow(/echo log.* did not end within 1 s/);
+    const { control, beats, expectServer } = await killed({ container: "db" }, "; wait");
+    // A short limit could end before the server starts, so the test ends the limit itself.
+    const limit = new AbortController();
+    const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValueOnce(limit.signal);
+    onTestFinished(() => timeout.mockRestore());
+    const repaired = control.repair();
+    await waitUntil(() => beats() > 0, "the start of the server");
+    expect(timeout).toHaveBeenCalledWith(240_000);
+    limit.abort();
+    await expect(repaired).rejects.toThrow(/echo log.* did not end within 240 s/);
     await expectServer();
     await control.close();
   });
