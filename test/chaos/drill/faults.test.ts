@@ -169,12 +169,10 @@ describe.skipIf(whyNotHere !== undefined)(`a sole stock etcd ${whyNotHere ?? ""}
     const server = stockEtcd.binary;
     writeFileSync(binary, `#!/bin/sh\nsetsid setpriv --pdeathsig KILL ${server} "$@" &\nwait\n`, { mode: 0o755 });
     const plan = drillPlanOf([at(200).pause("n1"), at(400).resume("all")], 500, 1);
-    const run = await atMachineSpeed(
-      plan,
-      (timed) => drill(timed, etcdTarget(binary)),
-      (it) => !madeIn(it).includes("pause"),
-    );
-    expect(run.checks.find(({ name }) => name === "faults")?.detail).toContain("pause had no effect on n1");
+    // One answer that takes 100 ms looks like an effect, and a slower plan does not extend that limit.
+    await expect
+      .poll(async () => (await drill(plan, etcdTarget(binary))).checks.find(({ name }) => name === "faults")?.detail)
+      .toContain("pause had no effect on n1");
   });
 });
 
@@ -207,10 +205,11 @@ test.skipIf(whyNoFuse !== undefined).each(["defragmentStarted", "renamed"] as co
     const plan = drillPlanOf(faults, 3_000, 1);
     // The log is truncated soon, so a start from an outdated backend fails.
     const config = { snapshotEntries: 5, snapshotCatchUpEntries: 0, segmentBytesMax: 1_024 };
-    const run = await atMachineSpeed(plan, (timed) => {
+    const withShortLog = (timed: Plan) => {
       const members = timed.members.map((member) => ({ ...member, config: { ...member.config, ...config } }));
       return drill({ ...timed, members }, ownTarget);
-    });
+    };
+    const run = await atMachineSpeed(plan, withShortLog, (it) => madeIn(it).includes("failFile"));
     expect(failedChecks(run)).toEqual([]);
     expect(madeIn(run)).toContain("failFile");
   },

@@ -20,7 +20,7 @@ import { at } from "../../../scenarios/plan/timeline.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { whyNoRedis } from "../../kit/redis.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
-import { drillPlanOf } from "./drill-plan.ts";
+import { atMachineSpeed, type Drilled, drillPlanOf } from "./drill-plan.ts";
 
 const facts: StoreFacts = {
   nodes: 3,
@@ -199,11 +199,14 @@ test("on an operator's nodes a drill starts nothing, keeps to a prefix, and remo
 
 test.skipIf(whyNoRedis() !== undefined)(`one Redis keeps each write across a crash ${whyNoRedis() ?? ""}`, async () => {
   const plan = drillPlanOf([at(500).powerLoss("leader"), at(600).restart("all")], 1_500);
-  const { code, stdout, stderr } = await drill("--plan plan.json --target redis --json", {
-    "plan.json": serialisePlan(plan),
+  const { code, stdout, stderr, checks } = await atMachineSpeed(plan, async (timed) => {
+    const printed = await drill("--plan plan.json --target redis --json", { "plan.json": serialisePlan(timed) });
+    expect(printed.stdout, printed.stderr).not.toBe("");
+    const { target, checks }: Drilled = JSON.parse(printed.stdout);
+    // A sole node always leads, so no fault in the history can lack its leader.
+    return { ...printed, target, checks, history: [] };
   });
   expect(code, stdout + stderr).toBe(0);
-  const { checks } = JSON.parse(stdout);
   expect(checks).toEqual(
     expect.arrayContaining(
       ["linearizable", "durable", "progress"].map((name) => expect.objectContaining({ name, verdict: "holds" })),
