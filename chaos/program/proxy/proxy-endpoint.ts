@@ -27,6 +27,7 @@ import { TlsMaterial } from "../../member/ports/tls-material.ts";
 import { callTargetOf } from "./call-target.ts";
 import type { Forwarding } from "./forward-http.ts";
 import { proxyHttp } from "./proxy-http.ts";
+import { resetSocket } from "./reset-socket.ts";
 import { Silence } from "./silence.ts";
 
 const host = "127.0.0.1";
@@ -125,7 +126,7 @@ export class ProxyEndpoint {
 
   #take(socket: Socket): boolean {
     if (this.#state !== "serving") {
-      socket.resetAndDestroy();
+      resetSocket(socket);
       return false;
     }
     this.#sockets.add(socket);
@@ -138,7 +139,7 @@ export class ProxyEndpoint {
       this.#broken.add(socket);
       // The calls of the connection end in its other listeners.
       socket.once("close", () => setImmediate(() => this.#broken.delete(socket)));
-      socket.resetAndDestroy();
+      resetSocket(socket);
     }
     this.#sockets.clear();
   }

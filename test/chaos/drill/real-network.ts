@@ -9,6 +9,7 @@ import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork, type PeerNetworkOptions } from "../../../chaos/member/network.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
+import { resetSocket } from "../../../chaos/program/proxy/reset-socket.ts";
 import {
   clusterIdOf,
   decodePeerMessage,
@@ -128,7 +129,7 @@ class OneWayProxy {
     this.reset();
   }
   reset(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy();
+    for (const socket of this.#sockets) resetSocket(socket);
   }
   close(): void {
     this.#server?.close();
