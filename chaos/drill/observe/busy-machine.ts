@@ -51,7 +51,11 @@ export function excuseMissedLimits(
   const checks = all.map((check): CheckResult => {
     const problem = check.verdict === "holds" ? undefined : problemOf(check.name, run);
     // A slow run can miss its situations. A fault that is skipped or a budget that ends has another cause.
-    if (check.verdict === "unknown") reasons.push(check.name === "situations" ? problem : undefined);
+    if (check.verdict === "unknown") {
+      const reason = check.name === "situations" ? problem : undefined;
+      reasons.push(reason);
+      return reason === undefined ? check : { ...check, detail: `${check.detail}; ${reason}` };
+    }
     const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
     if (check.verdict !== "violated" || problem === undefined || proven.length === check.violations.length)
       return check;

@@ -91,6 +91,12 @@ test("a busy machine is blamed only if it explains every undecided check, and af
   expect(excuse([late, skipped]).tooBusy).toBeUndefined();
 });
 
+test("a run that missed its situations on a busy machine says so", () => {
+  const { checks, tooBusy } = excuse([unknownResult("situations", 0, "no leader was elected")]);
+  expect(checks[0]?.detail).toBe(`no leader was elected; ${tooBusy}`);
+  expect(tooBusy).toContain("too busy");
+});
+
 const probe = new LostTime();
 probe.observe(() => []);
 probe.close();
