@@ -173,11 +173,13 @@ export class ExerciseRun {
   #phaseOf(kind: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, end: AbortSignal): Phase {
     const { plan, cluster, signal } = this.#options;
     const { during, after } = plan.exercises;
+    // The flag can also come from the user, in a plan without the exercise v2.
+    const hasV2Flag = plan.members[0]?.flags?.some((flag) => /^--enable-v2(?:=true)?$/.test(flag)) === true;
     const phase: Phase = {
       ...kind,
       config: { ...defaultMemberConfig, ...plan.members[0]?.config },
       isOwn: cluster.isOwn,
-      hasV2: [...during, ...after].includes("v2"),
+      hasV2: [...during, ...after].includes("v2") || (cluster.isOwn && hasV2Flag),
       signal: AbortSignal.any([signal, end, this.#closing.signal]),
       disturb: () => this.#disturb(phase),
       keep: (fact) => void this.#facts.push(fact),

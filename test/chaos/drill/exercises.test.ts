@@ -82,6 +82,11 @@ test("exercises include a learner that was promoted automatically, and now leads
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
+test("the metrics of a member are right if the user has enabled API v2", async () => {
+  const members = drillPlanOf([], 0, 1).members.map((member) => ({ ...member, flags: ["--enable-v2=true"] }));
+  expect(await exercised({ after: ["monitoring"] }, 1, { members })).toMatchObject({ verdict: "holds" });
+});
+
 test("exercises hold over TLS, and ignore the proxy of the environment", async () => {
   const proxy = createServer((socket) => socket.destroy());
   await once(proxy.listen(0, "127.0.0.1"), "listening");
