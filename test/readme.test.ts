@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { freePorts } from "../chaos/cluster/link/free-ports.ts";
-import { saysBusy } from "./chaos/drill/drill-plan.ts";
+import { failedChecks, runIn, saysBusy } from "./chaos/drill/drill-plan.ts";
 import { builtProgram } from "./kit/build.ts";
 import { whyNoEtcdctl } from "./kit/real-members.ts";
 import { whyNoRedis } from "./kit/redis.ts";
@@ -79,14 +79,10 @@ async function run(commands: readonly Command[]): Promise<{ readonly code: numbe
   return { code, output };
 }
 
-/** Whether the only failed check is the one that the README announces for etcd 3.4. It depends on timing. */
-function showsEarlyProgressOfEtcd(output: string): boolean {
-  const failed = output.match(/^ {2}(?:violated|unknown) .*$/gm) ?? [];
-  return (
-    /^violated \S+ seed \d+ on etcd:/m.test(output) &&
-    failed.length > 0 &&
-    failed.every((line) => /^ {2}violated watch: .* progress notification /.test(line))
-  );
+/** Whether a drill has failed only at known bugs of etcd 3.4, as the README announces. They depend on timing. */
+function showsKnownBugsOfEtcd(output: string): boolean {
+  const path = /^violated \S+ seed \d+ on etcd:.*^ {2}report +(\S+)\/report\.html$/ms.exec(output)?.[1];
+  return path !== undefined && failedChecks(runIn(join(folder, path))).length === 0;
 }
 
 function exitCodesOf(command: string, output: string): readonly number[] {
@@ -94,7 +90,7 @@ function exitCodesOf(command: string, output: string): readonly number[] {
   if (saysBusy(output) && !/^ *(?:\d+ s +)?violated /m.test(output)) return [0, 3];
   // A search may find any of etcd's released bugs.
   if (/--search-s .*--target etcd/.test(command)) return [0, 1];
-  return [showsEarlyProgressOfEtcd(output) ? 1 : 0];
+  return [showsKnownBugsOfEtcd(output) ? 1 : 0];
 }
 
 /** Each command gets its own shell, except those that follow a command in the background. */

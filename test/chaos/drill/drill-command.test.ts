@@ -18,7 +18,6 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { run as runHere } from "../../../chaos/drill/commands/drill-command.ts";
 import type { FaultRow } from "../../../reports/explain/verdict.ts";
-import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { builtProgram } from "../../kit/build.ts";
@@ -26,7 +25,7 @@ import { printedBy } from "../../kit/printed.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
 import { whyNoFuse } from "./disk/why.ts";
-import { atMachineSpeed, type Drilled, drillPlanOf, failedChecks, hasNewLeader, leadersOf } from "./drill-plan.ts";
+import { atMachineSpeed, drillPlanOf, failedChecks, hasNewLeader, leadersOf, runIn } from "./drill-plan.ts";
 import { unshared, whyNoNamespaces } from "./namespaces/why.ts";
 
 let directory: string;
@@ -76,13 +75,6 @@ const endlessPlan = (): string => planFile(drillPlanOf([], 240_000, 1));
 function isRecorded(runDirectory: string, text: string): boolean {
   const history = join(runDirectory, "history.jsonl");
   return existsSync(history) && readFileSync(history, "utf8").includes(text);
-}
-
-/** Reads a run directory. The history is empty if the cluster did not start. */
-function runIn(path: string): Drilled {
-  const lines = readFileSync(join(path, "history.jsonl"), "utf8").match(/^.+$/gm) ?? [];
-  const { target, checks }: Drilled = JSON.parse(readFileSync(join(path, "verdict.json"), "utf8"));
-  return { target, checks, history: lines.map((line): HistoryEvent => JSON.parse(line)) };
 }
 
 /** Processes with this test's directory and that text in their command line. */

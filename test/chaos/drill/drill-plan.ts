@@ -2,6 +2,8 @@
  * Short plans for drills: the standard workload with fast elections and the faults of one test.
  */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { ClusterError } from "../../../chaos/cluster/cluster-error.ts";
 import { ownProgram } from "../../../chaos/cluster/own-program.ts";
 import { etcdAt } from "../../../chaos/cluster/stock-etcd.ts";
@@ -9,6 +11,7 @@ import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
 import steady from "../../../scenarios/catalog/steady.ts";
 import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
+import { watchCircumstanceOf } from "../../../scenarios/findings/circumstances.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -35,10 +38,20 @@ export interface Drilled {
   readonly checks: readonly Pick<CheckResult, "name" | "verdict" | "detail" | "violations">[];
 }
 
+/** Reads a run directory. The history is empty if the cluster did not start. */
+export function runIn(path: string): Drilled {
+  const lines = readFileSync(join(path, "history.jsonl"), "utf8").match(/^.+$/gm) ?? [];
+  const { target, checks }: Drilled = JSON.parse(readFileSync(join(path, "verdict.json"), "utf8"));
+  return { target, checks, history: lines.map((line): HistoryEvent => JSON.parse(line)) };
+}
+
 /** The rules that etcd 3.4 is known to break. */
-function isKnownOfEtcd({ rule, text }: Violation, run: Drilled): boolean {
+function isKnownOfEtcd(violation: Violation, run: Drilled): boolean {
+  const { rule, text } = violation;
   // It notifies watches of progress before they have the events (etcd#15220), or before their start (etcd#20221).
   if (["watch-after-progress", "watch-progress-back", "watch-progress-early"].includes(rule)) return true;
+  // A compaction removes the deletes of its own revision, so a watch from that revision lacks them (etcd#18089).
+  if (watchCircumstanceOf(run, violation).startsWith("of a delete at the compaction revision")) return true;
   if (rule === "watch-gap") return text.includes("but received a progress notification");
   // A deposed leader still renews and revokes leases, and reports 2^63 ns as their remaining time.
   const hadFault = run.history.some((event) => event.type === "fault" && !event.fault.startsWith("heal"));
