@@ -70,6 +70,10 @@ export function removeBlob(path: string): void {
 
 /** @throws UsageError when the file is missing or is not the result of a shard */
 export function readBlob(path: string): ShardBlob {
+  if (!existsSync(path))
+    throw new UsageError(
+      `${path} does not exist; give the files that sim or drill wrote with --shard, or their directory`,
+    );
   let blob: Partial<ShardBlob> | null;
   try {
     blob = readJsonFile(path) as Partial<ShardBlob> | null;

@@ -78,7 +78,7 @@ test("the result of a shard is read as it was written, and other files are refus
     expect(readBlob(path).isSearch, "version 1 has no field for a search").toBe(true);
     writeFileSync(path, "{}");
     expect(() => readBlob(path)).toThrow(/not the result of a shard/);
-    expect(() => readBlob(join(directory, "absent.json"))).toThrow(/absent\.json/);
+    expect(() => readBlob(join(directory, "absent.json"))).toThrow(/absent\.json does not exist/);
   } finally {
     rmSync(directory, { recursive: true });
   }
