@@ -135,6 +135,10 @@ const config = objectOf(
 const reservedFlag =
   /^--(name|data-dir|wal-dir|config-file|logger|log-outputs|initial-cluster.*|.*(listen|advertise)-(client|peer)-urls)(=|$)/;
 
+/** Whether these flags of a member enable API v2. */
+export const enablesV2 = (flags: readonly string[] = []): boolean =>
+  flags.some((flag) => /^--enable-v2(?:=true)?$/.test(flag));
+
 /** A further flag of a member's process. */
 export const memberFlag: Shape<string> = (value, place) => {
   if (typeof value !== "string" || !/^--[a-z][a-z0-9-]*(=|$)/.test(value))

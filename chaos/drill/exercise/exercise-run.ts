@@ -14,6 +14,7 @@ import { type CheckResult, resultOf, type Violation } from "../../../scenarios/c
 import { withoutValues } from "../../../scenarios/findings/circumstances.ts";
 import { type ExerciseName, exercises, type PlannedExercises } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { enablesV2 } from "../../../scenarios/plan/plan-shape.ts";
 import { someOf, withProbability } from "../../../scenarios/random-values.ts";
 import { administration, disarmAlarms } from "./administration.ts";
 import { backups, download } from "./backups.ts";
@@ -137,7 +138,7 @@ export class ExerciseRun {
     await this.#mustSucceed("state", async (story) => void (await defragmentAll(story)), phase, 1);
     await Promise.all(after.filter((name) => !inTurn.includes(name)).map(tell));
     await Promise.all(this.#running);
-    // A learner that has caught up only after the faults may be promoted this late.
+    // A learner that caught up after the faults may have been promoted during the exercises.
     await cluster.notePromotions();
     for (const name of inTurn.filter((each) => after.includes(each))) await tell(name);
     await verifyFacts();
@@ -173,13 +174,12 @@ export class ExerciseRun {
   #phaseOf(kind: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, end: AbortSignal): Phase {
     const { plan, cluster, signal } = this.#options;
     const { during, after } = plan.exercises;
-    // The flag can also come from the user, in a plan without the exercise v2.
-    const hasV2Flag = plan.members[0]?.flags?.some((flag) => /^--enable-v2(?:=true)?$/.test(flag)) === true;
     const phase: Phase = {
       ...kind,
       config: { ...defaultMemberConfig, ...plan.members[0]?.config },
       isOwn: cluster.isOwn,
-      hasV2: [...during, ...after].includes("v2") || (cluster.isOwn && hasV2Flag),
+      // The user can also enable API v2 in a plan without that exercise.
+      hasV2: [...during, ...after].includes("v2") || (cluster.isOwn && enablesV2(plan.members[0]?.flags)),
       signal: AbortSignal.any([signal, end, this.#closing.signal]),
       disturb: () => this.#disturb(phase),
       keep: (fact) => void this.#facts.push(fact),

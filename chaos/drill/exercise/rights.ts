@@ -55,7 +55,7 @@ export async function withAuthentication(story: Story, work: () => Promise<void>
     await expectHealthy(story);
   } catch (error) {
     const isWrongAnswer = error instanceof Mismatch || error instanceof Mismatches;
-    // A wrong answer need not repeat in the next attempt, so a failed call must not take its place.
+    // Report a wrong answer even if the clean-up fails, because the next attempt may not repeat that answer.
     await disableAuthentication(story).catch((later: unknown) => {
       if (!(isWrongAnswer && later instanceof Unsettled)) throw later;
     });

@@ -57,8 +57,7 @@ export function excuseMissedLimits(
       return reason === undefined ? check : { ...check, detail: `${check.detail}; ${reason}` };
     }
     const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
-    if (check.verdict !== "violated" || problem === undefined || proven.length === check.violations.length)
-      return check;
+    if (problem === undefined || proven.length === check.violations.length) return check;
     if (proven[0] !== undefined) return { ...check, detail: proven[0].text, violations: proven };
     reasons.push(problem);
     return { ...check, verdict: "unknown", detail: `${check.detail}; ${problem}` };

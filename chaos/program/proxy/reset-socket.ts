@@ -4,7 +4,7 @@
 import type { Socket } from "node:net";
 
 /**
- * Resets the connection, or closes it if this side has ended it already. libuv refuses to reset a socket while it shuts
+ * Resets the connection, or closes it if this side has ended it already. libuv refuses to reset a socket that is shutting
  * down. Node then never closes that socket, and its process loops for ever when it exits.
  */
 export function resetSocket(socket: Socket): void {

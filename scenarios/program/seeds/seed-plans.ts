@@ -4,6 +4,7 @@
 
 import type { Random } from "../../../core/index.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../../plan/plan.ts";
+import { enablesV2 } from "../../plan/plan-shape.ts";
 import { oneOf } from "../../random-values.ts";
 import { isMemberFault, type ProgramFault } from "../faults.ts";
 import { storeCheckNames } from "../program-checks.ts";
@@ -75,8 +76,8 @@ function positionsOf(some: readonly ProgramFault[], all: readonly ProgramFault[]
 }
 
 /** The history lacks the writes of API v2, and most checks need all writes of keys. */
-export const hidesWrites = ({ keepsV2InKeys, memberFlags = [] }: PlanSettings): boolean =>
-  keepsV2InKeys && memberFlags.some((flag) => /^--enable-v2(?:=true)?$/.test(flag));
+export const hidesWrites = ({ keepsV2InKeys, memberFlags }: PlanSettings): boolean =>
+  keepsV2InKeys && enablesV2(memberFlags);
 
 /** Links lose nothing, so only the listed faults can explain a failure. */
 export function planOf(settings: PlanSettings, seed: number, faults: readonly ProgramFault[]): Plan {

@@ -1,5 +1,5 @@
 /*
- * Removes planted copies and ends their commands, also when a signal ends this process without its `finally` blocks.
+ * Removes planted copies and ends their commands. This also happens at a signal, which skips all `finally` blocks.
  */
 
 const cleanUps = new Set<() => void>();

@@ -253,7 +253,7 @@ test("a drill logs in, also after a restart, and runs the commands of a containe
     await expect(drill(planOf([], 1), targetOf(login))).rejects.toThrow("set user and password in");
   }
   const plan = planOf([{ fault: "kill", target: "n1", powerLoss: false }], 1_000);
-  // After an earlier restart, the drill could miss the outage and take the kill for one without an effect.
+  // If the member restarted sooner, the drill could miss the outage and report that the kill had no effect.
   const restarted = waitUntil(() => sent().includes("docker start db"), "the start").then(() => member.restart());
   const run = await drill(
     { ...plan, checks: ["linearizable", "watch"] },

@@ -203,7 +203,7 @@ test.skipIf(whyNoRedis() !== undefined)(`one Redis keeps each write across a cra
     const printed = await drill("--plan plan.json --target redis --json", { "plan.json": serialisePlan(timed) });
     expect(printed.stdout, printed.stderr).not.toBe("");
     const { target, checks }: Drilled = JSON.parse(printed.stdout);
-    // A sole node always leads, so no fault in the history can lack its leader.
+    // The history would only show faults that found no leader, and a sole node always leads.
     return { ...printed, target, checks, history: [] };
   });
   expect(code, stdout + stderr).toBe(0);
