@@ -1,6 +1,6 @@
 /*
  * `faultline drill` as users and scripts run it: bad input, machines without the needed privileges, interrupted drills,
- * and what remains afterwards. The plans are short; `drill.test.ts` tests the behaviour of the members.
+ * and what remains afterwards. The plans are short; `drill.long.test.ts` tests the behaviour of the members.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import {

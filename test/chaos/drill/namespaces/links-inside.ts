@@ -1,5 +1,5 @@
 /*
- * Runs inside network namespaces, started by `namespace-links.test.ts`: three members that echo, and what each receives
+ * Runs inside network namespaces, started by `namespace-links.real.test.ts`: three members that echo, and what each receives
  * while links are broken. Prints one JSON object with the observation after each step.
  */
 
