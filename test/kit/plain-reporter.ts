@@ -1,8 +1,10 @@
 /*
- * Prints each skipped test, and a last line for CI with the numbers of passed, failed and skipped tests. With `-t` it
- * does not print the skipped tests, because those are all tests with other names.
+ * Prints each skipped test, the slowest files, and a last line for CI with the numbers of passed, failed and skipped tests.
+ * With `-t` it does not print the skipped tests, because those are all tests with other names.
  */
 import type { Reporter, TestModule, Vitest } from "vitest/node";
+
+const slowestCount = 10;
 
 export default class PlainReporter implements Reporter {
   #vitest: Vitest | undefined;
@@ -11,21 +13,35 @@ export default class PlainReporter implements Reporter {
     this.#vitest = vitest;
   }
 
-  onTestRunEnd(modules: readonly TestModule[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     const isFiltered = this.#vitest?.getGlobalTestNamePattern() !== undefined;
-    const counts = { passed: 0, failed: 0, skipped: 0 };
-    for (const module of modules) {
-      // A file that fails to load has no tests, but counts as one failure.
-      if (module.state() === "failed" && [...module.children.allTests()].length === 0) counts.failed += 1;
-      for (const test of module.children.allTests()) {
-        const { state } = test.result();
-        if (state === "passed" || state === "failed") counts[state] += 1;
-        else {
-          counts.skipped += 1;
-          if (!isFiltered) process.stdout.write(`skipped: ${module.relativeModuleId} > ${test.fullName}\n`);
-        }
-      }
-    }
-    process.stdout.write(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped\n`);
+    const tests = modules.flatMap((module) => [...module.children.allTests()]);
+    const passed = tests.filter((test) => test.result().state === "passed");
+    const failed = tests.filter((test) => test.result().state === "failed");
+    const skipped = tests.filter((test) => ["skipped", "pending"].includes(test.result().state));
+    const failures = failed.length + modules.filter(hasFailedOutsideTests).length + unhandledErrors.length;
+    const lines = [
+      ...(isFiltered ? [] : skipped.map((test) => `skipped: ${test.module.relativeModuleId} > ${test.fullName}`)),
+      ...(modules.length > 1 ? slowestLines(modules) : []),
+      `${passed.length} passed, ${failures} failed, ${skipped.length} skipped`,
+    ];
+    process.stdout.write(`${lines.join("\n")}\n`);
   }
+}
+
+/** A file that does not load, or whose `beforeAll` or `afterAll` throws, has no failed test. */
+const hasFailedOutsideTests = (module: TestModule): boolean =>
+  module.state() === "failed" && [...module.children.allTests("failed")].length === 0;
+
+function slowestLines(modules: readonly TestModule[]): string[] {
+  const files = modules.map((module) => {
+    const { setupDuration, collectDuration, duration } = module.diagnostic();
+    return { path: module.relativeModuleId, seconds: (setupDuration + collectDuration + duration) / 1_000 };
+  });
+  const totalSeconds = files.reduce((sum, { seconds }) => sum + seconds, 0);
+  const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, slowestCount);
+  return [
+    `The slowest of ${files.length} files, which took ${totalSeconds.toFixed(0)} s in all:`,
+    ...slowest.map(({ path, seconds }) => `${seconds.toFixed(1).padStart(8)} s  ${path}`),
+  ];
 }

@@ -4,9 +4,10 @@
 import fc from "fast-check";
 import { afterAll, expect, vi } from "vitest";
 import { usePartOfPorts } from "../../chaos/cluster/link/free-ports.ts";
+import { workersMax } from "./workers.ts";
 
 // The id of the parent separates test runs on the same machine.
-usePartOfPorts({ part: process.ppid + Number(process.env["VITEST_POOL_ID"]), parts: 8 });
+usePartOfPorts({ part: process.ppid + Number(process.env["VITEST_POOL_ID"]), parts: workersMax });
 
 // A commit passes or fails in the same way on every run. FAULTLINE_PROPERTY_SEED tries other values.
 const propertySeed = process.env["FAULTLINE_PROPERTY_SEED"] ?? "1";
