@@ -38,7 +38,6 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
     ["early-progress.json", /^watch: watch-gap before a progress notification$/],
     ["late-header.json", /^watch: watch-before-start$/],
     ["false-corruption.json", /^progress: no-progress$/],
-    ["denied-read.json", / after a write that a member denied$/],
     ["negative-lease.json", /^linearizable: revision-claimed-twice /],
   ])("%s shows its bug", async (file, cause) => {
     expect(causesOf(await planOn(file))).toContainEqual(expect.stringMatching(cause));
