@@ -55,8 +55,8 @@ const notAsked: { readonly [verb: string]: string } = {
   "completion powershell": "prints etcdctl's own text",
   "completion zsh": "prints etcdctl's own text",
   migrate: "reads the files of an etcd 2 that is down",
-  "check perf": "takes a minute by itself: load-check.test.ts",
-  "check datascale": "prints what the machine makes of it: load-check.test.ts",
+  "check perf": "takes a minute by itself: load-check.long.test.ts",
+  "check datascale": "prints what the machine makes of it: load-check.long.test.ts",
 };
 
 const scripts: { readonly [what: string]: readonly Line[] } = {
