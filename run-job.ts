@@ -22,6 +22,7 @@ import { unfilledPlaceholder } from "./chaos/program/processes/launch.ts";
 import { realWorld } from "./chaos/program/real-world.ts";
 import { RunPool } from "./chaos/program/run-pool.ts";
 import { realRunner } from "./chaos/program/trial-runner.ts";
+import { UncaughtErrors } from "./chaos/program/uncaught.ts";
 import { TrialThreads } from "./chaos/program/virtual/threads.ts";
 import { runVerb } from "./reports/cli/command.ts";
 import { applyNoShrink } from "./reports/cli/flags.ts";
@@ -60,6 +61,7 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     throw new UsageError(`--jobs ${flags.jobs}: each run has a cluster of its own; give at most ${jobsMax}`);
   requireWritableDirectory("--out", flags.out);
   const interruption = new Interruption();
+  const uncaught = new UncaughtErrors();
   const supervisor = new Supervisor();
   let threads: TrialThreads<Packages> | undefined;
   try {
@@ -70,7 +72,7 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     // In a script for an earlier release, such a word is plain text.
     const unfilled = (flags.checks ?? flags.freePorts ?? flags.ready) && unfilledPlaceholder(job);
     if (unfilled) throw new UsageError(unfilled);
-    const { signal } = interruption;
+    const signal = AbortSignal.any([interruption.signal, uncaught.signal]);
     const settings = settingsOfFlags(flags, options, signal);
     if (main === undefined) {
       const runner = realRunner(await realWorld(settings), settings.randomOf);
@@ -85,6 +87,7 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     return await runCampaign(job, flags, { printer, scratch, signal, ...world });
   } catch (error) {
     if (interruption.signal.aborted) return exitCodes.interrupted;
+    uncaught.signal.throwIfAborted();
     if (error instanceof MisuseError) throw new UsageError(error.message);
     if (!(error instanceof ClusterError) || error.name === "OptionError") throw error;
     process.stderr.write(`faultline: ${error.message}\n`);
@@ -92,6 +95,7 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
   } finally {
     await threads?.close();
     await supervisor.close();
+    uncaught.close();
     interruption.close();
   }
 }

@@ -11,6 +11,7 @@ export { at } from "./scenarios/plan/timeline.ts";
 export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/program/faults.ts";
 export { MisuseError } from "./scenarios/program/misuse.ts";
 export type { ProgramRule } from "./scenarios/program/rules/concern.ts";
+export { HostError } from "./scenarios/program/run-errors.ts";
 export type { ProgramFaultKind } from "./scenarios/program/seeds/program-faults.ts";
 export type { User, Users } from "./scenarios/program/users.ts";
 export type { ClientOptions } from "./sim/program/client/channel.ts";
@@ -68,6 +69,7 @@ let loading: Promise<typeof simulate> | undefined;
  * @returns the runs, in the order of their seeds
  * @throws SimulationFailure when the program throws, or an invariant or a check does not hold in a seed
  * @throws MisuseError when the options are wrong, or when the program leaves virtual time even without faults
+ * @throws HostError when the simulator cannot run a Go package, for example for lack of memory
  */
 export async function simulate<Result, Fixture = unknown>(
   options: SimulateOptions<Fixture>,

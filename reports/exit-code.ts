@@ -22,7 +22,8 @@ export function exitCodeOf(error: unknown): number {
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.usage;
   }
-  process.stderr.write(`faultline: ${nativeLibraryProblem(error) ?? `internal error\n${stackOf(error)}`}\n`);
+  const explained = error instanceof Error && error.name === "HostError" ? error.message : nativeLibraryProblem(error);
+  process.stderr.write(`faultline: ${explained ?? `internal error\n${stackOf(error)}`}\n`);
   return exitCodes.broken;
 }
 

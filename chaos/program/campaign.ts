@@ -13,7 +13,7 @@ import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { Aim, Lessons } from "../../scenarios/program/aim/lessons.ts";
 import type { SituationResult } from "../../scenarios/program/aim/situation-maker.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
-import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
 import {
   type AimedRunName,
   aimedSeed,
@@ -23,6 +23,7 @@ import {
 } from "../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { Use } from "../../scenarios/program/rules/activity.ts";
+import { CommandFailed, HostError, MembersFailed } from "../../scenarios/program/run-errors.ts";
 import type { Observation, ObserverSettings, Purpose } from "../../scenarios/program/run-observer.ts";
 import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import { shrinkRealRun } from "../../scenarios/program/shrink-real-run.ts";
@@ -36,7 +37,7 @@ import {
 } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
-import { CommandFailed, type Job } from "./processes/job.ts";
+import type { Job } from "./processes/job.ts";
 import { discardLogs } from "./real-world.ts";
 import type { PooledRun, RunPool } from "./run-pool.ts";
 import type { TrialRunner } from "./trial-runner.ts";
@@ -138,7 +139,7 @@ export class Campaign {
     try {
       await pool.all(await this.#aimedRuns(), { mayOverlap: true });
     } catch (error) {
-      if (!(error instanceof ClusterError)) throw error;
+      if (!(error instanceof ClusterError || error instanceof HostError)) throw error;
       onNote(`the runs with aimed faults ended early: ${error.message}`);
     }
   }
@@ -201,25 +202,26 @@ export class Campaign {
   }
 
   async #shrink(first: Failure): Promise<Failure> {
-    const { onShrinking, shrinkMs, signal } = this.#options;
+    const { onShrinking, onNote, shrinkMs, signal } = this.#options;
     onShrinking(first);
     const endMs = performance.now() + shrinkMs;
     let smallest = first;
     for (const attempt of shrinkRealRun(new SmallestPlan(first.faults))) {
       if (performance.now() >= endMs || signal.aborted) break;
-      // After Ctrl-C, the failure that is known by then still gets its report.
+      // After Ctrl-C or an error, the failure that is known by then still gets its report.
       const trial = await this.#runTrial(first.run.seed, attempt.plan, { type: "seed" }, signal).catch(
         (error: unknown) => {
-          if (!signal.aborted) throw error;
+          if (!signal.aborted) onNote(`shrinking ended early: ${messageOf(error)}`);
         },
       );
-      const again = trial?.failure;
+      if (trial === undefined) break;
+      const again = trial.failure;
       if (hasSameCause(first, again)) {
         discardLogs(smallest.run);
         smallest = again;
         attempt.plan = again.faults;
         attempt.fails = true;
-      } else if (trial) discardLogs(trial.run);
+      } else discardLogs(trial.run);
     }
     return smallest;
   }
@@ -238,16 +240,22 @@ export class Campaign {
     const { shares, faultsMet, ...done } = await runner(request, signal);
     const { run } = done;
     pool.learn(shares);
-    const error = "error" in done.outcome ? done.outcome.error : undefined;
-    // A failure of Faultline or of the machine says nothing about the program.
-    if (signal.aborted || error instanceof ClusterError) {
+    const { outcome } = done;
+    if (signal.aborted || ("error" in outcome && !isAboutTheRun(outcome.error))) {
       discardLogs(run);
-      throw signal.aborted ? signal.reason : error;
+      signal.throwIfAborted();
+      if ("error" in outcome) throw outcome.error;
     }
     const judged = judgeTrial({ ...done, run: { ...run, plan: planOf(plans, seed, done.faults) } }, checks, describe);
     return { ...judged, observation: done.observation, faults: done.made.length, metFaults: faultsMet > 0 };
   }
 }
+
+/** Any other error is a failure of Faultline, of the machine or of the command line, and never a violation. */
+const isAboutTheRun = (error: unknown): boolean =>
+  error instanceof CommandFailed ||
+  error instanceof MembersFailed ||
+  (error instanceof MisuseError && !(error instanceof PlanError));
 
 function describe(error: unknown): ErrorDescription {
   const text = messageOf(error);

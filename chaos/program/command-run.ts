@@ -14,13 +14,14 @@ import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
 import { Operator } from "../../scenarios/program/operator.ts";
 import { operatorCaller } from "../../scenarios/program/program-failure.ts";
+import { CommandFailed, MembersFailed } from "../../scenarios/program/run-errors.ts";
 import { type ObserverSettings, type Purpose, RunObserver } from "../../scenarios/program/run-observer.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { requestsFor } from "../cluster/users.ts";
 import { type CommandCluster, Commands } from "./processes/commands.ts";
-import { CommandFailed, type Job } from "./processes/job.ts";
+import type { Job } from "./processes/job.ts";
 import type { Launched, Launcher } from "./processes/launcher.ts";
 import { changedHere } from "./processes/shared-resources.ts";
 import { Waits } from "./waits.ts";
@@ -166,7 +167,8 @@ export class CommandRun {
     await endChecks?.();
     await Promise.all(companions.map((companion) => companion.close("SIGTERM")));
     if (then === undefined) return;
-    if (!(await this.#untilServing())) throw new Error(`the healed cluster did not serve ${within(this.#job.waitMs)}`);
+    if (!(await this.#untilServing()))
+      throw new MembersFailed(`the healed cluster did not serve ${within(this.#job.waitMs)}`);
     await this.#untilExited("then", await this.#commands.startHelper("then", then));
   }
 

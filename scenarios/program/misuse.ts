@@ -7,5 +7,5 @@ export class MisuseError extends Error {
   override readonly name = "MisuseError";
 }
 
-/** A fault names a client or process that does not exist. No seed can make that right. */
+/** A fault names a client or process that does not exist, or a command cannot be run. No seed can make that right. */
 export class PlanError extends MisuseError {}

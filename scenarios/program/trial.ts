@@ -9,6 +9,7 @@ import type { ProgramFault } from "./faults.ts";
 import { type AimedRunName, allSituations, type ProgramChecks } from "./program-checks.ts";
 import { type ProgramFailure, programCheck } from "./program-failure.ts";
 import { type Concern, programRules } from "./rules/concern.ts";
+import { MembersFailed } from "./run-errors.ts";
 import type { Observation } from "./run-observer.ts";
 
 export type ProgramOutcome<Result> = { readonly result: Result } | { readonly error: unknown };
@@ -62,10 +63,11 @@ export function judgeTrial(
   describe: (error: unknown) => ErrorDescription,
 ): JudgedTrial {
   const { findings, suspicions, situation } = observation;
-  const run = withChecks(
-    whole,
-    whole.checks.filter(({ name }) => !ignored.includes(name)),
-  );
+  const stopped = "error" in outcome && outcome.error instanceof MembersFailed ? outcome.error : undefined;
+  const run = withChecks(whole, [
+    ...whole.checks.filter(({ name }) => !ignored.includes(name)),
+    ...(stopped === undefined ? [] : [unknownResult("program-complete", 0, stopped.message)]),
+  ]);
   const ofProgram = (described: ErrorDescription, cause: unknown, concern: Concern | undefined): Failure => {
     const [detail = ""] = described.text.split("\n");
     const violations = [{ ...described, calls: [], watches: [] }];
@@ -88,7 +90,7 @@ export function judgeTrial(
   };
   const broken = findings.find(({ rule }) => enforced.includes(rule));
   const failure =
-    "error" in outcome
+    "error" in outcome && stopped === undefined
       ? ofProgram(describe(outcome.error), outcome.error, findings[0] ?? suspicions.find(isTelling))
       : (ofStore(run) ?? (broken && ofRule(broken)));
   if (failure !== undefined) return { run: failure.run, failure, warnings: [] };

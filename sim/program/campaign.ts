@@ -21,6 +21,7 @@ import {
   wantedAims,
 } from "../../scenarios/program/program-checks.ts";
 import { type ProgramFailure, seedVariable } from "../../scenarios/program/program-failure.ts";
+import { HostError } from "../../scenarios/program/run-errors.ts";
 import type { Purpose } from "../../scenarios/program/run-observer.ts";
 import { basicFaultKinds, programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
 import {
@@ -224,6 +225,7 @@ export class Campaign<Result> {
       await compilePackage(done.outcome.error.path, signal);
       return this.#runTrial(seed, faults, purpose);
     }
+    if ("error" in done.outcome && done.outcome.error instanceof HostError) throw done.outcome.error;
     const run = { ...done.run, plan: planOf(this.#settings, seed, done.faults) };
     return { ...done, ...judgeTrial({ ...done, run }, checks, describeThrown) };
   }

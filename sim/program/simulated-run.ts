@@ -3,6 +3,7 @@
  * moves only while the program waits for a timer or a reply.
  */
 
+import { MembersFailed } from "../../scenarios/program/run-errors.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { processView } from "./process/incarnation.ts";
@@ -53,7 +54,7 @@ function advance(stage: Stage, time: VirtualTime, fail: (error: unknown) => void
   const timerUs = time.nextTimerMs * 1_000;
   let deliver: (() => void) | undefined;
   while (deliver === undefined && cluster.problem === undefined && stage.nextUs < timerUs) deliver = stage.step();
-  if (cluster.problem !== undefined) fail(new Error(`the simulated cluster failed: ${cluster.problem}`));
+  if (cluster.problem !== undefined) fail(new MembersFailed(`the simulated cluster failed: ${cluster.problem}`));
   else if (deliver === undefined) {
     stage.moveTo(timerUs);
     time.runNextTimer();

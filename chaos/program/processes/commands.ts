@@ -9,12 +9,13 @@ import { ClientNetwork } from "../../../scenarios/program/calls/client-network.t
 import { recording } from "../../../scenarios/program/calls/recording.ts";
 import type { Status, Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandOutput } from "../../../scenarios/program/command-output.ts";
-import { MisuseError } from "../../../scenarios/program/misuse.ts";
+import { MisuseError, PlanError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
+import { CommandFailed, HostError } from "../../../scenarios/program/run-errors.ts";
 import { withServices } from "../proxy/services.ts";
 import type { Waits } from "../waits.ts";
-import { CommandFailed, type Helpers, type Job } from "./job.ts";
+import type { Helpers, Job } from "./job.ts";
 import type { Launched, Launcher } from "./launcher.ts";
 import { sharedByProcess } from "./shared-resources.ts";
 
@@ -45,6 +46,7 @@ interface Launch {
 
 /** A shell ends with these codes if it cannot find or execute a program. */
 const cannotRun = ["exit code 126", "exit code 127"];
+const lacksOfMachine = ["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"];
 const pathRemedy = "give a program in PATH, or the path of an executable file";
 
 export class Commands {
@@ -87,7 +89,8 @@ export class Commands {
       words: ["/bin/sh", "-c", line],
       instance: flag === "ready" ? (number ?? 0) : 0,
       onExit: (failure) => {
-        if (cannotRun.includes(failure ?? "")) fail(this.misuseOf(name, `cannot be run (${failure}); ${pathRemedy}`));
+        if (cannotRun.includes(failure ?? ""))
+          fail(new PlanError(`${this.#subjectOf(name)} cannot be run (${failure}); ${pathRemedy}${this.quote(name)}`));
         else if (onExit !== undefined) onExit(failure);
         else if (failure !== undefined) fail(this.failureOf(name, `ended with ${failure}`));
         wake();
@@ -194,9 +197,13 @@ async function portsOf(
   return new Map(portNames.map((name) => [name, ports.splice(0, instances)]));
 }
 
-function cannotStart([program = ""]: readonly string[], error: Error): MisuseError {
+function cannotStart([program = ""]: readonly string[], error: NodeJS.ErrnoException): Error {
+  if (lacksOfMachine.includes(error.code ?? "")) {
+    const remedy = 'raise the limits of "ulimit" for processes, open files and memory, or give fewer --jobs';
+    return new HostError(`this machine cannot start ${shellWord(program)} now (${messageOf(error)}); ${remedy}`);
+  }
   const remedy = /\s/.test(program) ? "write its arguments as separate words, or put sh -c before it" : pathRemedy;
-  return new MisuseError(`${shellWord(program)} cannot be run (${messageOf(error)}); ${remedy}`);
+  return new PlanError(`${shellWord(program)} cannot be run (${messageOf(error)}); ${remedy}`);
 }
 
 /** The name of the runs in reports, for example "python worker.py". */

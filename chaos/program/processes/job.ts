@@ -1,5 +1,5 @@
 /*
- * The commands of `faultline run`, and the errors that they can cause.
+ * The commands of `faultline run`.
  */
 import type { Certificates } from "../../cluster/certificates.ts";
 
@@ -31,15 +31,4 @@ export interface Job {
   readonly faultsMs: number;
   /** The time for each wait: for a helper, for the start of the instances, and for their end after the healing. */
   readonly waitMs: number;
-}
-
-/** An instance or a helper has failed. */
-export class CommandFailed extends Error {
-  /** The message without the number of the instance and without its output. */
-  readonly kind: string;
-
-  constructor(message: string, kind: string) {
-    super(message);
-    this.kind = kind;
-  }
 }

@@ -3,12 +3,12 @@
  * failure do not depend on the number of threads.
  */
 import { setImmediate } from "node:timers/promises";
-import { messageOf } from "../../../core/text.ts";
-import { MisuseError } from "../../../scenarios/program/misuse.ts";
+import { messageOf, stackOf } from "../../../core/text.ts";
+import { MisuseError, PlanError } from "../../../scenarios/program/misuse.ts";
+import { CommandFailed, HostError, MembersFailed } from "../../../scenarios/program/run-errors.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { Thread } from "../../cluster/thread.ts";
 import type { CommandResult } from "../command-run.ts";
-import { CommandFailed } from "../processes/job.ts";
 import type { TrialRequest, TrialRunner } from "../trial-runner.ts";
 
 /** What the worker serves. */
@@ -17,30 +17,28 @@ export type TrialApi<Setup> = {
   run(request: TrialRequest): Promise<SentResult>;
 };
 
-/** An error loses its class between threads. */
+/** An error loses its class between threads. Each class comes before the one that it extends. */
+const errorClasses = [MembersFailed, PlanError, MisuseError, ClusterError, HostError] as const;
+
 interface SentResult {
   readonly result: CommandResult;
-  readonly error?: { readonly type: "misuse" | "cluster" | "program"; readonly text: string; readonly kind: string };
+  /** Only a `CommandFailed` has `kind`. For other errors, `type` is a position in {@link errorClasses}, or -1. */
+  readonly error?: { readonly type: number; readonly text: string; readonly kind: string | undefined };
 }
 
 export function sendable(result: CommandResult): SentResult {
   if (!("error" in result.outcome)) return { result };
   const { error } = result.outcome;
-  const type = error instanceof MisuseError ? "misuse" : error instanceof ClusterError ? "cluster" : "program";
-  const text = messageOf(error);
-  const kind = error instanceof CommandFailed ? error.kind : text.replace(/\n.*/s, "");
+  const type = errorClasses.findIndex((each) => error instanceof each);
+  const kind = error instanceof CommandFailed ? error.kind : undefined;
+  const text = type < 0 && kind === undefined ? `internal error\n${stackOf(error)}` : messageOf(error);
   return { result: { ...result, outcome: { result: undefined } }, error: { type, text, kind } };
 }
 
-function received({ result, error: sent }: SentResult): CommandResult {
+export function received({ result, error: sent }: SentResult): CommandResult {
   if (sent === undefined) return result;
   const { type, text, kind } = sent;
-  const error =
-    type === "program"
-      ? new CommandFailed(text, kind)
-      : type === "misuse"
-        ? new MisuseError(text)
-        : new ClusterError(text);
+  const error = kind === undefined ? new (errorClasses[type] ?? HostError)(text) : new CommandFailed(text, kind);
   return { ...result, outcome: { error } };
 }
 

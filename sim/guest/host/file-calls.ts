@@ -74,8 +74,10 @@ export class FileCalls {
         withFile(fd, (open) => this.#write({ ...open, position: Number(offset) }, memory.vector(vector), countAt)),
       fd_seek: (fd: number, offset: bigint, whence: number, at: number) =>
         withFile(fd, (open) => {
-          open.position = ([0, open.position, sizeOf(open.node)][whence] ?? 0) + Number(offset);
-          return memory.set64(at, open.position);
+          const position = ([0, open.position, sizeOf(open.node)][whence] ?? Number.NaN) + Number(offset);
+          if (!isOffset(position)) return errno.EINVAL;
+          open.position = position;
+          return memory.set64(at, position);
         }),
       fd_sync: (fd: number) => withFile(fd, ({ node }) => this.#sync(node)),
       fd_filestat_set_size: (fd: number, size: bigint) => withFile(fd, ({ node }) => this.#resize(node, Number(size))),
@@ -193,7 +195,9 @@ export class FileCalls {
     if (open.type !== "file") return memory.setCount(countAt, open.write(view));
     const { node } = open;
     if (node.type !== "file") return errno.EISDIR;
-    if (!this.#mappings.fits(node, open.position + view.length)) return errno.EFBIG;
+    if (open.position < 0) return errno.EINVAL;
+    const end = open.position + view.length;
+    if (!isOffset(end) || !this.#mappings.fits(node, end)) return errno.EFBIG;
     let bytes = view;
     const apply = () => {
       const offset = open.isAppending ? node.content.size : open.position;
@@ -212,7 +216,8 @@ export class FileCalls {
 
   #resize(node: TreeNode, sizeBytes: number): number {
     if (node.type !== "file") return errno.EISDIR;
-    if (!this.#mappings.fits(node, sizeBytes)) return errno.EFBIG;
+    if (sizeBytes < 0) return errno.EINVAL;
+    if (!isOffset(sizeBytes) || !this.#mappings.fits(node, sizeBytes)) return errno.EFBIG;
     const apply = () => {
       const error = this.#guest.machine.disk.tree.resize(node, sizeBytes);
       this.#mappings.noteResize(node);
@@ -246,12 +251,16 @@ export class FileCalls {
   }
 }
 
+/** A file system of Linux has a largest offset too. */
+const isOffset = (position: number): boolean => position >= 0 && position <= Number.MAX_SAFE_INTEGER;
+
 const sizeOf = (node: TreeNode): number => (node.type === "file" ? node.content.size : 0);
 
 /** Returns the number of bytes, or a negative error number. */
 function read(open: Descriptor, target: Uint8Array): number {
   if (open.type !== "file") return open.type === "listener" ? -errno.EINVAL : open.read(target);
   if (open.node.type !== "file") return -errno.EISDIR;
+  if (open.position < 0) return -errno.EINVAL;
   const count = open.node.content.readInto(target, open.position);
   open.position += count;
   return count;

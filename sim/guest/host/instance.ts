@@ -5,6 +5,7 @@
  * Layout: constants, variables and the heap up to 512 MiB, then the mappings of files. Untouched pages cost nothing.
  */
 import { errno } from "./errno.ts";
+import { lackOfMemory } from "./host-errors.ts";
 import { Memory } from "./memory.ts";
 import { type HostCalls, type Imports, type WasmModule, wasm } from "./wasm.ts";
 
@@ -38,15 +39,14 @@ export class Instance {
   #usedBytes = 0;
   readonly #imports: readonly { readonly module: string; readonly name: string; call: HostCall }[];
 
+  /** @throws HostError */
   constructor(module: WasmModule) {
     this.#imports = wasm.Module.imports(module).map((each) => ({ ...each, call: unknownCall }));
     const forwarders: Record<string, Record<string, HostCall>> = {};
     for (const each of this.#imports) {
       forwarders[each.module] = { ...forwarders[each.module], [each.name]: (...args) => each.call(...args) };
     }
-    const { exports } = new wasm.Instance(module, forwarders);
-    const sizeBytes = heapBytesMax + mappingsMax * mappingBytes;
-    exports.memory.grow((sizeBytes - exports.memory.buffer.byteLength) / wasmPageBytes);
+    const { exports } = withWholeMemory(module, forwarders);
     this.memory = new Memory(exports.memory.buffer);
     this.resume = exports._start;
   }
@@ -79,5 +79,17 @@ export class Instance {
 
   #heapEnd({ heapEndAt }: Layout): number {
     return this.memory.all.readUInt32LE(heapEndAt);
+  }
+}
+
+function withWholeMemory(module: WasmModule, imports: Imports): InstanceType<typeof wasm.Instance> {
+  try {
+    const instance = new wasm.Instance(module, imports);
+    const { memory } = instance.exports;
+    memory.grow((heapBytesMax + mappingsMax * mappingBytes - memory.buffer.byteLength) / wasmPageBytes);
+    return instance;
+  } catch (error) {
+    // Jest gives each test file its own classes of errors.
+    throw (error as Error).name === "RangeError" ? lackOfMemory(error) : error;
   }
 }

@@ -6,6 +6,7 @@ import type { Random } from "../../../core/index.ts";
 import { Descriptors } from "./descriptors.ts";
 import { FileCalls } from "./file-calls.ts";
 import type { Guest, Machine } from "./guest.ts";
+import { failedCall, isTrap } from "./host-errors.ts";
 import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
 import { Mappings } from "./mappings.ts";
@@ -149,7 +150,7 @@ export class GuestProcess {
   };
 
   #run(): void {
-    const { timeline, stalls } = this.#options.machine;
+    const { timeline, stalls, name } = this.#options.machine;
     this.#wakeNs = Number.POSITIVE_INFINITY;
     if (this.#state === "ended" || this.#isPaused) return;
     timeline.nowNs = Math.max(timeline.nowNs, this.#ownNs);
@@ -159,7 +160,7 @@ export class GuestProcess {
     try {
       this.#options.instance.resume();
     } catch (error) {
-      if (error !== ended) throw error;
+      if (error !== ended) throw isTrap(error) ? error : failedCall(name, error);
     }
     if (this.isRunning) this.#state = "suspended";
     else this.#options.onRelease();

@@ -4,6 +4,7 @@
  */
 import { setFlagsFromString } from "node:v8";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import { Clock } from "./clock.ts";
 import { Disk } from "./disk.ts";
@@ -99,7 +100,7 @@ export class Program {
       process.kill(true);
       return image;
     }
-    throw new Error(`the program ends before its function main:\n${lines.join("\n")}`);
+    throw new HostError(`the program ends before its function main:\n${lines.join("\n")}`);
   }
 }
 

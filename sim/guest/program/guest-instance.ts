@@ -8,8 +8,10 @@ import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
 import type { GoroutineStall } from "../../../scenarios/program/faults.ts";
 import { endOfProgram } from "../../../scenarios/program/program-failure.ts";
+import { HostError } from "../../../scenarios/program/run-errors.ts";
 import type { BuiltPackage } from "../build/build-package.ts";
 import type { Machine } from "../host/guest.ts";
+import { heapBytesMax } from "../host/instance.ts";
 import { type GuestProcess, sigterm } from "../host/process.ts";
 import { placeOf } from "../host/stalls.ts";
 import { Endpoint } from "./endpoint.ts";
@@ -50,6 +52,7 @@ export class GuestInstance implements TargetProcess {
   readonly #endpoints: readonly Endpoint[];
   #process: GuestProcess | undefined;
   #isEnding = false;
+  #lacksMemory = false;
 
   constructor(options: InstanceOptions, { machine, random, members, urls }: Surroundings) {
     const { name, isSilent, onEvent } = options;
@@ -137,8 +140,10 @@ export class GuestInstance implements TargetProcess {
     return this.#process?.isRunning ? [`${this.#options.name}:`, ...this.#process.stacks()].join("\n") : undefined;
   }
 
-  readonly #print = (line: string): void =>
+  readonly #print = (line: string): void => {
+    this.#lacksMemory ||= line === "fatal error: out of memory";
     this.#options.onEvent("output", line.length > lineLengthMax ? `${line.slice(0, lineLengthMax)} …` : line);
+  };
 
   #end(): void {
     if (this.#process?.unfinishedLine) this.#print(this.#process.unfinishedLine);
@@ -147,10 +152,14 @@ export class GuestInstance implements TargetProcess {
   }
 
   #exited(code: number): void {
-    const { onEvent, onExit } = this.#options;
+    const { name, onEvent, onExit } = this.#options;
     const how = `exit code ${code}`;
     this.#end();
     if (this.#isEnding) return;
+    if (this.#lacksMemory && code !== 0) {
+      const limit = `${heapBytesMax >> 20} MiB, which is all the memory that a process has in virtual time`;
+      throw new HostError(`${name} needs more than ${limit}; run its binary in real time`);
+    }
     this.state = "exited";
     onEvent("exited", how);
     onExit(code === 0 ? undefined : how);

@@ -3,10 +3,13 @@
  * file system and may reach each other at 127.0.0.1, as the processes of `faultline run` do in real time.
  */
 import type { Random } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import { Clock } from "../host/clock.ts";
 import { Disk } from "../host/disk.ts";
+import { isTrap } from "../host/host-errors.ts";
 import { ipText, Network } from "../host/network.ts";
 import { Stalls } from "../host/stalls.ts";
 import { nsPerUs, Timeline } from "../host/timeline.ts";
@@ -74,6 +77,20 @@ export class Guests {
     this.#all.push(guest);
     return guest;
   }
+
+  /** Runs the next event. @throws HostError */
+  readonly step = (): void => {
+    try {
+      this.timeline.step();
+    } catch (error) {
+      const guest = isTrap(error) ? this.interrupted() : undefined;
+      if (guest === undefined) throw error;
+      const limit = "calls cannot nest as deeply in virtual time as on Linux, so run its binary in real time";
+      throw new HostError(`WebAssembly stops (${messageOf(error)}); ${limit}. It happened in ${guest}`, {
+        cause: error,
+      });
+    }
+  };
 
   /** The guest that a watchdog or a trap has interrupted, with the stack of its goroutine. */
   interrupted(): string | undefined {

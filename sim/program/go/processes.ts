@@ -77,7 +77,13 @@ export class GoProcesses {
       onOutput: (bytes) => output.push(Uint8Array.from(bytes)),
     });
     processes.all.set(name, guest);
-    guest.restart();
+    try {
+      guest.restart();
+    } catch (error) {
+      // The program may catch the error.
+      fail(error);
+      throw error;
+    }
     return {
       name,
       result,

@@ -7,6 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Later } from "../../../scenarios/later.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
+import { CommandFailed, HostError, MembersFailed } from "../../../scenarios/program/run-errors.ts";
 import { advance } from "../../guest/etcd/watchdog.ts";
 import type { Stage } from "./stage.ts";
 
@@ -18,7 +19,8 @@ export class VirtualRunTime {
   readonly #stage: Stage;
   /** While a shell command runs: whether virtual time goes on in the portion that began at that real time. */
   #passes: ((sinceMs: number) => boolean) | undefined;
-  #obstacle: string | undefined;
+  /** No event may run after it, because a process was interrupted. */
+  #failure: { readonly error: unknown } | undefined;
 
   constructor(stage: Stage) {
     this.#stage = stage;
@@ -33,7 +35,7 @@ export class VirtualRunTime {
   /** The timers end with the stage. */
   close(): void {}
 
-  /** @throws Error if the members have failed, or a program never yields */
+  /** @throws MembersFailed, HostError, or CommandFailed if a program never yields */
   async until(isOver: () => boolean, timeoutMs: number): Promise<void> {
     let isLate = false;
     const realEndMs = performance.now() + timeoutMs;
@@ -92,12 +94,29 @@ export class VirtualRunTime {
     const stage = this.#stage;
     const step = (): boolean => {
       if (stage.cluster.problem !== undefined || !condition()) return false;
-      stage.step()?.();
-      return true;
+      try {
+        stage.step()?.();
+      } catch (error) {
+        // The watchdog would describe it only in words, which do not tell whose failure it is.
+        if (!(error instanceof HostError)) throw error;
+        this.#failure = { error };
+      }
+      return this.#failure === undefined;
     };
-    if (condition()) this.#obstacle ??= advance({ step, interrupted: () => stage.interrupted() });
+    let isInMember = false;
+    const interrupted = (): string | undefined => {
+      const guest = stage.guests.interrupted();
+      isInMember = guest === undefined;
+      return guest ?? stage.cluster.interrupted();
+    };
+    const obstacle = this.#failure === undefined && condition() ? advance({ step, interrupted }) : undefined;
+    if (obstacle !== undefined) {
+      this.#failure ??= {
+        error: isInMember ? new HostError(obstacle) : new CommandFailed(obstacle, "a goroutine does not yield"),
+      };
+    }
+    if (this.#failure !== undefined) throw this.#failure.error;
     const { problem } = stage.cluster;
-    if (problem !== undefined) throw new Error(`the simulated cluster failed: ${problem}`);
-    if (this.#obstacle !== undefined) throw new Error(this.#obstacle);
+    if (problem !== undefined) throw new MembersFailed(`the simulated cluster failed: ${problem}`);
   }
 }

@@ -37,21 +37,17 @@ export class Stage {
 
   /** Moves to the next event. If it runs code of the program, returns it instead of running it. */
   step(): (() => void) | undefined {
-    const timeline = this.#guests?.timeline;
-    if (timeline === undefined) return this.cluster.step();
+    const guests = this.#guests;
+    if (guests === undefined) return this.cluster.step();
     const { nextUs } = this;
     this.moveTo(nextUs);
-    return this.cluster.nextUs === nextUs ? this.cluster.step() : () => void timeline.step();
+    return this.cluster.nextUs === nextUs ? this.cluster.step() : guests.step;
   }
 
   /** No event may be due before that time. */
   moveTo(timeUs: number): void {
     this.cluster.moveTo(timeUs);
     this.#guests?.timeline.moveTo(timeUs);
-  }
-
-  interrupted(): string | undefined {
-    return this.#guests?.interrupted() ?? this.cluster.interrupted();
   }
 
   /** Ends the Go programs, heals the cluster, and checks the history. */

@@ -1,0 +1,23 @@
+/*
+ * The errors that end the run of a program early. Their class says whose failure it is.
+ */
+
+/** An instance or a helper has failed. In `faultline run`, no other error is a violation. */
+export class CommandFailed extends Error {
+  /** The message without the number of the instance and without its output. */
+  readonly kind: string;
+
+  constructor(message: string, kind: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
+
+/** The members cannot go on. The checks of the store say why, and the program is not to blame. */
+export class MembersFailed extends Error {}
+
+/** Faultline or its machine has failed, or has reached a limit. That says nothing about the code under test. */
+export class HostError extends Error {
+  /** Commands print such an error without a stack, and exit with 3. */
+  override readonly name = "HostError";
+}
