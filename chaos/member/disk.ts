@@ -308,14 +308,15 @@ export class LogDisk {
 
   /**
    * Repeats the call once after freeing the reserve, if the disk is full. The second attempt overwrites what the first
-   * one wrote.
+   * one wrote. It is worth making even without a reserve: an attempt to restore the reserve may have held the space.
    */
   async #withReserve<Result>(body: () => Result | Promise<Result>): Promise<Result> {
     try {
       return await body();
     } catch (error) {
       const { reserve } = this.#options;
-      if (reserve === undefined || !reserve.explains(error) || !reserve.takeReserve()) throw error;
+      if (reserve === undefined || !reserve.explains(error)) throw error;
+      reserve.takeReserve();
       return await body();
     }
   }

@@ -1,13 +1,15 @@
 /*
  * Reserves disk space for the log, in a file `reserve`, while there is plenty. When the log cannot grow any more, the
  * file is deleted and the log uses its space. That is enough to replicate the NOSPACE alarm and the deletes and
- * compactions that free space. The backend never uses the reserve: writes that it cannot commit stay in memory and in
- * the log.
+ * compactions that free space. The backend never uses the reserve, because even a commit that fails keeps all the space
+ * that it has taken. So a commit is repeated only while the file exists. Until then its writes stay in memory and in the
+ * log.
  *
  * The owner is notified when the disk is full, and when there is enough space again and the reserve is restored. All
  * sizes depend on the size of the disk, so that the reserve does not fill a small disk.
  */
 import { closeSync, openSync, rmSync, statfsSync, statSync, writeSync } from "node:fs";
+import { constants } from "node:os";
 import { join } from "node:path";
 import type { FaultPoints } from "./fault-points.ts";
 
@@ -27,8 +29,8 @@ const checkMs = 250;
  * Time between two attempts to commit while free space does not grow. A raised disk quota does not show as free space.
  */
 const tryMs = 10_000;
-/** System errors that mean a full disk: no space left, and quota exceeded. */
-const diskFullCodes: readonly string[] = ["ENOSPC", "EDQUOT"];
+/** System errors that mean a full disk: no space left, and quota exceeded. Node gives their names, LMDB their numbers. */
+const diskFullCodes: readonly unknown[] = ["ENOSPC", "EDQUOT", constants.errno.ENOSPC, constants.errno.EDQUOT];
 
 export class DiskReserve {
   readonly #points: FaultPoints;
@@ -87,9 +89,9 @@ export class DiskReserve {
     clearInterval(this.#timer);
   }
 
-  /** Whether a full disk explains the error. LMDB reports a full disk like any other failed write. */
+  /** Whether a full disk explains the error. LMDB reports a write that fitted only in part as EIO. */
   explains(error: unknown): boolean {
-    if (error instanceof Error && "code" in error && diskFullCodes.includes(String(error.code))) return true;
+    if (error instanceof Error && "code" in error && diskFullCodes.includes(error.code)) return true;
     return this.#freeBytes() < this.#lowBytes;
   }
 
@@ -106,12 +108,10 @@ export class DiskReserve {
     this.#onChange(true);
   }
 
-  /** Frees the reserve for the log. Returns false if it was freed before. */
-  takeReserve(): boolean {
-    const had = this.#isReserved;
+  /** Frees the reserve for the log, unless it is free already. */
+  takeReserve(): void {
     this.#releaseReserve();
     this.#noteFull();
-    return had;
   }
 
   /** Call before a file grows. Throws ENOSPC, like the system, while a fault point simulates a full disk. */
@@ -126,16 +126,17 @@ export class DiskReserve {
 
   #check(): void {
     if (!this.#isFull) return;
+    if (!this.#isReserved && (this.#freeBytes() < this.#lowBytes + this.#reserveBytes || !this.#reserve())) return;
     const freeBytes = this.#freeBytes();
     const nowMs = performance.now();
     const failedAttempt = this.#failedAttempt;
     if (failedAttempt === undefined || freeBytes > failedAttempt.freeBytes || nowMs - failedAttempt.atMs >= tryMs) {
-      this.#failedAttempt = this.#onCheck() ? undefined : { freeBytes, atMs: nowMs };
+      const isDone = this.#onCheck();
+      // A failed commit can take space, and an operator can free some during it.
+      this.#failedAttempt = isDone ? undefined : { freeBytes: Math.min(freeBytes, this.#freeBytes()), atMs: nowMs };
     }
-    if (freeBytes < 2 * this.#lowBytes + (this.#isReserved ? 0 : this.#reserveBytes)) return;
-    if (!this.#reserve()) return;
+    if (this.#failedAttempt !== undefined || this.#freeBytes() < 2 * this.#lowBytes) return;
     this.#isFull = false;
-    this.#simulatedFreeBytes = this.#reserveBytes;
     this.#onChange(false);
   }
 
@@ -150,6 +151,7 @@ export class DiskReserve {
         written += writeSync(handle, zeros, 0, Math.min(zeros.length, this.#reserveBytes - written));
       }
       this.#isReserved = true;
+      this.#simulatedFreeBytes = this.#reserveBytes;
     } catch (error) {
       if (!this.explains(error)) throw error;
       rmSync(this.#file, { force: true });

@@ -2,7 +2,7 @@
  * A real member on a full or failing disk: simulated by fault points, and on a small disk where one can be mounted.
  */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
@@ -13,6 +13,8 @@ import { memberIdOf, type Request, utf8Encode } from "../../../core/index.ts";
 import { RealMember } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";
 import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
+
+const smallDiskBytes = 24 * 1024 * 1024;
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -44,6 +46,8 @@ async function startAlone(dataDirectory: string, args: readonly string[] = []): 
       ...["--name", "m1", "--data-dir", dataDirectory, "--initial-cluster", `m1=${peerUrl}`],
       ...["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
       ...["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
+      // A commit follows each write at once, so no further write passes before the member notices a full disk.
+      ...["--backend-batch-limit", "1"],
       ...args,
     ],
   });
@@ -92,7 +96,8 @@ async function fillAndRecover(alone: Alone, disk: { fill(): void; makeRoom(): vo
   for (let number = 0; number < 20; number++)
     expect(isAnswered(await call(client, putOf(`k${number}`, "v")))).toBe(true);
   disk.fill();
-  await waitUntil(async () => isNoSpace(await call(client, putOf("more", "x".repeat(20_000)))), "a write is refused");
+  // The log has allocated the space for one such write. The backend has no free pages for it, so its commit fails.
+  await waitUntil(async () => isNoSpace(await call(client, putOf("more", "x".repeat(300_000)))), "a write is refused");
   await waitUntil(async () => (await alarmed(client)).length === 1, "the alarm is raised");
   expect(member.log).toContain("the disk has no room left: writes that need any are refused");
   expect(isNoSpace(await call(client, putOf("k1", "w")))).toBe(true);
@@ -124,55 +129,21 @@ describe("a full disk", () => {
   });
 
   const why = whyNoSmallDisk();
-  test.skipIf(why !== undefined)(
-    `the same on a small disk that is really full${why === undefined ? "" : ` (skipped: ${why})`}`,
-    async () => {
+  const onSmallDisk = (name: string, body: (directory: string) => Promise<void>): void =>
+    test.skipIf(why !== undefined)(`${name}${why === undefined ? "" : ` (skipped: ${why})`}`, () => {
       const directory = temporary();
       mountSmallDisk(directory);
       closers.push(() => spawnSync("umount", [directory]));
-      const filler = join(directory, "filler");
-      const alone = await startAlone(join(directory, "data"), ["--snapshot-count", "50"]);
-      await fillAndRecover(alone, {
-        fill: () => {
-          const { bavail, bsize } = statfsSync(directory);
-          writeFileSync(filler, new Uint8Array(Math.max(0, bavail * bsize - 300_000)));
-        },
-        makeRoom: () => rmSync(filler),
-      });
-    },
-  );
+      return body(directory);
+    });
 
-  test.skipIf(why !== undefined)(
-    `keeps the log's lines whole, and goes on when it is disarmed as soon as room was made${why === undefined ? "" : ` (skipped: ${why})`}`,
-    async () => {
-      const directory = temporary();
-      mountSmallDisk(directory);
-      closers.push(() => spawnSync("umount", [directory]));
-      const filler = join(directory, "filler");
-      const { client, member } = await startAlone(join(directory, "data"));
-      for (let number = 0; number < 20; number++)
-        expect(isAnswered(await call(client, putOf(`k${number}`, "v")))).toBe(true);
-      const { bavail, bsize } = statfsSync(directory);
-      writeFileSync(filler, new Uint8Array(bavail * bsize - 65_536));
-      await waitUntil(
-        async () => isNoSpace(await call(client, putOf("more", "x".repeat(20_000)))),
-        "a write is refused",
-      );
-      await waitUntil(async () => (await alarmed(client)).length === 1, "the alarm is raised");
-      await new Promise((resolve) => setTimeout(resolve, 3_000));
-      rmSync(filler);
-      for (const id of await alarmed(client)) await call(client, alarm("deactivate", id));
-      await member.logged("the disk has room again");
-      await new Promise((resolve) => setTimeout(resolve, 1_500));
-      expect(await alarmed(client)).toEqual([]);
-      expect(isAnswered(await call(client, putOf("k1", "w")))).toBe(true);
-      // LMDB prints lines itself for each failed commit: one about the write, or two if it was spilling pages (5 is EIO).
-      const lines = member.log.split("\n").filter((line) => line !== "");
-      const strange = lines.filter((line) => !line.startsWith("{"));
-      for (const line of strange) expect(line).toMatch(/^(Write error: [^{]*|mdb_page_spill (flushing )?error 5)$/);
-      expect(strange.length).toBeLessThanOrEqual(3);
-    },
-  );
+  onSmallDisk("the same on a small disk that is really full, where the log's lines stay whole", async (directory) => {
+    const alone = await startAlone(join(directory, "data"), ["--snapshot-count", "50"]);
+    await fillAndRecover(alone, { fill: () => fill(directory), makeRoom: () => rmSync(join(directory, "filler")) });
+    // LMDB prints its own text for a failed commit, without a line end. The text depends on the page that failed.
+    const lines = alone.member.log.split("\n").filter((line) => line.includes("{"));
+    for (const line of lines) expect(JSON.parse(line)).toHaveProperty("msg");
+  });
 });
 
 describe("a failing sync", () => {
@@ -195,13 +166,19 @@ describe("a failing sync", () => {
   });
 });
 
+/** Takes all free space. The member may take some meanwhile, so the size is not computed beforehand. */
+function fill(directory: string): void {
+  const write = () => writeFileSync(join(directory, "filler"), new Uint8Array(smallDiskBytes));
+  expect(write).toThrow("ENOSPC");
+}
+
 /**
- * Mounts a disk of 24 MB in memory at the directory.
+ * Mounts a small disk in memory at the directory.
  *
  * @returns whether this succeeded
  */
 function mountSmallDisk(directory: string): boolean {
-  return spawnSync("mount", ["-t", "tmpfs", "-o", "size=24m", "tmpfs", directory]).status === 0;
+  return spawnSync("mount", ["-t", "tmpfs", "-o", `size=${smallDiskBytes}`, "tmpfs", directory]).status === 0;
 }
 
 function whyNoSmallDisk(): string | undefined {
