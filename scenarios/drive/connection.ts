@@ -67,6 +67,8 @@ export class Stream {
   readonly handlers: StreamHandlers;
   readonly reader: MessageReader;
   readonly unsent: Uint8Array[] = [];
+  /** "closing": the client has no further message, and the server does not know it yet. */
+  sending: "open" | "closing" | "closed" = "open";
   sendWindow = 0;
   /** Bytes that have arrived, and for which the server has no new credit yet. */
   owedBytes = 0;
@@ -135,6 +137,13 @@ export class Connection implements FrameTarget {
   send(stream: Stream, message: Uint8Array): void {
     if (stream.id !== 0 && !this.#streams.has(stream.id)) return;
     stream.unsent.push(framed(message, this.#allocate));
+    this.#transmit(stream);
+  }
+
+  /** Tells the server, after the messages so far, that no further one follows. Its replies still arrive. */
+  halfClose(stream: Stream): void {
+    if (stream.sending !== "open" || (stream.id !== 0 && !this.#streams.has(stream.id))) return;
+    stream.sending = "closing";
     this.#transmit(stream);
   }
 
@@ -266,8 +275,13 @@ export class Connection implements FrameTarget {
       stream.sendWindow -= length;
       const flags = stream.isUnary && stream.unsent.length === 0 ? flagBits.endStream : 0;
       this.#writeFrame(frameTypes.data, flags, stream.id, bytes.subarray(0, length));
+      if (flags !== 0) stream.sending = "closed";
     }
-    if (stream.unsent.length > 0) this.#waiting.add(stream);
+    if (stream.sending === "closing" && stream.id !== 0 && stream.unsent.length === 0) {
+      stream.sending = "closed";
+      this.#writeFrame(frameTypes.data, flagBits.endStream, stream.id, emptyBytes);
+    }
+    if (stream.unsent.length > 0 || stream.sending === "closing") this.#waiting.add(stream);
     else this.#waiting.delete(stream);
   }
 

@@ -80,10 +80,14 @@ export class GrpcClient implements MemberClient {
     { path, isUnary }: { readonly path: string; readonly isUnary: boolean },
     metadata: CallMetadata,
     handlers: StreamHandlers,
-  ): { readonly send: (message: Uint8Array) => void; readonly cancel: Cancel } {
+  ): { readonly send: (message: Uint8Array) => void; readonly halfClose: () => void; readonly cancel: Cancel } {
     const connection = this.#connection();
     const stream = connection.newStream(this.#headOf(path, metadata), isUnary, handlers);
-    return { send: (message) => connection.send(stream, message), cancel: () => connection.cancel(stream) };
+    return {
+      send: (message) => connection.send(stream, message),
+      halfClose: () => connection.halfClose(stream),
+      cancel: () => connection.cancel(stream),
+    };
   }
 
   keepAlive(leaseId: LeaseId, metadata: CallMetadata, done: (result: KeepAliveResult) => void): Cancel {
