@@ -14,7 +14,7 @@ import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRang
 import { type JudgedCampaign, judgeCampaign } from "./reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "./reports/explain/campaign/causes.ts";
 import { ToldCauses } from "./reports/explain/campaign/causes.ts";
-import { exitCodeOfJudgement, linesOfProblems } from "./reports/explain/verdict.ts";
+import { exitCodeOfJudgement, linesOfJudgement } from "./reports/explain/verdict.ts";
 import { writeCampaign } from "./reports/files/campaign.ts";
 import { tellCi } from "./reports/files/ci.ts";
 import { requireWritableDirectory } from "./reports/files/output.ts";
@@ -80,13 +80,13 @@ async function mainJob(given: Flags): Promise<number> {
     errorCode = exitCodeOfDrillError(error, signal);
   } finally {
     interruption.close();
-    campaign = judgeCampaign({ runs: rows, planned, coverage: counter.coverage });
+    campaign = judgeCampaign({ runs: rows, planned, coverage: counter.coverage, wasInterrupted: signal.aborted });
     process.stdout.write(`${tableOf(rows)}\n\nreport   ${writeCampaign(flags.out, campaign, "index.html")}\n`);
   }
   const { judgement } = campaign;
-  for (const line of linesOfProblems(judgement)) process.stderr.write(`${line}\n`);
+  for (const line of linesOfJudgement(judgement)) process.stderr.write(`${line}\n`);
   tellCi(flags.out, campaign);
-  const code = exitCodeOfJudgement(judgement, signal.aborted);
+  const code = exitCodeOfJudgement(judgement);
   return judgement.verdict === "violated" ? code : (errorCode ?? code);
 }
 

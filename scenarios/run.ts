@@ -3,7 +3,8 @@
  */
 
 import type { BrokenRule, CheckResult, VerdictWord } from "./check/verdict.ts";
-import type { FaultCounts, Latency, Skipped } from "./history/figures.ts";
+import type { Skipped, Untested } from "./findings/untested.ts";
+import type { FaultCounts, Latency } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { Tested } from "./history/tested.ts";
 import type { TraceEvent } from "./history/trace.ts";
@@ -27,6 +28,8 @@ export interface RunResult<Kind = Plan> {
   readonly history: readonly HistoryEvent[];
   readonly checks: readonly CheckResult[];
   readonly verdict: VerdictWord;
+  /** All that the run did not test. Absent in old files. */
+  readonly untested?: readonly Untested[];
   /** Hash of all events of a simulated run: 16 hex digits, or 8 in a small scope. */
   readonly digest?: string;
   readonly events?: number;
@@ -62,7 +65,7 @@ export interface RunResult<Kind = Plan> {
   readonly faultCounts?: FaultCounts;
   /** Only in the summary of a drill. */
   readonly latency?: Latency;
-  /** Only in the summary of a drill. */
+  /** Only in the summary of a drill: a part of `untested`, in the form that earlier releases wrote. */
   readonly skipped?: readonly Skipped[];
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;

@@ -2,17 +2,37 @@
  * Gives the results of earlier releases the fields that they had only as words. Readers of files call it, so that no
  * other code looks into a sentence.
  */
-import type { Violation } from "./check/verdict.ts";
+
+import type { CheckResult, Violation } from "./check/verdict.ts";
+import { type Skipped, type Untested, untestedChecks } from "./findings/untested.ts";
 import type { RunResult, StoryStep } from "./run.ts";
 
-export function upgradedRun<Run extends Pick<RunResult, "checks" | "story" | "lastStep">>(run: Run): Run {
-  const { checks, story, lastStep } = run;
+export function upgradedRun<Run extends Pick<RunResult, "checks" | "story" | "lastStep" | "untested" | "skipped">>(
+  run: Run,
+): Run {
+  const { story, lastStep, untested, skipped = [] } = run;
+  const checks = untested === undefined ? run.checks.map(upgradedCheck) : run.checks;
   return {
     ...run,
     checks: checks.map((check) => ({ ...check, violations: check.violations.map(upgradedViolation) })),
+    untested: untested ?? [...untestedChecks(checks), ...skipped.map(upgradedSkip)],
     ...(story && { story: story.map(upgradedStep) }),
     ...(lastStep && { lastStep: upgradedStep(lastStep) }),
   };
+}
+
+function upgradedCheck(check: CheckResult): CheckResult {
+  const { name, verdict, detail, judged } = check;
+  if (verdict !== "unknown") return check;
+  if (detail.startsWith("there is no verified order")) return { ...check, needs: "linearizable" };
+  if (detail.startsWith("the run ended early, because its members crashed"))
+    return { ...check, needs: "members-stay-up" };
+  return judged === 0 || name === "situations" ? { ...check, lacksEvidence: true } : check;
+}
+
+function upgradedSkip({ text, count }: Skipped): Untested {
+  const [name = "", ...reason] = text.split(": ");
+  return { kind: name === "flag" || name === "setting" ? name : "fault", name, reason: reason.join(": "), count };
 }
 
 /** The text of these rules of the simulator was the member's own message, then its values. */

@@ -10,6 +10,7 @@ import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfOrigin, linesOfSteps, violationOf } from "../explain/explanation.ts";
+import { linesOfUntested, untoldOf } from "../explain/untested-text.ts";
 import { exitCodeOfVerdict } from "../explain/verdict.ts";
 import { checkHistory, type HistoryVerdict, linesOfCheck, otherFormatsSteps } from "../files/history/check-history.ts";
 import { formatOf, type History, readHistory, workloadOf } from "../files/history/read-history.ts";
@@ -115,6 +116,7 @@ function textOf(verdict: HistoryVerdict, { contents }: History): string {
     ...(told === undefined
       ? []
       : [`  cause    ${told.name}`, ...linesOfOrigin(told.origin), ...linesOfSteps(told.steps)]),
+    ...linesOfUntested(untoldOf(verdict)).map((line) => `  ${line}`),
     ...verdict.missing.map((text) => `  missing  ${text}`),
   ];
   if (verdict.verdict === "unknown") {

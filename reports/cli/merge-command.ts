@@ -10,7 +10,7 @@ import { UsageError } from "../exit-code.ts";
 import { judgeCampaign, linesOfCauses } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
-import { exitCodeOfJudgement, linesOfProblems, linesOfTested } from "../explain/verdict.ts";
+import { exitCodeOfJudgement, linesOfJudgement, linesOfTested } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
@@ -77,6 +77,7 @@ function merge(paths: readonly string[], flags: Flags): number {
           runs: total,
           failures,
           unseen,
+          untested: judgement.untested,
           page,
           missingShards: missing,
           known,
@@ -86,7 +87,7 @@ function merge(paths: readonly string[], flags: Flags): number {
         `${verdict} ${amountText(total, "run")} of ${amountText(files.length, "shard")}, ${failed.length} failed${excused}`,
         ...linesOfTested(summaries),
         ...linesOfCauses(campaign),
-        ...[...linesOfProblems(judgement), ...linesOfCoverage(merged.coverage)].map((line) => `  ${line}`),
+        ...[...linesOfJudgement(judgement), ...linesOfCoverage(merged.coverage)].map((line) => `  ${line}`),
         ...known.map((failure) => `  ${lineOfFailure(failure)}`),
         `  report ${page}`,
       ];

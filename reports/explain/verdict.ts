@@ -4,7 +4,6 @@
 
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
-import { skippedOf, skippedText } from "../../scenarios/history/figures.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
@@ -16,22 +15,33 @@ import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
 import { repeatLine } from "./repeat-line.ts";
+import { linesOfUntested, untoldOf } from "./untested-text.ts";
 
 /** Only "holds" passes; "unknown" fails. */
 export const exitCodeOfVerdict = (verdict: VerdictWord): number =>
   verdict === "holds" ? exitCodes.passed : exitCodes.failed;
 
-const exitCodeOfUnknown = { runs: exitCodes.failed, shards: exitCodes.usage, machine: exitCodes.broken } as const;
+const exitCodeOfUnknown = {
+  runs: exitCodes.failed,
+  shards: exitCodes.usage,
+  machine: exitCodes.broken,
+  signal: exitCodes.interrupted,
+} as const;
 
 /** The exit code of a command. A violation outranks an interruption. */
-export function exitCodeOfJudgement({ verdict, unknownBy }: Judgement, wasInterrupted = false): number {
-  if (verdict !== "violated" && wasInterrupted) return exitCodes.interrupted;
-  return unknownBy === undefined ? exitCodeOfVerdict(verdict) : exitCodeOfUnknown[unknownBy];
-}
+export const exitCodeOfJudgement = ({ verdict, unknownBy }: Judgement): number =>
+  unknownBy === undefined ? exitCodeOfVerdict(verdict) : exitCodeOfUnknown[unknownBy];
 
 /** One line for each reason other than a failed run for which a command has not passed. */
 export const linesOfProblems = ({ problems }: Judgement): string[] =>
   problems.map(({ verdict, text }) => `${verdict.padEnd(8)} ${text}`);
+
+/** The last lines of a command with several runs: what it did not test, then its problems. */
+export function linesOfJudgement(judgement: Judgement): string[] {
+  const { untested, problems } = judgement;
+  const untold = untested.filter(({ reason }) => !problems.some(({ text }) => text.endsWith(reason)));
+  return [...linesOfUntested(untold), ...linesOfProblems(judgement)];
+}
 
 /** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */
 export function findingOf({
@@ -95,6 +105,7 @@ export function jsonOfRun(
     checks: run.checks.map(({ name, verdict, detail, meant }) => {
       return { name, verdict, detail, ...(meant === undefined ? {} : { meant }) };
     }),
+    untested: run.untested ?? [],
     ...(run.world === "real" ? { faults: faultRows(run.history), unavailableMs: run.unavailableMs ?? null } : {}),
     ...(run.events === undefined ? {} : { events: run.events }),
     ...(run.simulatedMs === undefined ? {} : { simulatedMs: run.simulatedMs }),
@@ -147,7 +158,7 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
     lines.push(`  ${known === undefined ? "new     " : "known   "} ${cause}`);
   const finding = findingOf(run);
   if (finding !== undefined) lines.push(`  finding  ${finding}`);
-  for (const skipped of run.skipped ?? skippedOf(run.history ?? [])) lines.push(`  skipped ${skippedText(skipped)}`);
+  lines.push(...linesOfUntested(untoldOf(run)).map((line) => `  ${line}`));
   if (run.shrinking !== undefined && explanation !== undefined) {
     const { parts, partsBefore } = run.shrinking;
     lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);

@@ -19,11 +19,13 @@ import { runNameOf } from "./run-directory.ts";
 import { isShard, shardsMax } from "./shard-number.ts";
 import { readJsonFile } from "./text-file.ts";
 
+export const blobVersion = 4;
+
 /** The content of shard-I-of-N.json. */
 export interface ShardBlob {
   readonly format: "faultline-shard";
-  /** 2 if the file has `unlisted`, 3 if it has `isSearch`. */
-  readonly version: 1 | 2 | 3;
+  /** Version 2 adds `unlisted`, 3 `isSearch`, and 4 what each run did not test. */
+  readonly version: number;
   /** Name and version of the program. */
   readonly tool: string;
   /** Commit of the program; "unknown" outside a git checkout. */
@@ -36,7 +38,7 @@ export interface ShardBlob {
   /** Passed runs that are not in `runs`. */
   readonly unlisted?: readonly RunTotals[];
   readonly coverage?: Coverage;
-  /** The runs are those of a search on real processes. Version 1 left out its unknown runs and its known causes. */
+  /** The runs are those of a search. Version 1 left out its unknown runs and its known causes. */
   readonly isSearch?: true;
 }
 
@@ -79,13 +81,14 @@ export function readBlob(path: string): ShardBlob {
     blob = readJsonFile(path) as Partial<ShardBlob> | null;
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw new UsageError(`${path}: ${(error as Error).message}; give files that faultline sim --shard wrote`);
+    throw new UsageError(`${path}: ${(error as Error).message}; give files that sim or drill wrote with --shard`);
   }
   if (blob?.format !== "faultline-shard" || !Array.isArray(blob.runs) || !isRecord(blob.shard)) {
-    throw new UsageError(`${path} is not the result of a shard; give files that faultline sim --shard wrote`);
+    throw new UsageError(`${path} is not the result of a shard; give files that sim or drill wrote with --shard`);
   }
-  if (blob.version !== 1 && blob.version !== 2 && blob.version !== 3)
-    throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 to 3`);
+  const { version = 0 } = blob;
+  if (!Number.isInteger(version) || version < 1 || version > blobVersion)
+    throw new UsageError(`${path} has version ${blob.version}, this program reads versions 1 to ${blobVersion}`);
   if (!isShard(blob.shard)) {
     throw new UsageError(
       `${path} is shard ${blob.shard.index} of ${blob.shard.count}, but shards are counted from 1 to at most ${shardsMax}; run that shard again`,

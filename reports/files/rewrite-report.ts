@@ -4,7 +4,8 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { unknownResult, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { unknownResult } from "../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import type { ExplainableRun } from "../explain/explanation.ts";
 import { simulatorOfPage } from "../page/document.ts";
 import { junitOf } from "../page/junit.ts";
@@ -38,7 +39,7 @@ export function rewriteReport(
   const extras = { shrunk, steps, simulator: kept ?? simulator };
   if (missing.length === 0) return { run: { ...run, ...new RunDirectory(path).writeVerdict(run, extras) }, missing };
   const checks = [...run.checks, unknownResult("files", 0, "the directory of the run is incomplete")];
-  const incomplete = { ...run, checks, verdict: worstVerdict([run.verdict, "unknown"]) };
+  const incomplete = { ...run, ...verdictOfRun({ checks, history: [], untested: run.untested }) };
   const summary = explainedSummaryOf(incomplete, shrunk);
   replaceTextFile(page, pageOf(incomplete, { ...extras, steps: steps?.trace, missing }));
   replaceTextFile(join(path, "junit.xml"), junitOf([summary]));

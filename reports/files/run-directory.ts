@@ -6,7 +6,8 @@
 
 import { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { faultCountsOf, latencyOf, skippedOf } from "../../scenarios/history/figures.ts";
+import { skippedOf } from "../../scenarios/findings/untested.ts";
+import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { faultlineVersion, simulatesOwnCore, testedOf } from "../../scenarios/history/tested.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
@@ -170,7 +171,7 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
   const { plan: _plan, history, trace: _trace, ...rest } = run;
   const latency = run.world === "real" ? latencyOf(history) : undefined;
   const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
-  const skipped = simulatesOwnCore(run) ? [] : skippedOf(history);
+  const skipped = simulatesOwnCore(run) ? [] : skippedOf(run.untested ?? []);
   return { ...rest, ...figures, ...(skipped.length > 0 && { skipped }), tested: testedOf(run), tool: toolVersion };
 }
 

@@ -3,7 +3,7 @@
  * those that hold in one table.
  */
 import { allChecks } from "../../scenarios/check/all.ts";
-import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
+import { type CheckResult, hasEvidence, type Violation } from "../../scenarios/check/verdict.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { groupBy } from "../explain/groups.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
@@ -26,7 +26,7 @@ export function checkSection(checks: readonly CheckResult[], history: readonly S
       ? '<p class="quiet">The run ended at this violation, so no other check ran. The timeline ends there too.</p>'
       : "",
     ...undecidedBlocks(withVerdict("unknown")),
-    holdingTable(withVerdict("holds")),
+    holdingTable(withVerdict("holds").filter(hasEvidence)),
   ].join("\n");
 }
 
@@ -110,17 +110,11 @@ function undecidedBlocks(checks: readonly CheckResult[]): string[] {
 }
 
 function holdingTable(checks: readonly CheckResult[]): string {
-  const idle = checks.filter(({ judged, meant }) => judged === 0 && meant === undefined);
   const columns = { holds: "name", checked: "number", result: "text" } as const;
-  const rows = checks
-    .filter((check) => !idle.includes(check))
-    .map(({ name, judged, detail }) => [
-      `<span class="word holds">✓ ${escapeHtml(name)}</span>`,
-      countText(judged),
-      escapeHtml(detail),
-    ]);
-  return [
-    rows.length === 0 ? "" : htmlTable(columns, rows),
-    idle.length === 0 ? "" : `<p class="quiet">Nothing to check, so nothing proven: ${namesOf(idle)}.</p>`,
-  ].join("\n");
+  const rows = checks.map(({ name, judged, detail }) => [
+    `<span class="word holds">✓ ${escapeHtml(name)}</span>`,
+    countText(judged),
+    escapeHtml(detail),
+  ]);
+  return rows.length === 0 ? "" : htmlTable(columns, rows);
 }

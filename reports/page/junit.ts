@@ -1,21 +1,22 @@
 /*
  * Runs as JUnit XML, which CI systems display: one test suite for each run, one test case for each check. A violated
- * check is a failure, an unknown one an error. The checks of an excused run are skipped, so that the file fails a job
- * only if the exit code does.
+ * check is a failure, an unknown one an error. All that was not tested or is excused is skipped, so that the file fails a
+ * job only if the exit code does.
  *
  * The name of a test case contains the seed and the target: GitLab shows only the first of several test cases with the
  * same class name and name, whatever their suites are.
  */
 
-import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import type { Problem } from "../../scenarios/findings/judgement.ts";
-import { skippedText } from "../../scenarios/history/figures.ts";
+import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
+import { knownCausesOf, type Problem } from "../../scenarios/findings/judgement.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
+import { untestedText } from "../explain/untested-text.ts";
 import { escapeXml } from "../html.ts";
 
 interface Suite {
@@ -37,16 +38,17 @@ const elementOf = { violated: "failure", unknown: "error" } as const;
 const typeOf = { failure: ' type="violated"', error: ' type="unknown"', skipped: "" } as const;
 
 /** @returns a complete XML document */
-export const junitOf = (runs: readonly RunSummary[]): string => documentOf(runs.map((run) => suiteOf(run, undefined)));
+export const junitOf = (runs: readonly RunSummary[]): string => documentOf(runs.map((run) => suiteOf(run)));
 
 /** As {@link junitOf}, with one more test case for each kind of problem of the campaign. */
 export function junitOfCampaign({ runs, unlisted = [], judgement }: JudgedCampaign): string {
   const cases = [
     ...(unlisted.length === 0 ? [] : [{ name: `${runsIn(unlisted)} more runs hold` }]),
     ...groupBy(judgement.problems, ({ name }) => name).map(([, problems]) => caseOfProblems(problems)),
+    ...casesOfUntested("not tested", judgement.untested),
   ];
   return documentOf([
-    ...runs.map(({ summary }) => suiteOf(summary, judgement.excuses.get(summary))),
+    ...runs.map(({ summary }) => suiteOf(summary, judgement)),
     ...(cases.length === 0 ? [] : [{ name: "all runs", className: "all runs", wallMs: 0, properties: {}, cases }]),
   ]);
 }
@@ -58,22 +60,42 @@ function caseOfProblems(problems: readonly [Problem, ...Problem[]]): Case {
   return { name, result: { element: name === "all shards" ? "skipped" : elementOf[verdict], message } };
 }
 
-function suiteOf(run: RunSummary, excuse: string | undefined): Suite {
+const casesOfUntested = (name: string, untested: readonly Untested[]): Case[] =>
+  untested.length === 0
+    ? []
+    : [{ name, result: { element: "skipped", message: untested.map(untestedText).join("; ") } }];
+
+/** A known cause excuses only its own check. The other runs of a command can stand in for an unknown check. */
+function excuseOf(
+  check: CheckResult,
+  run: RunSummary,
+  judgement: JudgedCampaign["judgement"] | undefined,
+): string | undefined {
+  const excuse = judgement?.excuses.get(run);
+  if (check.verdict === "violated")
+    return excuse ?? knownCausesOf({ causes: run.causes?.filter((it) => it.check === check.name) ?? [] });
+  if (excuse === undefined || judgement?.problems.some((problem) => problem.check === check)) return undefined;
+  return run.verdict === "violated" ? "not tested" : excuse;
+}
+
+function suiteOf(run: RunSummary, judgement?: JudgedCampaign["judgement"]): Suite {
   const origin = `${run.known === undefined ? (run.origin ?? `seed ${run.seed}`) : `known ${run.known}`}${run.wasRepeated ? ", first attempt" : ""}`;
   const repeat = repeatLine(run);
   const tested = testedText(testedOf(run));
   const nameOf = (title: string): string => `${title} (${origin}, ${run.target})`;
   const cases = run.checks.map((check): Case => {
-    if (check.verdict === "holds") return { name: nameOf(check.name) };
+    if (check.verdict === "holds") {
+      const idle = { result: { element: "skipped", message: `not tested: ${check.detail}` } } as const;
+      return { name: nameOf(check.name), ...(hasEvidence(check) ? undefined : idle) };
+    }
+    const excuse = excuseOf(check, run, judgement);
     const body = [check.detail, ...evidenceOf(check), `tested: ${tested}`, `repeat: ${repeat}`].join("\n");
     const message = excuse === undefined ? check.detail : `${excuse}: ${check.detail}`;
     const element = excuse === undefined ? elementOf[check.verdict] : "skipped";
     return { name: nameOf(check.name), result: { element, message, body } };
   });
-  if (run.skipped !== undefined) {
-    const message = run.skipped.map(skippedText).join("; ");
-    cases.push({ name: nameOf("skipped faults and settings"), result: { element: "skipped", message } });
-  }
+  const others = (run.untested ?? []).filter(({ name }) => !run.checks.some((check) => check.name === name));
+  cases.push(...casesOfUntested(nameOf("not tested"), others));
   const name = `${run.scenario} ${origin} (${run.target})`;
   return {
     name,

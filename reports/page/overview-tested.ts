@@ -3,7 +3,6 @@
  * drills.
  */
 
-import { skippedText, sumSkipped } from "../../scenarios/history/figures.ts";
 import { isRepairName } from "../../scenarios/plan/faults.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import type { CampaignRuns } from "../explain/campaign/campaign.ts";
@@ -39,21 +38,8 @@ export function testedSection(rows: readonly OverviewRow[], { unlisted = [], cov
     faults.length === 0
       ? ""
       : `<h3>Faults by kind${isPart ? ' <span class="quiet">in the listed runs of whole clusters</span>' : ""}</h3>${barsOf(faults)}`,
-    skippedList(summaries),
     drills.length === 0 ? "" : `<h3>Drills</h3>${drillTable(drills)}`,
   ].join("\n");
-}
-
-const skippedShownMax = 30;
-
-/** The most frequent first. */
-function skippedList(summaries: readonly RunSummary[]): string {
-  const all = sumSkipped(summaries.flatMap(({ skipped = [] }) => skipped)).sort((a, b) => b.count - a.count);
-  const more = all.length > skippedShownMax ? [`and ${all.length - skippedShownMax} more`] : [];
-  const items = [...all.slice(0, skippedShownMax).map(skippedText), ...more].map(
-    (text) => `<li>${escapeHtml(text)}</li>`,
-  );
-  return items.length === 0 ? "" : `<h3>Skipped</h3><ul>${items.join("")}</ul>`;
 }
 
 /** Without repairs, the most frequent first. */

@@ -24,6 +24,7 @@ import { documentOf } from "./document.ts";
 import { commandBox, findingNote, quietNote, testedNote, warning } from "./notes.ts";
 import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
 import { faultSection, operationSection, timeSection } from "./run-sections.ts";
+import { untestedSection } from "./untested-section.ts";
 
 export interface PageExtras {
   /** The run of the shrunk plan. The page then begins with it. */
@@ -61,6 +62,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     buttons.length === 0 ? "" : replaySection(buttons),
     ...historySections(run, history, extras),
     checkSection(run.checks, history, told?.includes(explanation?.sentence ?? "") ? told : undefined),
+    untestedSection(run.untested),
     faultSection(history.filter((event) => event.type === "fault")),
     extras.file === undefined ? aboutSection(run) : "",
     extras.steps === undefined ? "" : eventSection(extras.steps),
@@ -96,7 +98,13 @@ function originOf(
   ].join(" · ");
 }
 
-const sectionNames = { replay: "Time travel", time: "Timeline", operations: "Latency", verdicts: "Checks" } as const;
+const sectionNames = {
+  replay: "Time travel",
+  time: "Timeline",
+  operations: "Latency",
+  verdicts: "Checks",
+  untested: "Not tested",
+} as const;
 
 function navigationOf(sections: string): string {
   const links = Object.entries(sectionNames).filter(([id]) => sections.includes(` id="${id}"`));

@@ -109,7 +109,7 @@ export function checksByNames(names: readonly string[], options: CheckOptions = 
       meaning: definition.meaning,
       check: (history, budget) => {
         const context = contextOf(history, budget);
-        return requireEvidence(definition.run(context), context.history);
+        return requireEvidence(name, definition.run(context), context.history);
       },
     });
   }

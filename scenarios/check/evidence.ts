@@ -1,21 +1,73 @@
 /*
- * Turns "holds" into "unknown" where a history tried to test a guarantee and got no answer. A check whose operations the
- * workload never calls still holds, with `judged` 0: the run did not set out to test it.
+ * The evidence that each check needs. A check that finds nothing in a history without it could not have failed, so it
+ * has judged nothing. `verdictOfRun` lists such a check as not tested.
  *
- * A simulated run is one short sample of a campaign, and a fault may well refuse its only lease or watch. It therefore
- * needs only an answered call, and not even that if it ended early at a limit of the simulator. The same holds for the
- * leases and watches of a user's program, which may come just before the end of its run.
+ * The check is also unknown if the run tried to get the evidence, and got no answer. A simulated run is one short sample
+ * of a campaign, and a fault may well refuse its only lease or watch. It therefore needs only an answered call, and not
+ * even that if it ended early at a limit of the simulator. The same holds for the leases and watches of a user's program,
+ * which may come just before the end of its run.
  */
 import type { HistoryEvent } from "../history/history.ts";
 import type { CompactHistory, Op } from "../history/operations.ts";
-import { type CheckResult, noAnswerText, unknownResult } from "./verdict.ts";
+import type { CheckName } from "../plan/checks.ts";
+import { type CheckResult, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
 
-/** Fewer calls of one kind may all have met a fault. */
-const attemptsMin = 10;
+interface Evidence {
+  /** What a history without the evidence lacks. */
+  readonly lack: string;
+  /** Default: the check has judged something. */
+  readonly isIn?: (history: CompactHistory, judged: number) => boolean;
+  /** Returns a text if the run tried to get the evidence. */
+  readonly attemptsIn?: (history: CompactHistory) => string | undefined;
+}
 
-export function requireEvidence(result: CheckResult, history: CompactHistory): CheckResult {
-  const lack = result.verdict === "holds" ? lackOf(result, history) : undefined;
-  return lack === undefined ? result : { ...result, ...unknownResult(result.name, result.judged, lack) };
+const evidence: { readonly [Name in CheckName]: Evidence } = {
+  linearizable: {
+    lack: "no answer depends on the order of writes; that needs a linearizable read or a compare-and-set",
+    isIn: ({ ops, revisioned }) =>
+      ops.some((op) => op.role === "ordered" && (revisioned ? isAnswered(op) : showsState(op))),
+  },
+  watch: {
+    lack: "no watch received an event",
+    attemptsIn: ({ watches }) =>
+      watches.length > 0 && watches.every(({ replies }) => replies.length === 0)
+        ? `none of ${watches.length} watches received a reply`
+        : undefined,
+  },
+  leases: {
+    lack: "no lease was granted",
+    isIn: ({ ops }) => ops.some((op) => isGrant(op) && isAnswered(op)),
+    attemptsIn: unanswered("grants of a lease", isGrant),
+  },
+  serializable: {
+    lack: "no serializable read returned a value or a revision",
+    isIn: ({ ops, revisioned }) =>
+      ops.some((op) => op.role === "read" && (revisioned ? isAnswered(op) : returnsValue(op))),
+    attemptsIn: unanswered("serializable reads", (op) => op.role === "read"),
+  },
+  replicas: {
+    lack: "fewer than two members reported a hash",
+    isIn: (_history, judged) => judged >= 2,
+  },
+  durable: {
+    lack: "no key was read after its last acknowledged write",
+    attemptsIn: unanswered("puts", (op) => op.step.kind === "put"),
+  },
+  progress: { lack: "the history has no phase after the healing" },
+  locks: {
+    lack: "clients saw the holder of a lock less than twice",
+    isIn: (_history, judged) => judged >= 2,
+  },
+  rights: { lack: "no call of a user was answered" },
+  retention: { lack: "there was no automatic compaction" },
+  corruption: { lack: "no fault changed a stored value" },
+};
+
+export function requireEvidence(name: CheckName, result: CheckResult, history: CompactHistory): CheckResult {
+  const { lack, isIn = (_history, judged) => judged > 0 } = evidence[name];
+  if (result.verdict !== "holds" || isIn(history, result.judged)) return result;
+  const attempts = failedAttemptsOf(name, history);
+  return { ...result, ...(attempts === undefined ? untestedResult(name, lack) : lackingResult(name, attempts)) };
 }
 
 /** True if the history has the phases of a run, but not the last one, in which clients read all keys. */
@@ -24,30 +76,40 @@ export function endsEarly(events: CompactHistory["events"]): boolean {
   return last !== undefined && last.phase !== "final";
 }
 
-function lackOf({ name, judged }: CheckResult, history: CompactHistory): string | undefined {
-  const { ops, meta, watches, events } = history;
+function failedAttemptsOf(name: CheckName, history: CompactHistory): string | undefined {
+  const { ops, meta, events, revisioned } = history;
   const isSimulated = meta?.world === "sim";
   if (name === "linearizable") {
     return ops.some(isAnswered) || (isSimulated && endsEarly(events)) ? undefined : noAnswerText(ops.length);
   }
-  if (isSimulated || (name !== "replicas" && events.some(isOfProgram))) return undefined;
-  const unanswered = (what: string, isOfKind: (op: Op) => boolean): string | undefined => {
+  if (isSimulated) return undefined;
+  if (name !== "replicas") return events.some(isOfProgram) ? undefined : evidence[name].attemptsIn?.(history);
+  // A store without revisions has no hashes either.
+  const isCluster = revisioned && (meta?.members?.length ?? 0) > 1 && events.some((event) => event.type === "phase");
+  return isCluster ? evidence.replicas.lack : undefined;
+}
+
+/** Fewer calls of one kind may all have met a fault. */
+const attemptsMin = 10;
+
+function unanswered(what: string, isOfKind: (op: Op) => boolean): NonNullable<Evidence["attemptsIn"]> {
+  return ({ ops }) => {
     const attempts = ops.some((op) => isOfKind(op) && isAnswered(op)) ? 0 : ops.filter(isOfKind).length;
     return attempts < attemptsMin ? undefined : `none of ${attempts} ${what} was answered`;
   };
-  if (name === "leases") return unanswered("grants of a lease", (op) => op.step.kind === "grant");
-  if (name === "serializable") return unanswered("serializable reads", (op) => op.role === "read");
-  if (name === "durable") return unanswered("puts", (op) => op.step.kind === "put");
-  if (name === "watch" && watches.length > 0 && watches.every(({ replies }) => replies.length === 0)) {
-    return `none of ${watches.length} watches received a reply`;
-  }
-  // A store without revisions has no hashes either.
-  const isCluster =
-    history.revisioned && (meta?.members?.length ?? 0) > 1 && events.some((event) => event.type === "phase");
-  return name === "replicas" && isCluster && judged < 2 ? "fewer than two members reported a hash" : undefined;
+}
+
+function isGrant(op: Op): boolean {
+  return op.step.kind === "grant";
 }
 
 const isOfProgram = (event: HistoryEvent): boolean =>
   (event.type === "call" || event.type === "watchOpen") && event.caller !== undefined;
 
 const isAnswered = ({ outcome }: Op): boolean => outcome === "ok";
+
+/** Without revisions, every order explains the answer to a plain put. */
+const showsState = (op: Op): boolean =>
+  isAnswered(op) && (op.step.source.op !== "put" || op.step.source.prevKv === true);
+
+const returnsValue = ({ answer }: Op): boolean => answer?.op === "range" && answer.kvs.length > 0;

@@ -37,7 +37,11 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   },
   faults: {
     meaning: "A planned fault was made, and no killed or paused member kept answering.",
-    addedBy: ["etcd simulator", "drill"],
+    addedBy: ["simulator", "etcd simulator", "drill"],
+  },
+  evidence: {
+    meaning: "A check has judged something, and no required check, test or file was left out.",
+    addedBy: ["simulator", "etcd simulator", "drill", "program", "check"],
   },
   "run-complete": {
     meaning: "The run reached the end of its plan.",

@@ -76,8 +76,14 @@ export interface CheckResult {
   readonly method?: "witness" | "search";
   /** The check is unknown because it used up its budget, so a larger one may decide it. */
   readonly isOutOfSteps?: boolean;
-  /** Number of operations or events that were checked. With 0, "holds" says little. */
+  /** Number of operations or events that were checked. 0: the check could not have failed, and `detail` says why. */
   readonly judged: number;
+  /** The check is unknown only because the run tested too little. It hides no violation. */
+  readonly lacksEvidence?: true;
+  /** With `lacksEvidence`: the user asked for the check, or a store promises it. */
+  readonly isRequired?: true;
+  /** The check is unknown because it needs what that other check verifies. */
+  readonly needs?: string;
   /**
    * For a check that must fail (expected-violation.ts): whether it failed, and the number of seeds of which at least
    * one must fail.
@@ -150,9 +156,27 @@ export function unknownResult(name: string, judged: number, detail: string): Che
   return { name, verdict: "unknown", detail, violations: [], judged };
 }
 
+/** The result of a check that could not have failed. @param lack what the run lacks */
+export const untestedResult = (name: string, lack: string): CheckResult => resultOf(name, [], 0, lack);
+
+/** The result of a check for which the run should have had evidence. @param lack what the run lacks */
+export const lackingResult = (name: string, lack: string): CheckResult => ({
+  ...unknownResult(name, 0, lack),
+  lacksEvidence: true,
+});
+
 /** The result of a check that has found nothing, but needs the order of writes to judge its `subjects`. */
-export const unorderedResult = (name: string, judged: number, subjects: string): CheckResult =>
-  unknownResult(name, judged, `there is no verified order of writes to compare the ${subjects} with`);
+export const unorderedResult = (name: string, judged: number, subjects: string): CheckResult => ({
+  ...unknownResult(name, judged, `there is no verified order of writes to compare the ${subjects} with`),
+  needs: "linearizable",
+});
+
+/** Whether the check has reached a verdict on something that could have broken it. */
+export const hasEvidence = ({ verdict, judged, meant }: CheckResult): boolean =>
+  verdict === "violated" || (verdict === "holds" && (judged > 0 || meant !== undefined));
+
+/** The check that is unknown if a run ends before its plan does. */
+export const runCompleteCheck = "run-complete";
 
 /** The detail of a history in which nothing was tested. */
 export const noAnswerText = (calls: number): string =>

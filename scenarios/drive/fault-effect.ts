@@ -3,7 +3,7 @@
  * about, so it must not pass. Repairs and preparations are no faults.
  */
 
-import { type CheckResult, resultOf } from "../check/verdict.ts";
+import { type CheckResult, lackingResult, resultOf } from "../check/verdict.ts";
 import { countsAsFault } from "../findings/fault-tally.ts";
 import type { FaultEvent } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
@@ -64,9 +64,8 @@ export function checkEffect(outcomes: readonly Outcome[]): readonly CheckResult[
   );
   const [first] = faults;
   if (first === undefined || faults.some(({ result }) => result.skipped !== true)) return [];
-  return unknown(
-    `all ${faults.length} faults of the plan were skipped, the first with this reason: ${first.result.detail}`,
-  );
+  const lack = `all ${faults.length} faults of the plan were skipped, the first with this reason: ${first.result.detail}`;
+  return [lackingResult("faults", lack)];
 }
 
 function breaksNothing(fault: Fault): boolean {

@@ -5,34 +5,51 @@
  * "holds" means that everything that was requested took place and was decided, and that no new violation was found.
  */
 import { missingViolations } from "../check/expected-violation.ts";
-import { flagsCheck } from "../check/flags.ts";
-import { type CheckResult, type VerdictWord, worstVerdict } from "../check/verdict.ts";
+import { type CheckResult, hasEvidence, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
+import { sumUntested, type Untested } from "./untested.ts";
 
-export type JudgedRun = Pick<RunResult, "scenario" | "checks" | "verdict" | "tooBusy" | "causes" | "wasRepeated">;
+export type JudgedRun = Pick<
+  RunResult,
+  "scenario" | "seed" | "world" | "checks" | "verdict" | "untested" | "tooBusy" | "causes" | "wasRepeated"
+>;
+
+/** Passed runs of one scenario that are only counted. */
+export interface CountedRuns {
+  readonly scenario: string;
+  readonly runs: number;
+  /** The checks that had evidence in one of them. */
+  readonly testedChecks?: readonly string[];
+  readonly untested?: readonly Untested[];
+}
 
 /** What a command has done, and what it was asked to do. */
 export interface Work<Run extends JudgedRun = JudgedRun> {
   readonly runs: readonly Run[];
-  /** Passed runs that are only counted. */
-  readonly unlisted?: readonly { readonly runs: number }[];
+  readonly unlisted?: readonly CountedRuns[];
   /** The number of runs that were requested. */
   readonly planned?: number;
+  /** A signal ended the command before its runs or its time were over. */
+  readonly wasInterrupted?: boolean;
   /** The shards without a result, out of `count`. */
   readonly missingShards?: { readonly numbers: readonly number[]; readonly count: number };
   /** One sentence for each scenario that missed its coverage points. */
   readonly missedPoints?: readonly string[];
-  /** A search on real processes was asked for a time, and not for certain seeds. */
+  /** The command was asked for a time, and not for certain seeds. */
   readonly isSearch?: boolean;
   /** For a program that was to run under faults: the faults that all its seeds made. */
   readonly faultsMade?: number;
+  /** What the command has left out, besides what its runs list. */
+  readonly untested?: readonly Untested[];
 }
 
 /** A reason other than a failed run for which the command has not passed. */
 export interface Problem {
-  readonly name: "unseen" | "complete" | "all shards" | "faults" | "flags";
+  readonly name: "unseen" | "complete" | "all shards" | "faults" | "undecided" | "untested";
   readonly verdict: "violated" | "unknown";
   readonly text: string;
+  /** For "undecided": the check, in a run whose violations have known causes. */
+  readonly check?: CheckResult;
 }
 
 export interface Judgement<Run extends JudgedRun = JudgedRun> {
@@ -42,36 +59,40 @@ export interface Judgement<Run extends JudgedRun = JudgedRun> {
   readonly holding: number;
   /** The runs that do not hold, and have no excuse. */
   readonly failed: readonly Run[];
-  /** The other runs that do not hold, each with the reason why the command can pass. */
+  /** The other runs that do not hold, each with the reason why it does not fail the command. */
   readonly excuses: ReadonlyMap<Run, string>;
   readonly problems: readonly Problem[];
+  /** All that the command did not test. A check is listed only if no run had evidence for it. */
+  readonly untested: readonly Untested[];
   /**
-   * Only if the verdict is unknown. "machine": a search or a busy machine left runs undecided, which is no result about
-   * the members. "shards": all runs pass, but shards are missing. "runs": any other reason.
+   * Only if the verdict is unknown. "signal": the command was interrupted. "machine": a search on real processes or a
+   * busy machine left runs undecided, which is no result about the members. "shards": all runs pass, but shards are
+   * missing. "runs": any other reason.
    */
-  readonly unknownBy?: "machine" | "shards" | "runs";
+  readonly unknownBy?: "signal" | "machine" | "shards" | "runs";
 }
 
 export function judge<Run extends JudgedRun>(work: Work<Run>): Judgement<Run> {
-  const { runs, unlisted = [], isSearch = false } = work;
-  const total = unlisted.reduce((sum, totals) => sum + totals.runs, runs.length);
+  const { runs, unlisted = [] } = work;
+  const total = unlisted.reduce((sum, counted) => sum + counted.runs, runs.length);
   const others = runs.filter(({ verdict }) => verdict !== "holds");
-  const isMostlyDecided = 2 * others.filter(({ verdict }) => verdict === "unknown").length < total;
+  const undecidedOf = undecidedChecksIn(work);
   const excuses = new Map<Run, string>();
+  const undecided: Problem[] = [];
   for (const run of others) {
-    const excuse = run.verdict === "violated" ? knownCausesOf(run) : replacementOf(run, isSearch && isMostlyDecided);
-    if (excuse !== undefined) excuses.set(run, excuse);
+    const open = undecidedOf(run);
+    const excuse = run.verdict === "violated" ? knownCausesOf(run) : open.length > 0 ? undefined : replacementOf(run);
+    if (excuse === undefined) continue;
+    excuses.set(run, excuse);
+    undecided.push(...open.map((check) => undecidedProblemOf(run, check)));
   }
   const failed = others.filter((run) => !excuses.has(run));
-  const problems = problemsOf(work, total);
+  const gaps = gapsOf(work, total);
+  const problems = [...unseenOf(work), ...gaps.map(({ problem }) => problem), ...undecided];
   const verdict = worstVerdict(["holds", ...[...failed, ...problems].map((it) => it.verdict)]);
-  const judgement = { verdict, total, holding: total - others.length, failed, excuses, problems };
-  if (verdict !== "unknown") return judgement;
-  if (failed.length === 0 && problems.some(({ name }) => name === "all shards")) {
-    return { ...judgement, unknownBy: "shards" };
-  }
-  const isMachine = isSearch || failed.some(({ tooBusy }) => tooBusy !== undefined);
-  return { ...judgement, unknownBy: isMachine ? "machine" : "runs" };
+  const untested = [...gaps.map(({ entry }) => entry), ...untestedOf(work, verdict)];
+  const judgement = { verdict, total, holding: total - others.length, failed, excuses, problems, untested };
+  return verdict === "unknown" ? { ...judgement, unknownBy: unknownByOf(work, judgement) } : judgement;
 }
 
 /** One new cause fails the run, whatever else it shows. */
@@ -80,39 +101,77 @@ export function knownCausesOf({ causes = [] }: Pick<JudgedRun, "causes">): strin
   return `known cause: ${causes.map(({ cause }) => cause).join("; ")}`;
 }
 
+/** Such a run hides no violation, so other runs can stand in for it. */
+export const testedTooLittle = ({ verdict, checks }: Pick<JudgedRun, "verdict" | "checks">): boolean =>
+  verdict === "unknown" && checks.every((check) => check.verdict === "holds" || check.lacksEvidence === true);
+
+const replacementOf = ({ wasRepeated }: JudgedRun): string =>
+  wasRepeated
+    ? "the machine was too busy, so the search ran this plan again"
+    : "the run tested too little, and another run had the evidence";
+
 /**
- * Why other runs can stand in for an unknown one. A run that tested too little hides no violation. A run with an
- * undecided check can hide one, so only a repeat of the same plan replaces it.
+ * Returns a function that gives the unknown checks of a run for which no other run stands in.
+ *
+ * An undecided check can hide a violation, so only a repeat of the same plan replaces it. A run that lacks evidence is
+ * one sample of a search or a simulation. One run of its scenario with all evidence replaces it, and in a search one of
+ * any scenario, unless the check is required.
  */
-function replacementOf({ checks, wasRepeated }: JudgedRun, hasOtherRuns: boolean): string | undefined {
-  if (wasRepeated) return "the machine was too busy, so the search ran this plan again";
-  const unknown = checks.filter(({ verdict }) => verdict === "unknown");
-  const isHarmless = unknown.length > 0 && unknown.every(testedTooLittle);
-  return hasOtherRuns && isHarmless ? "the run tested too little, and most runs of the search were decided" : undefined;
+function undecidedChecksIn({ runs, unlisted = [], isSearch = false }: Work): (run: JudgedRun) => CheckResult[] {
+  const complete = new Set([...runs.filter((run) => unknownChecksOf(run).length === 0), ...unlisted].map(scenarioOf));
+  return (run) => {
+    if (run.wasRepeated) return [];
+    const isReplaced = ({ lacksEvidence, isRequired }: CheckResult): boolean =>
+      lacksEvidence === true &&
+      (isSearch || run.world === "sim") &&
+      (complete.has(run.scenario) || (isSearch && isRequired !== true && complete.size > 0));
+    return unknownChecksOf(run).filter((check) => !isReplaced(check));
+  };
 }
 
-const testedTooLittle = ({ name, judged, violations }: CheckResult): boolean =>
-  violations.length === 0 && (judged === 0 || name === "situations");
+const scenarioOf = ({ scenario }: { readonly scenario: string }): string => scenario;
 
-function problemsOf(
-  { runs, planned = 0, missingShards, missedPoints = [], faultsMade }: Work,
-  total: number,
-): Problem[] {
-  const problems = [...missingViolations(runs), ...missedPoints].map(
-    (text): Problem => ({ name: "unseen", verdict: "violated", text }),
+/** Without the checks that could not run because of a violation. They are only listed as not tested. */
+const unknownChecksOf = ({ checks }: JudgedRun): CheckResult[] =>
+  checks.filter(
+    ({ verdict, needs }) =>
+      verdict === "unknown" && !checks.some((other) => other.name === needs && other.verdict === "violated"),
   );
-  const add = (name: Problem["name"], text: string): void => void problems.push({ name, verdict: "unknown", text });
-  if (total < planned) {
-    add("complete", `${planned - total} of ${planned} runs did not take place, because the command ended early`);
-  } else if (total === 0) add("complete", "no run took place");
-  if (missingShards !== undefined && missingShards.numbers.length > 0) add("all shards", shardsText(missingShards));
-  // The run itself fails the command, unless it has a known cause.
-  const flags = runs
-    .flatMap(({ checks, causes }) => (causes === undefined ? [] : checks))
-    .find(({ name }) => name === flagsCheck);
-  if (flags !== undefined) add("flags", flags.detail);
-  if (faultsMade === 0) add("faults", "faults were requested, but no seed made one; the program must run longer");
-  return problems;
+
+function undecidedProblemOf({ scenario, seed }: JudgedRun, check: CheckResult): Problem {
+  const text = `${scenario} seed ${seed} has a known cause, which does not excuse its unknown check ${check.name}: ${check.detail}`;
+  return { name: "undecided", verdict: "unknown", text, check };
+}
+
+const unseenOf = ({ runs, missedPoints = [] }: Work): Problem[] =>
+  [...missingViolations(runs), ...missedPoints].map((text) => ({ name: "unseen", verdict: "violated", text }));
+
+/** What the command was asked to do and did not, as a problem and as an entry of the list. */
+function gapsOf({ planned = 0, wasInterrupted, missingShards, faultsMade, untested = [] }: Work, total: number) {
+  const gapOf = (name: Problem["name"], entry: Untested, text = entry.reason) => ({
+    problem: { name, verdict: "unknown", text } satisfies Problem,
+    entry: { ...entry, isRequired: true } satisfies Untested,
+  });
+  const gaps = untested
+    .filter(({ isRequired }) => isRequired)
+    .map((entry) => gapOf("untested", entry, `the ${entry.kind} ${entry.name} was not tested: ${entry.reason}`));
+  const missingRuns = missingRunsText(total, planned, wasInterrupted === true);
+  if (missingRuns !== undefined)
+    gaps.push(gapOf("complete", { kind: "interruption", name: "runs", reason: missingRuns }));
+  if (missingShards !== undefined && missingShards.numbers.length > 0)
+    gaps.push(gapOf("all shards", { kind: "interruption", name: "shards", reason: shardsText(missingShards) }));
+  if (faultsMade === 0) {
+    const reason = "faults were requested, but no seed made one; the program must run longer";
+    gaps.push(gapOf("faults", { kind: "fault", name: "all faults", reason }));
+  }
+  return gaps;
+}
+
+function missingRunsText(total: number, planned: number, wasInterrupted: boolean): string | undefined {
+  const why = wasInterrupted ? "was interrupted" : "ended early";
+  if (total < planned) return `${planned - total} of ${planned} runs did not take place, because the command ${why}`;
+  if (wasInterrupted) return `the command was interrupted after ${total} ${total === 1 ? "run" : "runs"}`;
+  return total === 0 ? "no run took place" : undefined;
 }
 
 const shardsShownMax = 100;
@@ -121,4 +180,26 @@ function shardsText({ numbers, count }: NonNullable<Work["missingShards"]>): str
   if (numbers.length === 1) return `shard ${numbers[0]} of ${count} is missing`;
   const more = numbers.length > shardsShownMax ? ` and ${numbers.length - shardsShownMax} more` : "";
   return `shards ${numbers.slice(0, shardsShownMax).join(", ")}${more} of ${count} are missing`;
+}
+
+/** The most frequent first. A command that holds has replaced or excused all that its runs required. */
+function untestedOf({ runs, unlisted = [], untested = [] }: Work, verdict: VerdictWord): Untested[] {
+  const tested = new Set(unlisted.flatMap((counted) => counted.testedChecks ?? []));
+  for (const { checks } of runs) for (const check of checks) if (hasEvidence(check)) tested.add(check.name);
+  const ofRuns = [...runs, ...unlisted]
+    .flatMap((run) => run.untested ?? [])
+    .filter(({ kind, name }) => kind !== "check" || !tested.has(name))
+    .map(({ isRequired, ...entry }) => (isRequired && verdict !== "holds" ? { ...entry, isRequired } : entry));
+  const all = sumUntested([...untested.filter(({ isRequired }) => !isRequired), ...ofRuns]);
+  return all.sort((a, b) => (b.count ?? 1) - (a.count ?? 1));
+}
+
+function unknownByOf(
+  { runs, isSearch, wasInterrupted }: Work,
+  { failed, problems }: Pick<Judgement, "failed" | "problems">,
+): NonNullable<Judgement["unknownBy"]> {
+  if (wasInterrupted) return "signal";
+  if (failed.length === 0 && problems.some(({ name }) => name === "all shards")) return "shards";
+  const isRealSearch = isSearch === true && runs.some(({ world }) => world === "real");
+  return isRealSearch || failed.some(({ tooBusy }) => tooBusy !== undefined) ? "machine" : "runs";
 }

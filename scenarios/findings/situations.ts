@@ -2,7 +2,7 @@
  * Counts the situations that a run of real programs met, and checks that it met those that its plan requires. A fault that was made
  * does not prove its effect: an isolated follower may still catch up from the log and never need a snapshot.
  */
-import type { CheckResult } from "../check/verdict.ts";
+import { type CheckResult, lackingResult } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { unreported } from "../history/operations.ts";
 import { type Situation, type SituationCounts, situations } from "../plan/situations.ts";
@@ -73,7 +73,7 @@ export function checkSituations(required: readonly Situation[], met: SituationCo
   const result = { name: "situations", violations: [], judged: observed.length };
   if (missed.length > 0) {
     const texts = missed.map((name) => `"${situations[name]}"`).join(", ");
-    return { ...result, verdict: "unknown", detail: `the run did not meet what its scenario is about: ${texts}` };
+    return lackingResult(result.name, `the run did not meet what its scenario is about: ${texts}`);
   }
   const texts = required.map((name) => `${situations[name]} (${met[name] ?? "not observable"})`);
   return { ...result, verdict: "holds", detail: texts.join("; ") };

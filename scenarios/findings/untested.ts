@@ -1,6 +1,9 @@
 /*
  * The one list of what a run or a command did not test. The terminal, the pages, JUnit and JSON all show it.
  */
+import { flagText } from "../check/flags.ts";
+import { type CheckResult, hasEvidence, runCompleteCheck } from "../check/verdict.ts";
+import type { HistoryEvent } from "../history/history.ts";
 
 export interface Untested {
   readonly kind: "interruption" | "check" | "fault" | "situation" | "setting" | "flag" | "test" | "file";
@@ -13,3 +16,49 @@ export interface Untested {
   /** The user asked for it, or a store promises it. So the verdict cannot be "holds". */
   readonly isRequired?: true;
 }
+
+/** The checks that judged nothing, or reached no verdict. */
+export const untestedChecks = (checks: readonly CheckResult[]): Untested[] =>
+  checks
+    .filter((check) => !hasEvidence(check))
+    .map(({ name, verdict, detail }) => ({
+      kind: name === runCompleteCheck ? "interruption" : name === "situations" ? "situation" : "check",
+      name,
+      reason: detail,
+      ...(verdict === "unknown" && { isRequired: true }),
+    }));
+
+/** The skipped faults and settings of a history, and the flags that were dropped or renamed. */
+export function untestedIn(history: readonly HistoryEvent[]): Untested[] {
+  const all: Untested[] = [];
+  for (const event of history) {
+    if (event.type === "flag") all.push({ kind: "flag", name: event.given, reason: flagText(event) });
+    else if (event.type === "fault" && event.result === "skipped")
+      all.push({ kind: event.fault === "setting" ? "setting" : "fault", name: event.fault, reason: event.detail });
+  }
+  return sumUntested(all);
+}
+
+export const keyOfUntested = ({ kind, name, reason }: Untested): string => `${kind}\n${name}\n${reason}`;
+
+/** Adds the counts of equal entries. */
+export function sumUntested(all: readonly Untested[]): Untested[] {
+  const sums = new Map<string, Untested>();
+  for (const entry of all) {
+    const key = keyOfUntested(entry);
+    const sum = sums.get(key);
+    sums.set(key, sum === undefined ? entry : { ...sum, ...entry, count: (sum.count ?? 1) + (entry.count ?? 1) });
+  }
+  return [...sums.values()];
+}
+
+/** A fault, a setting or a flag, in the form of the released JSON field `skipped`. */
+export interface Skipped {
+  readonly text: string;
+  readonly count: number;
+}
+
+export const skippedOf = (untested: readonly Untested[]): Skipped[] =>
+  untested
+    .filter(({ kind }) => kind === "fault" || kind === "setting" || kind === "flag")
+    .map(({ kind, name, reason, count = 1 }) => ({ text: `${kind === "flag" ? kind : name}: ${reason}`, count }));

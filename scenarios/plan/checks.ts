@@ -14,3 +14,7 @@ export const isCheckName = (name: string): name is CheckName => checkNames.inclu
 
 /** The checks of every scenario, unless it explains why one does not apply. */
 export const standardChecks: readonly string[] = standard;
+
+/** The checks of a user's list that need evidence. A list with all standard checks asks only for the further ones. */
+export const askedChecksOf = (checks: readonly string[]): readonly string[] =>
+  standard.every((name) => checks.includes(name)) ? checks.filter((name) => !standardChecks.includes(name)) : checks;

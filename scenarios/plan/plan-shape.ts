@@ -20,6 +20,7 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
+import { checkNames } from "./checks.ts";
 import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
@@ -223,6 +224,8 @@ export const planShape = objectOf(
     exercises: plannedExercises,
     builds: listOf(objectOf({ source: name, version: name, hash: name, members: listOf(name) })),
     features: listOf(name),
+    requires: listOf(oneOfTexts(checkNames)),
+    leftOut: listOf(objectOf({ kind: oneOfTexts(["fault", "check"]), name, reason: name })),
     meets: listOf(oneOfTexts(Object.keys(situations))),
   },
 );

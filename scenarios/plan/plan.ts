@@ -186,10 +186,20 @@ export interface Plan {
   };
   /** Names of checks. */
   readonly checks: readonly string[];
+  /** The checks that the user has asked for, or that a store promises. The run is unknown if one could not have failed. */
+  readonly requires?: readonly string[];
+  /** What the plan lost when it was fitted to its target. */
+  readonly leftOut?: readonly LeftOut[];
   /** Absent: every check must hold. */
   readonly meant?: ExpectedViolation;
   /** The situations that a drill must meet. Absent: none. */
   readonly meets?: readonly Situation[];
+}
+
+export interface LeftOut {
+  readonly kind: "fault" | "check";
+  readonly name: string;
+  readonly reason: string;
 }
 
 /** A violation that a run must produce, because its faults break an assumption. */

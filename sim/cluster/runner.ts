@@ -2,9 +2,11 @@
  * Runs a plan and returns its result: the simulated world produces a history, and the checks verify it. The check
  * `invariants`, which covers the internal state of members, comes first.
  */
+
 import { withFields } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
-import { type CheckResult, resultOfRule, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
@@ -50,8 +52,7 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
     target: "faultline",
     plan,
     history: world.recorder.history,
-    checks,
-    verdict: worstVerdict(checks.map((check) => check.verdict)),
+    ...verdictOfRun({ checks, history: [] }),
     digest: `${world.digest}`,
     events: world.events,
     simulatedMs: Math.floor(world.timeUs / 1_000),
@@ -65,9 +66,10 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
 export function checkHistory({ result, needsChecks }: EndedRun): RunResult {
   if (!needsChecks) return result;
   const startedMs = performance.now();
-  const checks = [...result.checks, ...checkRun(result.history, result.plan)];
+  const { history, plan } = result;
+  const checks = [...result.checks, ...checkRun(history, plan)];
   const wallMs = result.wallMs + Math.round(performance.now() - startedMs);
-  return withFields(result, { checks, verdict: worstVerdict(checks.map((check) => check.verdict)), wallMs });
+  return withFields(result, { ...verdictOfRun({ checks, history, plan }), wallMs });
 }
 
 /** Checks two runs of a plan side by side. They must not differ in any event. */
@@ -83,7 +85,7 @@ export function resultOfBoth(verification: Verification, how: { readonly started
   const detail = `two runs of the plan differ at event ${verification.event}`;
   const text = [`${detail}:`, ...verification.lines].join("\n      ");
   const check = { ...resultOfRule(name, { rule: "runs-differ", text }, events, ""), detail };
-  return { ...result, verdict: "violated", checks: [check] };
+  return { ...result, ...verdictOfRun({ checks: [check], history: [] }) };
 }
 
 function invariantsOf(world: World): CheckResult {

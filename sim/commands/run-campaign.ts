@@ -10,8 +10,8 @@ import { exitCodes } from "../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { type Coverage, linesOfCoverage, rarestFirst } from "../../reports/explain/campaign/coverage.ts";
 import { listedRunsMax } from "../../reports/explain/campaign/totals.ts";
-import { exitCodeOfJudgement, linesOfProblems } from "../../reports/explain/verdict.ts";
-import { removeBlob, writeBlob } from "../../reports/files/blob.ts";
+import { exitCodeOfJudgement, linesOfJudgement, linesOfProblems } from "../../reports/explain/verdict.ts";
+import { blobVersion, removeBlob, writeBlob } from "../../reports/files/blob.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { tellCi } from "../../reports/files/ci.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
@@ -75,7 +75,7 @@ class CampaignRunner {
   }
 
   async run(): Promise<number> {
-    const { shard } = this.#campaign;
+    const { shard, search } = this.#campaign;
     const signal = this.#signal;
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) removeBlob(shard.blob);
@@ -88,17 +88,26 @@ class CampaignRunner {
     const isComplete = !signal.aborted;
     this.#printCoverage(coverage);
     const { runs, unlisted, planned } = this.#tally;
-    const judged = judgeCampaign({ runs, unlisted, planned, coverage });
+    const judged = judgeCampaign({
+      runs,
+      unlisted,
+      planned,
+      coverage,
+      isSearch: search !== undefined,
+      wasInterrupted: !isComplete,
+    });
     this.#writeResults(judged, coverage, isComplete);
     await this.#shrinkKnown(shrinkEndMs - performance.now());
     // Other shards may still be writing, so `faultline merge` settles their directory.
     if (shard === undefined) print(this.#known?.settle().map(lineOfFailure) ?? []);
     // A shard without any seed has done all that it was asked to do.
     const isIdle = planned === 0 && isComplete;
-    print(isIdle ? ["no seed belongs to this shard"] : linesOfProblems(judged.judgement));
+    print(
+      isIdle ? ["no seed belongs to this shard"] : (planned > 1 ? linesOfJudgement : linesOfProblems)(judged.judgement),
+    );
     // The merge tells each cause once for all shards.
     if (shard === undefined) tellCi(this.#campaign.out ?? defaultOut, judged);
-    return isIdle ? exitCodes.passed : exitCodeOfJudgement(judged.judgement, signal.aborted);
+    return isIdle ? exitCodes.passed : exitCodeOfJudgement(judged.judgement);
   }
 
   /** @returns the end of the time for shrinking */
@@ -205,7 +214,7 @@ class CampaignRunner {
     await this.#exchange.shrink(budgetMs, this.#signal, (name) => print([`shrink   ${name}`]));
   }
 
-  /** @returns whether the run fails the campaign */
+  /** @returns whether the run has a new violation */
   #add(finished: FinishedTask, origin: RunOrigin): boolean {
     this.#counter.add(finished);
     const fails = this.#tally.add(finished.result, origin);
@@ -235,13 +244,15 @@ class CampaignRunner {
   }
 
   #writeShard(coverage: Coverage): void {
-    const { shard } = this.#campaign;
+    const { shard, search } = this.#campaign;
     const { runs, unlisted } = this.#tally;
     if (shard === undefined) return;
     const { index, count, config, blob } = shard;
     writeBlob(blob, {
       format: "faultline-shard",
-      ...(unlisted.length === 0 ? { version: 1 } : { version: 2, unlisted }),
+      version: blobVersion,
+      unlisted,
+      ...(search !== undefined && { isSearch: true }),
       tool: toolVersion,
       commit: commitOf(),
       config,

@@ -8,7 +8,7 @@ import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../../reports/explain/campaign/totals.ts";
 import { jsonOfRun, linesOfRun, linesOfTested } from "../../reports/explain/verdict.ts";
 import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
-import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
+import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { FailedRuns, type FailedRunsOptions, type ShrinkLimits } from "./failed-runs.ts";
@@ -37,6 +37,7 @@ export class Tally {
   #events = 0;
   #done = 0;
   #excused = 0;
+  #lacking = 0;
   planned: number;
   /** Set while a search runs. */
   searchEndMs: number | undefined;
@@ -58,7 +59,7 @@ export class Tally {
     return this.#counter.totals;
   }
 
-  /** @returns whether the run fails the campaign */
+  /** @returns whether the run has a new violation. An undecided run ends no search, which may still find one. */
   add(result: RunResult<AnyPlan | undefined>, origin: RunOrigin): boolean {
     const holds = result.verdict === "holds";
     this.#events += result.events ?? 0;
@@ -70,12 +71,12 @@ export class Tally {
     const isExcused = !isCounted && knownCausesOf(this.#report(result).summary) !== undefined;
     if (isExcused) this.#excused += 1;
     this.#showProgress();
-    return !holds && !isExcused;
+    return result.verdict === "violated" && !isExcused;
   }
 
   #report(run: RunResult<AnyPlan | undefined>): ListedRun {
     const isLast = this.#done >= this.planned && this.#options.searchesOn !== true;
-    const listed = run.verdict === "holds" ? this.#addPassed(run) : this.failed.add(run, isLast);
+    const listed = this.#list(run, isLast);
     const {
       summary: { causes },
       directory,
@@ -85,8 +86,20 @@ export class Tally {
     return listed;
   }
 
+  /** A run that tested too little has nothing to shrink. The judgement decides whether other runs replace it. */
+  #list(run: RunResult<AnyPlan | undefined>, isLast: boolean): ListedRun {
+    if (run.verdict === "holds") return this.#addPassed(run);
+    if (!testedTooLittle(run)) return this.failed.add(run, isLast);
+    this.#lacking += 1;
+    return this.#addPassed(this.planned === 1 ? run : { ...run, plan: undefined });
+  }
+
   #failedText(): string {
-    return `${this.failed.runs.length - this.#excused} failed${this.#excused === 0 ? "" : `, ${this.#excused} excused`}`;
+    return [
+      `${this.failed.runs.length - this.#excused} failed`,
+      ...(this.#excused === 0 ? [] : [`${this.#excused} excused`]),
+      ...(this.#lacking === 0 ? [] : [`${this.#lacking} tested too little`]),
+    ].join(", ");
   }
 
   /** A passed run has its plan only if it is to be kept. */

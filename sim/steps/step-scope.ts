@@ -2,7 +2,8 @@
  * Makes an ordinary scope of a small one. Its results have the same form as those of a cluster.
  */
 
-import { type BrokenRule, resultOfRule, worstVerdict } from "../../scenarios/check/verdict.ts";
+import { type BrokenRule, resultOfRule } from "../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { shrinkSteps } from "../../scenarios/findings/shrink-steps.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
@@ -76,8 +77,7 @@ function resultOf(
     target: "faultline",
     plan,
     history: [],
-    checks,
-    verdict: worstVerdict(checks.map(({ verdict }) => verdict)),
+    ...verdictOfRun({ checks, history: [] }),
     digest: digest.toString(16).padStart(8, "0"),
     events,
     wallMs: Math.round(performance.now() - startedMs),

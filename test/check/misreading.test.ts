@@ -44,7 +44,7 @@ describe("values are compared as Clojure compares them", () => {
 
   test("a field that no check needs may have any form that Clojure prints", () => {
     const error = `:error [##Inf #object[java.io.File 0x1f "a"] #"\\d" #'a/b #<Atom@1: 2> #error {:via []}]}`;
-    expect(check(edn("write | 1").replace(/}\n$/, ` ${error}`)).verdict).toBe("holds");
+    expect(check(edn("write | 1", "read | nil | 1").replace(/}\n$/, ` ${error}`)).verdict).toBe("holds");
   });
 });
 
@@ -162,7 +162,7 @@ describe("a put that creates its key again", () => {
 describe("streams and limits", () => {
   const calls = Array.from({ length: 1_500 }, (_, at) => [`write | "é; } ${at}"`, `read | nil | "é; } ${at}"`]).flat();
   const objects = calls.flatMap((_, at) =>
-    ["invoke", "ok"].map((type) => ({ process: 0, type, f: "write", value: `é}${at}` })),
+    ["invoke", "ok"].map((type) => ({ process: 0, type, f: at % 2 ? "read" : "write", value: `é}${at - (at % 2)}` })),
   );
   test.each([
     ["EDN", edn(...calls)],

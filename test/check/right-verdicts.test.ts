@@ -26,6 +26,11 @@ const edn = (...calls: readonly Call[]): string =>
     .join("");
 const check = (text: string, options: CheckOptions = {}) => checkHistory(historyOfText("h", text), options);
 
+test.each(["write", "add"])("a history of one %s could not have failed, and is unknown", (f) => {
+  const detail = expect.stringContaining("no read was answered");
+  expect(check(edn([f, "1"]))).toMatchObject({ verdict: "unknown", detail, untested: [{ isRequired: true }] });
+});
+
 describe("a history without an answered call is unknown", () => {
   const noAnswer = { verdict: "unknown", detail: expect.stringContaining("no call was answered") };
 
@@ -93,12 +98,14 @@ test("the other lines of a test's log are passed over and counted", () => {
     "jepsen.util: 0\t:invoke\t:write\t1",
     "jepsen.db: Tearing down",
     "jepsen.util: 0\t:ok\t:write\t1",
+    "jepsen.util: 0\t:invoke\t:read\tnil",
+    "jepsen.util: 0\t:ok\t:read\t1",
   ];
   expect(check(log.map(line).join(""))).toMatchObject({ verdict: "holds", otherLines: 2 });
 });
 
 test("##NaN and ##Inf are values", () => {
-  expect(check(edn(["write", "1, :rate ##NaN, :limit ##-Inf"])).verdict).toBe("holds");
+  expect(check(edn(["write", "1, :rate ##NaN, :limit ##-Inf"], ["read", "nil", "1"])).verdict).toBe("holds");
 });
 
 test("Elle's transactions are named, also without :f", () => {

@@ -1,15 +1,17 @@
 /*
  * The verdict of a command, and its way to the exit code, the page, JUnit and the summary for CI.
  */
+
 import { expect, test } from "vitest";
 import { type CampaignRuns, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { markdownOf } from "../../reports/explain/campaign/ci-texts.ts";
+import { RunCounter } from "../../reports/explain/campaign/totals.ts";
 import { exitCodeOfJudgement } from "../../reports/explain/verdict.ts";
 import { junitOfCampaign } from "../../reports/page/junit.ts";
 import { overviewOf } from "../../reports/page/overview.ts";
 import { checkFlags } from "../../scenarios/check/flags.ts";
-import type { VerdictWord } from "../../scenarios/check/verdict.ts";
-import { skippedOf } from "../../scenarios/history/figures.ts";
+import { type CheckResult, lackingResult, unorderedResult, type VerdictWord } from "../../scenarios/check/verdict.ts";
+import { skippedOf, untestedIn } from "../../scenarios/findings/untested.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 
 function runOf(verdict: VerdictWord, name = "linearizable", judged = 1): RunSummary {
@@ -23,10 +25,19 @@ const holds = runOf("holds");
 const violated = runOf("violated");
 const undecided = runOf("unknown");
 const busy = { ...undecided, tooBusy: "this machine was too busy" };
-const calm = runOf("unknown", "situations");
+const calm = { ...undecided, checks: [lackingResult("situations", "the leader did not change")] };
+const unasked = { ...lackingResult("leases", "no lease was granted"), isRequired: true } as const;
+const withoutLeases = { ...undecided, checks: [unasked] };
+const ignoredKill = runOf("unknown", "faults", 0);
+const simulated = (run: RunSummary): RunSummary => ({ ...run, world: "sim" });
+const other = { ...holds, scenario: "other" };
 const known = { ...violated, causes: [{ cause: "a", check: "linearizable", position: 0, known: "a" }] };
 const knownAndNew = { ...violated, causes: [...known.causes, { cause: "b", check: "linearizable", position: 0 }] };
 const knownWithoutFlag = { ...known, checks: [...known.checks, ...checkFlags([dropped])] };
+const knownAndUndecided = { ...known, checks: [...known.checks, ...runOf("unknown", "watch").checks] };
+const knownWithoutOrder = { ...known, checks: [...known.checks, unorderedResult("leases", 1, "leases")] };
+const knownAndCalm = { ...known, checks: [...known.checks, ...calm.checks] };
+const skippedTest = { kind: "test", name: "TestLock", reason: "its file needs cgo", isRequired: true } as const;
 const search = { isSearch: true };
 const gap = { missingShards: { numbers: [2], count: 2 } };
 
@@ -44,8 +55,21 @@ test.each<[string, RunSummary[], Omit<CampaignRuns, "runs">, VerdictWord, number
   ["a program without any fault", [holds], { faultsMade: 0 }, "unknown", 1],
   ["a program with a fault", [holds], { faultsMade: 1 }, "holds", 0],
   ["a violation and a missing shard", [violated], gap, "violated", 1],
-  ["a search in which few runs tested too little", [holds, holds, calm], search, "holds", 0],
-  ["a search in which half of the runs did", [holds, calm], search, "unknown", 3],
+  ["a search in which one run has the evidence", [other, calm, calm], search, "holds", 0],
+  ["a search in which no run has it", [calm, withoutLeases], search, "unknown", 3],
+  ["a search whose required check has evidence once", [holds, withoutLeases], search, "holds", 0],
+  ["a search in which only another scenario has it", [other, withoutLeases], search, "unknown", 3],
+  ["a search with a fault that was ignored", [holds, holds, ignoredKill], search, "unknown", 3],
+  ["simulated seeds of which one has the evidence", [holds, withoutLeases].map(simulated), {}, "holds", 0],
+  ["simulated seeds without it", [other, withoutLeases].map(simulated), {}, "unknown", 1],
+  ["an interrupted search", [holds], { ...search, wasInterrupted: true }, "unknown", 130],
+  ["an interrupted search with a violation", [violated], { ...search, wasInterrupted: true }, "violated", 1],
+  ["a required test that was left out", [holds], { untested: [skippedTest] }, "unknown", 1],
+  ["a known cause beside an undecided check", [holds, knownAndUndecided], {}, "unknown", 1],
+  ["the same in a search", [holds, knownAndUndecided], search, "unknown", 3],
+  ["a known cause that leaves no order for another check", [knownWithoutOrder], {}, "holds", 0],
+  ["a known cause in a run that tested too little", [knownAndCalm], search, "unknown", 3],
+  ["the same beside a run with evidence", [holds, knownAndCalm], search, "holds", 0],
   ["a search with one undecided check", [holds, holds, holds, undecided], search, "unknown", 3],
   ["a search that repeated a busy run", [{ ...busy, wasRepeated: true }, holds], search, "holds", 0],
   ["a search whose repeat was busy too", [{ ...busy, wasRepeated: true }, busy], search, "unknown", 3],
@@ -71,22 +95,52 @@ test("a dropped flag makes a run unknown, and a renamed one is only listed", () 
     { verdict: "unknown", detail: expect.stringContaining("without --old") },
   ]);
   expect(checkFlags([renamed])).toEqual([]);
-  expect(skippedOf([renamed])).toEqual([{ text: "flag: etcd 3.7.5 gets --new instead of --old", count: 1 }]);
+  expect(skippedOf(untestedIn([renamed]))).toEqual([
+    { text: "flag: etcd 3.7.5 gets --new instead of --old", count: 1 },
+  ]);
 });
 
-test("an interruption hides no violation", () => {
-  const codes = [holds, undecided, violated].map((run) => exitCodeOfJudgement(campaignOf([run]).judgement, true));
-  expect(codes).toEqual([130, 130, 1]);
+test("an interruption hides no violation, and each report names it", () => {
+  const campaigns = [holds, undecided, violated].map((run) => campaignOf([run], { wasInterrupted: true }));
+  expect(campaigns.map(({ judgement }) => exitCodeOfJudgement(judgement))).toEqual([130, 130, 1]);
+  for (const campaign of campaigns) {
+    expect(overviewOf(campaign)).toMatch(/<title>[^<]*interrupted/);
+    expect(junitOfCampaign(campaign)).toContain("the command was interrupted after 1 run");
+    expect(campaign.judgement.untested).toMatchObject([{ kind: "interruption", isRequired: true }]);
+  }
+});
+
+test("JUnit skips only the checks that a known cause names", () => {
+  const durable = { ...runOf("violated", "durable").checks[0], name: "durable" } as CheckResult;
+  const causes = [...known.causes, { cause: "b", check: "durable", position: 0 }];
+  const junit = junitOfCampaign(
+    campaignOf([{ ...known, checks: [...known.checks, durable], causes }, knownAndUndecided]),
+  );
+  expect(junit).toContain('<skipped message="known cause: a: linearizable is violated"');
+  expect(junit).toContain('<failure message="durable is violated"');
+  expect(junit).toContain('<error message="watch is unknown"');
+});
+
+test("a check is listed as not tested only if no run had evidence for it", () => {
+  const untested = ["linearizable", "leases"].map((name) => ({ kind: "check", name, reason: "idle" }) as const);
+  const idle = { ...runOf("holds", "linearizable", 0), untested };
+  const namesOf = (more: Omit<CampaignRuns, "runs">, ...runs: RunSummary[]) =>
+    campaignOf(runs, more).judgement.untested.map(({ name }) => name);
+  expect(namesOf({}, idle, holds)).toEqual(["leases"]);
+  const counter = new RunCounter(0);
+  for (const run of [runOf("holds", "leases"), idle]) counter.count(run);
+  expect(namesOf({ unlisted: counter.totals })).toEqual(["linearizable"]);
 });
 
 test("reports list excused runs and skipped faults with their reasons", () => {
-  const skipped = [{ text: "powerLoss: no FUSE", count: 2 }];
-  const campaign = campaignOf([{ ...holds, skipped }, known, calm], search);
+  const untested = [{ kind: "fault", name: "powerLoss", reason: "no FUSE", count: 2 }] as const;
+  const campaign = campaignOf([{ ...holds, untested }, known, calm], search);
   const junit = junitOfCampaign(campaign);
   for (const text of ["known cause: a", "the run tested too little"]) {
     expect(junit).toContain(`<skipped message="${text}`);
     expect(markdownOf(campaign).replaceAll("\\", "")).toContain(`**Excused:** ${text}`);
   }
   expect(markdownOf(campaign)).toContain("1 of 3 runs hold, 1 with known causes, 1 unknown");
-  for (const report of [junit, overviewOf(campaign)]) expect(report).toContain("powerLoss: no FUSE (2 times)");
+  for (const report of [junit, overviewOf(campaign), markdownOf(campaign)])
+    expect(report).toContain("powerLoss: no FUSE (2 times)");
 });

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { mergeBlobs, readBlob, type ShardBlob, writeBlob } from "../../reports/files/blob.ts";
+import { judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
+import { blobVersion, mergeBlobs, readBlob, type ShardBlob, writeBlob } from "../../reports/files/blob.ts";
 import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { syntheticRun } from "./synthetic.ts";
@@ -11,12 +12,12 @@ const blobOf = (index: number, count: number, seeds: readonly number[], change: 
   path: `shard-${index}.json`,
   blob: {
     format: "faultline-shard",
-    version: 1,
+    version: blobVersion,
     tool: "faultline 0.1.0",
     commit: "abc",
     config: "all scenarios, seeds 0..9",
     shard: { index, count },
-    runs: seeds.map((seed) => ({ ...summaryOf(syntheticRun({ operations: 10 })), seed })),
+    runs: seeds.map((seed) => ({ ...summaryOf(syntheticRun({ operations: 10 })), seed, untested: [] })),
     ...change,
   } satisfies ShardBlob,
 });
@@ -91,4 +92,22 @@ test("the explanation in the shard of an earlier release gets its check and rule
   const path = join(temporaryFolder({ "shard.json": JSON.stringify(old) }), "shard.json");
   expect(run.explanation?.rule).toBeDefined();
   expect(readBlob(path).runs[0]?.explanation).toEqual(run.explanation);
+});
+
+test("a search of version 3 keeps its verdict, and its skipped faults are listed as not tested", () => {
+  const origin = { scenario: "combined", world: "real", target: "etcd", tool: "", wallMs: 1, operations: 1 };
+  const check = { name: "linearizable", verdict: "holds", detail: "", violations: [], judged: 1 };
+  const calm = { name: "situations", verdict: "unknown", detail: "no leader changed", violations: [], judged: 1 };
+  const runs = [
+    { ...origin, seed: 1, checks: [check], verdict: "holds", skipped: [{ text: "kill: n1 is down: again", count: 2 }] },
+    { ...origin, seed: 2, checks: [check, calm], verdict: "unknown" },
+  ];
+  const path = join(temporaryFolder(), "old.json");
+  writeFileSync(path, JSON.stringify({ ...blobOf(1, 1, []).blob, version: 3, isSearch: true, runs }));
+  const { verdict, untested } = judgeCampaign(mergeBlobs([{ path, blob: readBlob(path) }])).judgement;
+  expect(verdict).toBe("holds");
+  expect(untested).toEqual([
+    { kind: "fault", name: "kill", reason: "n1 is down: again", count: 2 },
+    { kind: "situation", name: "situations", reason: "no leader changed" },
+  ]);
 });

@@ -53,7 +53,7 @@ describe("JUnit", () => {
     const run = { ...summaryOf(syntheticRun()), checks: [] };
     const xml = junitOfCampaign(judgeCampaign({ runs: [{ summary: run, directory: undefined }], planned: 3 }));
     assertWellFormed(xml);
-    expect(xml).toContain('<testsuites name="faultline" tests="1" failures="0" errors="1">');
+    expect(xml).toContain('<testsuites name="faultline" tests="2" failures="0" errors="1">');
     expect(xml).toContain("2 of 3 runs did not take place");
   });
 

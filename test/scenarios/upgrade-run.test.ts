@@ -15,7 +15,7 @@ test("an old assertion has the cause of a new one, and not that of another asser
   const today = runWith({ rule: "assertion", text: "terms rise (4, 3)", message: "terms rise" });
   expect(old("terms rise (7, 2)")).toBe(causeOf(today));
   expect(old("indexes rise (7, 2)")).not.toBe(causeOf(today));
-  expect(upgradedRun(today)).toEqual(today);
+  expect(upgradedRun(today)).toEqual({ ...today, untested: [] });
 });
 
 test("an old violation of a watch gets its revision, and an old step its actor", () => {

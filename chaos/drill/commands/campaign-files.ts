@@ -7,7 +7,7 @@ import { commitOf } from "../../../reports/cli/commit.ts";
 import type { Shard } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
-import { writeBlob } from "../../../reports/files/blob.ts";
+import { blobVersion, writeBlob } from "../../../reports/files/blob.ts";
 import { tellCi } from "../../../reports/files/ci.ts";
 import { KnownCauses } from "../../../reports/files/known-causes.ts";
 import type { KnownFailures } from "../../../reports/files/known-failures.ts";
@@ -42,7 +42,8 @@ export class CampaignFiles {
     if (shard === undefined) return;
     writeBlob(this.#fileOf(shard), {
       format: "faultline-shard",
-      ...(isSearch ? { version: 3, isSearch } : { version: 1 }),
+      version: blobVersion,
+      ...(isSearch && { isSearch }),
       tool: toolVersion,
       commit: commitOf(),
       config,

@@ -41,6 +41,7 @@ import { chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scen
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
+import { fitPlan } from "./fit-plan.ts";
 import { runPlans } from "./run-plans.ts";
 import { runSearch } from "./search-command.ts";
 import { runTrial } from "./trial.ts";
@@ -247,7 +248,7 @@ async function plansOf(
 /** @param maySkip the user named no scenario, so one that does not fit is left out */
 const fittedPlans = (plans: readonly Plan[], target: Target, maySkip: boolean): Plan[] =>
   plans.flatMap((plan) => {
-    const fitted = target.fit(plan);
+    const fitted = fitPlan(plan, target);
     if (!("problem" in fitted)) return [fitted];
     if (!maySkip) throw new UsageError(fitted.problem);
     process.stderr.write(`faultline: left out: ${fitted.problem}\n`);
@@ -262,7 +263,7 @@ function fittedSearch(planOf: (run: number) => Plan, target: Target): (run: numb
   let skipped = 0;
   return (run) => {
     for (let attempt = 1; ; attempt++, skipped++) {
-      const fitted = target.fit(planOf(run + skipped));
+      const fitted = fitPlan(planOf(run + skipped), target);
       if (!("problem" in fitted)) return fitted;
       if (attempt === unfitPlansMax) throw new UsageError(fitted.problem);
     }

@@ -4,7 +4,7 @@
 import { exitCodes } from "../../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import { type ListedRun, ToldCauses } from "../../../reports/explain/campaign/causes.ts";
-import { exitCodeOfJudgement, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
+import { exitCodeOfJudgement, jsonOfRun, linesOfJudgement, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import type { KnownCauses } from "../../../reports/files/known-causes.ts";
 import { findingsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
@@ -41,16 +41,18 @@ export async function runPlans(plans: readonly Plan[], options: DrillOptions, ho
       await drillSideBySide(plans.slice(first, first + jobs), { ...options, onRun });
     }
   } finally {
-    campaign = judgeCampaign({ runs, planned: plans.length });
+    campaign = judgeCampaign({ runs, planned: plans.length, wasInterrupted: signal.aborted });
     files.finish(campaign);
     if (plans.length > 1) process.stderr.write(`report   ${writing(out, () => writeCampaign(out, campaign))}\n`);
   }
   if (!signal.aborted) files.writeShard(campaign, config);
   // A shard without any seed has done all that it was asked to do.
   const isIdle = shard !== undefined && plans.length === 0 && !signal.aborted;
-  const lines = isIdle ? ["no seed belongs to this shard"] : linesOfProblems(campaign.judgement);
+  const lines = isIdle
+    ? ["no seed belongs to this shard"]
+    : (plans.length > 1 ? linesOfJudgement : linesOfProblems)(campaign.judgement);
   for (const line of lines) process.stderr.write(`${line}\n`);
-  return isIdle ? exitCodes.passed : exitCodeOfJudgement(campaign.judgement, signal.aborted);
+  return isIdle ? exitCodes.passed : exitCodeOfJudgement(campaign.judgement);
 }
 
 /** Returns the causes of the run, and adds the new ones to those of `--excuse`. */

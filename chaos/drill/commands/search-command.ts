@@ -60,7 +60,12 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
       ...memberFlags.map((flag) => `--member-flag=${flag}`),
     ]);
   const listed = runs.map((run) => listedRunOf(run, known, repeatOf));
-  const campaign = judgeCampaign({ runs: listed, planned: runs.length + errors.length, isSearch: true });
+  const campaign = judgeCampaign({
+    runs: listed,
+    planned: runs.length + errors.length,
+    isSearch: true,
+    wasInterrupted: signal.aborted,
+  });
   const config = `drill ${chosen.scenarios.join(",")} on ${options.target.name} for ${chosen.searchMs} ms`;
   // A job that is killed while it reduces plans must not count as a missing shard.
   if (!signal.aborted && errors.length === 0) files.writeShard(campaign, [config, ...flags].join(" "));
@@ -77,7 +82,7 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
   const page = writeCampaign(out, campaign);
   for (const line of linesOfProblems(campaign.judgement)) process.stderr.write(`${line}\n`);
   const summary = summaryOfSearch(runs, {
-    verdict: campaign.judgement.verdict,
+    judgement: campaign.judgement,
     target: options.target.name,
     searchedMs,
     jobs: chosen.jobs,
@@ -87,7 +92,7 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
   replaceTextFile(join(options.out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
   process.stdout.write(`${json ? JSON.stringify(summary) : linesOfSummary(summary).join("\n")}\n`);
   if (errors.length > 0) throw errors[0];
-  return exitCodeOfJudgement(campaign.judgement, signal.aborted);
+  return exitCodeOfJudgement(campaign.judgement);
 }
 
 /** @param repeatOf the command for a run whose plan was not kept */

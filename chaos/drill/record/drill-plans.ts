@@ -12,6 +12,8 @@ import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
+import { lackingResult, runCompleteCheck } from "../../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
@@ -221,8 +223,7 @@ async function runOrFail(
       ...(options.network === "netns" ? { network: options.network } : {}),
       plan,
       history: [],
-      checks: [{ name: "run-complete", verdict: "unknown", detail: error.message, violations: [], judged: 0 }],
-      verdict: "unknown",
+      ...verdictOfRun({ checks: [lackingResult(runCompleteCheck, error.message)], history: [] }),
       wallMs: Math.round(performance.now() - beganMs),
       operations: 0,
       failure: error,

@@ -2,10 +2,11 @@
  * The result of a search, as the object of `--json` and `search.json`, and as lines for a terminal.
  */
 
+import { linesOfUntested } from "../../../reports/explain/untested-text.ts";
 import { countText } from "../../../reports/html.ts";
 import { causeAnchor } from "../../../reports/page/cause-sections.ts";
-import type { VerdictWord } from "../../../scenarios/check/verdict.ts";
-import { skippedText, sumSkipped } from "../../../scenarios/history/figures.ts";
+import type { Judgement } from "../../../scenarios/findings/judgement.ts";
+import { skippedOf } from "../../../scenarios/findings/untested.ts";
 import { testedByAll, testedText } from "../../../scenarios/history/tested.ts";
 import { situations } from "../../../scenarios/plan/situations.ts";
 import type { SearchedRun } from "./search.ts";
@@ -32,7 +33,7 @@ export interface CauseReport {
 }
 
 interface SearchFacts {
-  readonly verdict: VerdictWord;
+  readonly judgement: Pick<Judgement, "verdict" | "untested">;
   readonly target: string;
   readonly searchedMs: number;
   readonly jobs: number;
@@ -44,7 +45,8 @@ interface SearchFacts {
 export type SearchSummary = ReturnType<typeof summaryOfSearch>;
 
 export function summaryOfSearch(runs: readonly SearchedRun[], facts: SearchFacts) {
-  const { verdict, target, searchedMs, jobs, causes, page } = facts;
+  const { judgement, target, searchedMs, jobs, causes, page } = facts;
+  const { verdict, untested } = judgement;
   const sum = (value: (run: SearchedRun) => number): number => runs.reduce((total, run) => total + value(run), 0);
   const undecided = runs.filter(({ summary }) => summary.verdict === "unknown");
   const met: { [situation: string]: number } = {};
@@ -63,7 +65,8 @@ export function summaryOfSearch(runs: readonly SearchedRun[], facts: SearchFacts
     /** Share of the time that was spent on starting, settling and checking. */
     overheadPercent: Math.round(100 * (1 - sum(({ loadMs }) => loadMs) / (searchedMs * jobs))),
     situations: met,
-    skipped: sumSkipped(runs.flatMap(({ summary }) => summary.skipped ?? [])).sort((a, b) => b.count - a.count),
+    untested,
+    skipped: skippedOf(untested),
     undecided: undecided.map(({ summary: { scenario, seed, checks }, directory }) => {
       const check = checks.find(({ verdict }) => verdict === "unknown");
       return { scenario, seed, reason: `${check?.name}: ${check?.detail}`, run: directory ?? null };
@@ -100,7 +103,6 @@ function linesOfCause(report: CauseReport): string[] {
 }
 
 const undecidedShownMax = 3;
-const skippedShownMax = 10;
 
 export function linesOfSummary(summary: SearchSummary): string[] {
   const { verdict, target, seconds, runs, operations, faults, skippedFaults, causes, undecided } = summary;
@@ -114,7 +116,7 @@ export function linesOfSummary(summary: SearchSummary): string[] {
     ...summary.tested.map((tested) => `  tested   ${testedText(tested)}`),
     `  load     ${countText(operations)} calls, ${countText(faults)} faults${skippedFaults === 0 ? "" : `, ${skippedFaults} more skipped`}`,
     ...met.map((text, position) => `  ${position === 0 ? "met     " : "        "} ${text}`),
-    ...summary.skipped.slice(0, skippedShownMax).map((it) => `  skipped  ${skippedText(it)}`),
+    ...linesOfUntested(summary.untested).map((line) => `  ${line}`),
     ...undecided
       .slice(0, undecidedShownMax)
       .map(({ scenario, seed, reason }) => `  unknown  ${scenario} seed ${seed}: ${reason.slice(0, textMax)}`),

@@ -5,8 +5,15 @@
 
 import type { Random } from "../../../core/index.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
-import { type CheckResult, resultOf, type Violation, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import {
+  type CheckResult,
+  resultOf,
+  runCompleteCheck,
+  unknownResult,
+  type Violation,
+} from "../../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../../scenarios/drive/member-log.ts";
+import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
@@ -306,7 +313,6 @@ class DrillRun {
     const measured = { ...phases, faults, samples: this.#lostTime.samples, healedMs: this.#healedMs };
     const withSpace = excuseFullDisk(promised, { member: logs?.withoutSpace, needs: needsOf(this.#options) });
     const { checks, tooBusy } = excuseMissedLimits(withSpace, measured);
-    const verdict = worstVerdict(checks.map((check) => check.verdict));
     return {
       scenario: this.#plan.scenario,
       seed: this.#plan.seed,
@@ -315,9 +321,8 @@ class DrillRun {
       ...(this.#options.network === "netns" ? { network: this.#options.network } : {}),
       plan: this.#plan,
       history,
-      checks,
-      verdict,
-      ...(tooBusy === undefined || verdict !== "unknown" ? {} : { tooBusy }),
+      ...verdictOfRun({ checks, history, plan: this.#plan }),
+      ...(tooBusy !== undefined && checks.some(({ verdict }) => verdict === "unknown") && { tooBusy }),
       situations,
       wallMs: Math.round(performance.now() - this.#beganMs),
       operations: history.filter(({ type }) => type === "call").length,
@@ -335,7 +340,8 @@ class DrillRun {
     if (interrupted) {
       const why = this.#quorumLost.signal.aborted ? "ended early, because its members crashed" : "was interrupted";
       const detail = `the run ${why}; the other checks cover what happened before`;
-      return [...results, { name: "run-complete", verdict: "unknown", detail, violations: [], judged: 0 }];
+      const needs = this.#quorumLost.signal.aborted ? { needs: stayUp.name } : undefined;
+      return [...results, { ...unknownResult(runCompleteCheck, 0, detail), ...needs }];
     }
     const judged = this.#plan.members.length * 2;
     const final = resultOf("final-reads", missing, judged, "every member answered the final reads");

@@ -90,8 +90,8 @@ export class RunPrinter {
     return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
   }
 
-  #count({ checks, verdict }: RunResult): void {
-    this.#judged.push({ scenario: this.#test.name, checks, verdict });
+  #count({ seed, world, checks, verdict }: RunResult): void {
+    this.#judged.push({ scenario: this.#test.name, seed, world, checks, verdict });
   }
 
   #print(run: RunResult, { aimed, word, faults, report, warnings }: Line): void {

@@ -9,7 +9,8 @@ import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../../reports/explain/verdict.ts";
 import { fileNameOf, RunDirectory } from "../../../reports/files/run-directory.ts";
-import { type CheckResult, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
@@ -146,9 +147,9 @@ function writeReport(
 ): RunResult {
   const { seed, target } = job;
   const result: RunResult = {
-    ...{ scenario: plan.scenario, seed, target: target.name, tested, plan, history, checks },
+    ...{ scenario: plan.scenario, seed, target: target.name, tested, plan, history },
     world: "real",
-    verdict: worstVerdict(checks.map((check) => check.verdict)),
+    ...verdictOfRun({ checks, history }),
     wallMs: Math.round(performance.now()),
     operations: history.filter(({ type }) => type === "call").length,
     repeat: faultlineLine(argumentsOf(job), tested.environment),

@@ -2,7 +2,7 @@
  * The runs of one command with their judgement. All reports about several runs show this value.
  */
 import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
-import { countText } from "../../html.ts";
+import { amountText, countText } from "../../html.ts";
 import type { ExplainedSummary } from "../explanation.ts";
 import { type Cause, causesOf, type ListedRun, linesOfCause } from "./causes.ts";
 import { type Coverage, missedPoints } from "./coverage.ts";
@@ -32,12 +32,18 @@ export const failingCausesOf = (campaign: JudgedCampaign): Cause[] =>
 export const linesOfCauses = (campaign: JudgedCampaign): string[] => causesOfCampaign(campaign).flatMap(linesOfCause);
 
 /** For example "7 of 10 runs hold, 2 with known causes, 1 unknown". */
-export function tallyText({ planned = 0, judgement: { holding, total, failed, excuses } }: JudgedCampaign): string {
+export function tallyText({
+  planned = 0,
+  wasInterrupted,
+  judgement: { holding, total, failed, excuses },
+}: JudgedCampaign): string {
   const known = [...excuses.keys()].filter(({ verdict }) => verdict === "violated").length;
   const unknown = excuses.size - known + failed.filter(({ verdict }) => verdict === "unknown").length;
+  if (wasInterrupted && failed.length + excuses.size === 0) return `interrupted after ${amountText(total, "run")}`;
   return [
     `${countText(holding)} of ${countText(Math.max(planned, total))} runs hold`,
     ...(known === 0 ? [] : [`${countText(known)} with known causes`]),
     ...(unknown === 0 ? [] : [`${countText(unknown)} unknown`]),
+    ...(wasInterrupted ? ["interrupted"] : []),
   ].join(", ");
 }

@@ -2,10 +2,12 @@
  * The causes of a campaign in the formats that CI systems show: Markdown for the summary of a job, GitHub's workflow
  * commands, and GitLab's Code Quality report. Keys and values of users never become markup or a command.
  */
+
 import { createHash } from "node:crypto";
 import { amountText } from "../../html.ts";
 import { explanationOf, shortened } from "../explanation.ts";
 import { repeatLine } from "../repeat-line.ts";
+import { linesOfUntested } from "../untested-text.ts";
 import { causesOfCampaign, failingCausesOf, type JudgedCampaign, tallyText } from "./campaign.ts";
 import { type Cause, linesOfCause } from "./causes.ts";
 
@@ -26,7 +28,7 @@ function noticeOf({ example: { summary }, runs }: Cause): Notice {
 
 /** The summary of a job: the totals, then each cause with its sentence, its repeat command and its steps. */
 export function markdownOf(campaign: JudgedCampaign): string {
-  const { problems } = campaign.judgement;
+  const { problems, untested } = campaign.judgement;
   const causes = causesOfCampaign(campaign);
   const sections = causes.slice(0, causesShownMax).map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);
@@ -40,6 +42,7 @@ export function markdownOf(campaign: JudgedCampaign): string {
     ...problems.map(({ text }) => `**Not passed:** ${markdownText(text)}`),
     ...sections,
     ...(causes.length > causesShownMax ? [`The report has ${causes.length - causesShownMax} more causes.`] : []),
+    ...(untested.length === 0 ? [] : [codeBlock(linesOfUntested(untested).join("\n"))]),
   ].join("\n\n")}\n\n`;
 }
 

@@ -2,15 +2,17 @@
  * Sums over the passed runs that a large campaign does not list one by one. The summaries of a million runs would take
  * more than a gigabyte, in memory and in each result file.
  */
+
+import { hasEvidence } from "../../../scenarios/check/verdict.ts";
+import type { CountedRuns } from "../../../scenarios/findings/judgement.ts";
+import { sumUntested } from "../../../scenarios/findings/untested.ts";
 import type { RunSummary } from "../../../scenarios/run.ts";
 
 /** Passed runs that all shards of a campaign list together. Failed runs are always listed. */
 export const listedRunsMax = 10_000;
 
 /** Passed runs of one scenario. */
-export interface RunTotals {
-  readonly scenario: string;
-  readonly runs: number;
+export interface RunTotals extends CountedRuns {
   readonly operations: number;
   readonly wallMs: number;
 }
@@ -40,11 +42,15 @@ export class RunCounter {
   }
 
   /** Counts a passed run without listing it. */
-  count(run: Pick<RunSummary, "scenario" | "operations" | "wallMs">): void {
+  count(run: Pick<RunSummary, "scenario" | "operations" | "wallMs" | "checks" | "untested">): void {
     const { scenario } = run;
-    const { runs = 0, operations = 0, wallMs = 0 } = this.#totals.get(scenario) ?? {};
-    const sums = { runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs };
-    this.#totals.set(scenario, { scenario, ...sums });
+    const { runs = 0, operations = 0, wallMs = 0, testedChecks = [], untested = [] } = this.#totals.get(scenario) ?? {};
+    const newlyTested = run.checks.filter((check) => hasEvidence(check) && !testedChecks.includes(check.name));
+    this.#totals.set(scenario, {
+      ...{ scenario, runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs },
+      testedChecks: [...testedChecks, ...newlyTested.map(({ name }) => name)],
+      untested: run.untested?.length ? sumUntested([...untested, ...run.untested]) : untested,
+    });
   }
 
   /** `missingViolations` needs one run that shows an expected violation, or `withinSeeds` runs that do not. */

@@ -10,7 +10,9 @@ import { checkFlags } from "../../../scenarios/check/flags.ts";
 import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats/format.ts";
 import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
-import { type CheckResult, unknownResult, type VerdictWord, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, hasEvidence, unknownResult, type VerdictWord } from "../../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
@@ -46,6 +48,8 @@ export interface HistoryVerdict {
   readonly tested?: Tested;
   /** What the history lacks, each with the consequence for the checks. */
   readonly missing: readonly string[];
+  /** The checks that could not have failed, and the faults and flags that the run skipped. */
+  readonly untested: readonly Untested[];
   readonly checks: readonly CheckResult[];
   /** Only for Jepsen's histories: the workload, and the number of lines of a log that are not events. */
   readonly workload?: Workload;
@@ -67,9 +71,12 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
   requireHeap(history.name, heapBytesFor(contents));
   const isCut = contents.type === "events" && endsEarly(contents.events);
   const dropped = contents.type === "events" ? checkFlags(contents.events) : [];
-  const checks = [...resultsOf(history, options), ...dropped, ...(isCut ? [withoutFinalReads] : [])];
-  const verdict = worstVerdict(checks.map((result) => result.verdict));
-  const first = checks.find((result) => result.verdict === verdict);
+  const { checks, verdict, untested } = verdictOfRun({
+    checks: [...resultsOf(history, options), ...dropped, ...(isCut ? [withoutFinalReads] : [])],
+    history: contents.type === "events" ? contents.events : [],
+    plan: history.plan,
+  });
+  const first = checks.find((result) => result.verdict === verdict && (verdict === "unknown" || hasEvidence(result)));
   const name = first === undefined || first.name === "linearizable" ? "" : `${first.name}: `;
   return {
     history: history.name,
@@ -77,10 +84,11 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
     method: checks.find((result) => result.name === "linearizable")?.method ?? "witness",
     operations: operationsOf(contents),
     wallMs: Math.round((performance.now() - startedMs) * 10) / 10,
-    detail: `${name}${first?.detail ?? "the plan names no checks"}`,
+    detail: `${name}${first?.detail}`,
     format: history.format,
     ...testedIn(history),
     missing: history.missing,
+    untested,
     checks,
     ...(contents.type === "jepsen" ? { workload: contents.workload, otherLines: contents.otherLines } : {}),
   };

@@ -16,8 +16,7 @@ import type { History } from "./read-history.ts";
 
 /** @param argv the arguments of `faultline check` that give this verdict again */
 export function pageOfHistory({ contents }: History, checked: HistoryVerdict, argv: readonly string[]): string {
-  const { verdict, operations, wallMs, history: name, format, missing, tested } = checked;
-  const checks = checked.checks.filter((check) => check.judged > 0 || check.verdict !== "holds");
+  const { verdict, operations, wallMs, history: name, format, missing, tested, checks, untested } = checked;
   const repeat = faultlineLine(["check", ...argv]);
   const run = {
     scenario: name,
@@ -27,6 +26,7 @@ export function pageOfHistory({ contents }: History, checked: HistoryVerdict, ar
     ...(tested && { tested }),
     verdict,
     checks,
+    untested,
     operations,
     wallMs,
     repeat,

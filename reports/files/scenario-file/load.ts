@@ -3,12 +3,14 @@
  * place in the source. The file runs again for each plan: otherwise a variable of the file would make a plan depend on
  * the seeds that the same thread generated before.
  */
+
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import { nestingMax } from "../../../core/text.ts";
 import { scenarioOfValue } from "../../../scenarios/authoring/define-scenario.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
+import { askedChecksOf } from "../../../scenarios/plan/checks.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
@@ -51,7 +53,9 @@ export async function loadScenarioFiles(
 /** @throws UsageError when the scenario throws, or generates an invalid plan */
 export function planOfFile(compiled: CompiledScenario, seed: number, generate: Generate): Plan {
   return withPlace(compiled, `seed ${seed}: `, () => {
-    const reading = checkPlan(generate(evaluate(compiled), seed));
+    const scenario = evaluate(compiled);
+    const requires = askedChecksOf(scenario.checks);
+    const reading = checkPlan({ ...generate(scenario, seed), ...(requires.length > 0 && { requires }) });
     if (!reading.ok) throw new Error(reading.error);
     return reading.plan;
   });

@@ -10,7 +10,7 @@ import type { JepsenCalls } from "./calls.ts";
 import { checkRegisters } from "./registers.ts";
 import { checkSets } from "./sets.ts";
 import { checkVersionedRegisters } from "./versioned-registers.ts";
-import type { Workload } from "./workload.ts";
+import { readTestOf, type Workload } from "./workload.ts";
 
 export interface JepsenHistory {
   readonly type: "jepsen";
@@ -23,9 +23,19 @@ export interface JepsenHistory {
 /** @param initial the value of every register or text before the first call, from {@link initialValueOf} */
 export function checkJepsen(history: JepsenHistory, initial: EdnValue | undefined, stepsMax: number): CheckResult {
   const { calls, workload } = history;
-  const isSet = workload === "set" || workload === "eventual-set";
+  const name = workload === "set" || workload === "eventual-set" ? "set" : "linearizable";
   if (calls.find((index) => calls.outcome(index) === "ok") === undefined) {
-    return unknownResult(isSet ? "set" : "linearizable", 0, noAnswerText(calls.length));
+    return unknownResult(name, 0, noAnswerText(calls.length));
+  }
+  const isRead = readTestOf(calls);
+  const cas = calls.values.atom(":cas");
+  const showsState = (index: number): boolean => isRead(index) || calls.f(index) === cas;
+  // The answer to a write of a versioned register has a version.
+  if (
+    workload !== "versioned-register" &&
+    calls.find((it) => calls.outcome(it) === "ok" && showsState(it)) === undefined
+  ) {
+    return unknownResult(name, 0, "no read was answered, so no order of the writes could have been wrong");
   }
   switch (workload) {
     case "register":

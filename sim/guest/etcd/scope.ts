@@ -1,10 +1,12 @@
 /*
  * The scope of stock etcd members: runs, explains and shrinks their plans.
  */
+
 import { checkRun } from "../../../scenarios/check/check-run.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
-import { type CheckResult, resultOf, unknownResult, worstVerdict } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { focusedOn } from "../../../scenarios/findings/causes.ts";
+import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
 import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import { beliefsText, roleText } from "../../../scenarios/history/beliefs.ts";
@@ -48,7 +50,7 @@ export function runOnEtcd(plan: Plan, { verify }: RunMode = defaultMode) {
     ...result.checks,
     resultOf("repeatable", violations, events, `two runs of the plan agree in all ${events} events`),
   ];
-  return { result: { ...result, checks, verdict: worstVerdict(checks.map(({ verdict }) => verdict)) }, reached };
+  return { result: { ...result, ...verdictOfRun({ ...result, checks }) }, reached };
 }
 
 /** Runs the plan, and looks at its world before the members are ended. */
@@ -81,9 +83,8 @@ export function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
     tested: testedOf(plan),
     plan,
     history: recorder.history,
-    checks,
+    ...verdictOfRun({ checks, history: recorder.history, plan }),
     situations,
-    verdict: worstVerdict(checks.map(({ verdict }) => verdict)),
     digest: timeline.digest,
     events: timeline.events,
     simulatedMs: Math.floor(world.nowMs()),

@@ -37,6 +37,12 @@ export function planOnStore(plan: Plan, store: StoreFacts): Plan | Problem {
   const { format, version, scenario, seed, link, syncMs, phases } = plan;
   const { safetyMs, awaitsRestarts } = phases;
   const { promises } = store;
+  const checks = [
+    ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
+    ...(store.has.includes("read") && !promises.includes("linearizable-reads") ? ["serializable"] : []),
+    ...(promises.includes("durable") ? ["durable"] : []),
+    "progress",
+  ];
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
@@ -53,12 +59,8 @@ export function planOnStore(plan: Plan, store: StoreFacts): Plan | Problem {
       settleMs: 100,
       ...(awaitsRestarts && { awaitsRestarts }),
     },
-    checks: [
-      ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
-      ...(store.has.includes("read") && !promises.includes("linearizable-reads") ? ["serializable"] : []),
-      ...(promises.includes("durable") ? ["durable"] : []),
-      "progress",
-    ],
+    checks,
+    requires: checks,
   };
 }
 

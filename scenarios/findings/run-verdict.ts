@@ -1,0 +1,81 @@
+/*
+ * The verdict of one run, in every world. A run holds only with evidence: a check has judged something, each required
+ * check could have failed, and one of its faults was made.
+ */
+import {
+  type CheckResult,
+  hasEvidence,
+  lackingResult,
+  unknownResult,
+  type VerdictWord,
+  worstVerdict,
+} from "../check/verdict.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import type { Plan } from "../plan/plan.ts";
+import { faultTallyOf } from "./fault-tally.ts";
+import { keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
+
+export interface CheckedRun {
+  readonly checks: readonly CheckResult[];
+  readonly history: readonly HistoryEvent[];
+  /** Absent: no check and no fault is required. */
+  readonly plan?: Pick<Plan, "faults" | "requires" | "leftOut"> | undefined;
+  /** What the world has left out, and neither the checks nor the history show. */
+  readonly untested?: readonly Untested[] | undefined;
+}
+
+export interface RunVerdict {
+  /** The given checks, with an unknown one for all that is required and was not tested. */
+  readonly checks: readonly CheckResult[];
+  readonly verdict: VerdictWord;
+  readonly untested: readonly Untested[];
+}
+
+/** The check that is unknown if a run has left out a required test or file, or has tested nothing. */
+const evidenceCheck = "evidence";
+export const faultsCheck = "faults";
+
+/** A run that it has judged before may be given again, with further checks. */
+export function verdictOfRun({ checks: given, history, plan, untested = [] }: CheckedRun): RunVerdict {
+  const { requires = [], leftOut = [] } = plan ?? {};
+  const ofHistory = untestedIn(history);
+  const checks = given.map((check) =>
+    check.verdict === "holds" && !hasEvidence(check) && requires.includes(check.name)
+      ? { ...check, ...lackingResult(check.name, `it is required, but ${check.detail}`), isRequired: true as const }
+      : check,
+  );
+  const told = new Set([...untestedChecks(given), ...ofHistory].map(keyOfUntested));
+  const lost = leftOut.map(
+    (it): Untested => (it.kind === "check" && requires.includes(it.name) ? { ...it, isRequired: true } : it),
+  );
+  const others = [...new Map([...lost, ...untested].map((it) => [keyOfUntested(it), it])).entries()]
+    .filter(([key]) => !told.has(key))
+    .map(([, entry]) => entry);
+  const ofChecks = untestedChecks(checks);
+  const gaps = gapsOf({ checks, history, plan, untested: [...ofHistory, ...others] });
+  const all = [...checks, ...gaps.filter(({ name }) => !checks.some((check) => check.name === name))];
+  return {
+    checks: all,
+    verdict: worstVerdict(all.map(({ verdict }) => verdict)),
+    untested: [...ofChecks.filter(({ name }) => name !== evidenceCheck), ...ofHistory, ...others],
+  };
+}
+
+/** The reasons why a run cannot hold although none of its checks objects. */
+function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResult[] {
+  const gaps: CheckResult[] = [];
+  const required = untested.filter(({ isRequired }) => isRequired);
+  if (required.length > 0) {
+    const texts = required.map(({ kind, name, reason }) => `the ${kind} ${name} was not tested: ${reason}`);
+    gaps.push(unknownResult(evidenceCheck, 0, texts.join("; ")));
+  } else if (checks.every((check) => check.verdict === "holds" && !hasEvidence(check))) {
+    gaps.push(lackingResult(evidenceCheck, checks[0]?.detail ?? "the plan names no check"));
+  }
+  const skipped = untested.find(({ kind }) => kind === "fault");
+  if (skipped !== undefined && (plan?.faults.length ?? 0) > 0 && checks.every(({ verdict }) => verdict === "holds")) {
+    const tally = faultTallyOf(history);
+    const text = `all ${tally.skipped} faults of the plan were skipped, the first with this reason: ${skipped.reason}`;
+    if (tally.made === 0 && tally.skipped > 0) gaps.push(lackingResult(faultsCheck, text));
+  }
+  return gaps;
+}
