@@ -1,160 +1,50 @@
 /*
- * `faultline drill` as users and scripts run it: bad input, machines without the needed privileges, interrupted drills,
- * and what remains afterwards. The plans are short; `drill.long.test.ts` tests the behaviour of the members.
+ * `faultline drill` with served disks and network namespaces: machines without the needed privileges, interrupted
+ * drills, and what remains afterwards.
  */
-import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { chmodSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { run as runHere } from "../../../chaos/drill/commands/drill-command.ts";
+import { beforeEach, describe, expect, test } from "vitest";
 import type { FaultRow } from "../../../reports/explain/verdict.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
 import { builtProgram } from "../../kit/build.ts";
-import { printedBy } from "../../kit/printed.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
 import { whyNoFuse } from "./disk/why.ts";
-import { atMachineSpeed, drillPlanOf, failedChecks, hasNewLeader, leadersOf, runIn } from "./drill-plan.ts";
+import { drillPlanOf, failedChecks, runIn } from "./drill-plan.ts";
+import {
+  begin,
+  createFolders,
+  directory,
+  drill,
+  drillCommand,
+  endlessPlan,
+  isRecorded,
+  nothingIsLeft,
+  planFile,
+  processesOfOurs,
+  recordedIn,
+  temporary,
+} from "./drill-process.ts";
 import { unshared, whyNoNamespaces } from "./namespaces/why.ts";
+import { patientPlanOf } from "./patient-plan.ts";
+import { acceptedIn, lastLeaderIn, now } from "./scripted-drill.ts";
 
-let directory: string;
-/** The directory for temporary files of the drills. */
-let temporary: string;
-beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), "faultline-drillcommand-"));
-  temporary = join(directory, "tmp");
-  mkdirSync(temporary);
-});
-afterEach(() => rmSync(directory, { recursive: true }));
-
-const entry = builtProgram;
-const drillCommand = (...args: readonly string[]): readonly string[] => [process.execPath, entry, "drill", ...args];
-
-interface Running {
-  readonly child: ChildProcess;
-  readonly ended: Promise<{ readonly code: number | null; readonly stdout: string; readonly stderr: string }>;
-}
-function begin(command: readonly string[]): Running {
-  const [program = "", ...args] = command;
-  const child = spawn(program, args, { env: { ...process.env, TMPDIR: temporary }, stdio: ["ignore", "pipe", "pipe"] });
-  let stdout = "";
-  let stderr = "";
-  child.stdout.on("data", (bytes) => {
-    stdout += bytes;
-  });
-  child.stderr.on("data", (bytes) => {
-    stderr += bytes;
-  });
-  return {
-    child,
-    ended: new Promise((resolve) => child.once("close", (code) => resolve({ code, stdout, stderr }))),
-  };
-}
-const drill = (...args: readonly string[]) => begin(drillCommand(...args)).ended;
-
-function planFile(plan: Plan): string {
-  const path = join(directory, "plan.json");
-  writeFileSync(path, JSON.stringify(plan));
-  return path;
-}
-
-/** For tests of how a drill ends. They need only one member. */
-const endlessPlan = (): string => planFile(drillPlanOf([], 240_000, 1));
-
-function isRecorded(runDirectory: string, text: string): boolean {
-  const history = join(runDirectory, "history.jsonl");
-  return existsSync(history) && readFileSync(history, "utf8").includes(text);
-}
-
-/** Processes with this test's directory and that text in their command line. */
-function processesOfOurs(text = ""): string[] {
-  return readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
-    .filter((name) => {
-      try {
-        const command = readFileSync(`/proc/${name}/cmdline`, "utf8");
-        return command.includes(temporary) && command.includes(text);
-      } catch {
-        return false; // it ended since readdir
-      }
-    });
-}
-const nothingIsLeft = (): void => {
-  expect(processesOfOurs()).toEqual([]);
-  expect(readdirSync(temporary).filter((name) => name.startsWith("faultline-"))).toEqual([]);
-  expect(readFileSync("/proc/mounts", "utf8")).not.toContain(temporary);
-};
-
-describe("a drill refuses wrong arguments with an error that names them", () => {
-  test.each([
-    [["--network", "wrong"], '--network "wrong" is unknown; use proxy, netns or auto'],
-    [
-      ["steady", "--network", "netns", "--target", "127.0.0.1:1"],
-      "--network netns does not work with a running cluster",
-    ],
-    [["--member-flag=--data-dir=/x"], '--member-flag: "--data-dir=/x" is a flag that the drill sets itself'],
-    [["--release", "/bin/sh"], "--release works with --target etcd only"],
-    [["--file-system", "zfs"], '--file-system "zfs" is unknown; use posix or ext4'],
-    [["nonsense"], 'no scenario is named "nonsense"; faultline list scenarios shows all'],
-    [["leader-kiled"], 'no scenario is named "leader-kiled"; did you mean leader-killed?'],
-    [["combind"], "did you mean combined?"],
-    [["full-disks"], "the topic full-disks runs only in the scenario combined"],
-    [["store-faults"], "scenario store-faults needs another store"],
-    [["auto-compaction"], "scenario auto-compaction runs only in the simulator: "],
-    [["--plan", "/nowhere/plan.json"], "--plan /nowhere/plan.json does not exist; use the plan.json of a run"],
-    [["steady", "--plan", entry], "exclude each other; remove one"],
-    [["--plan", entry], `--plan ${entry}: `],
-  ])("%j", async (args, said) => {
-    const { code, stdout, stderr } = await printedBy(() => runHere(args));
-    expect(stderr).toContain(said);
-    expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
-  });
-
-  test.skipIf(whyNoStockEtcd !== undefined)("a scenario that only Faultline's own members support", async () => {
-    const { code, stderr } = await printedBy(() => runHere(["lease-reads", "--target", "etcd"]));
-    expect(stderr).toContain("scenario lease-reads works with --target faultline only: etcd has no lease reads");
-    expect(code).toBe(2);
-  });
-});
-
-test("--probe lists each supported fault and starts no member", async () => {
-  const { code, stdout } = await drill("--probe");
-  expect(code).toBe(0);
-  expect(stdout).toContain("--target faultline --network proxy:");
-  expect(stdout).toMatch(/cut links {4} yes {2}a proxy in front of each member drops bytes/);
-  expect(stdout).toMatch(/power loss {3} yes/);
-  nothingIsLeft();
-});
-
-test("Ctrl-C ends the run in order: the report is written, and nothing is left behind", async () => {
-  const out = join(directory, "out");
-  const running = begin(drillCommand("--plan", endlessPlan(), "--out", out));
-  await waitUntil(() => isRecorded(join(out, "steady-11-faultline"), '"return"'), "an answer to a client");
-  running.child.kill("SIGINT");
-  const { code, stdout } = await running.ended;
-  expect(stdout).toContain("unknown  steady");
-  expect(code).toBe(130);
-  expect(existsSync(join(out, "steady-11-faultline", "report.html"))).toBe(true);
-  nothingIsLeft();
-});
+beforeEach(createFolders);
 
 test.skipIf(whyNoFuse !== undefined).each(["SIGINT", "SIGKILL"] as const)(
   `%s while a member waits for its disk leaves no process and no mount ${whyNoFuse ?? ""}`,
   async (signal) => {
     const out = join(directory, "out");
     const stall = { fault: "interrupt", after: "logSyncStarted", by: "stallDisk", target: "self" } as const;
-    const plan = drillPlanOf([{ atMs: 0, fault: { ...stall, count: 1, delayMs: 0, forMs: 200_000 } }], 240_000, 1);
+    const plan = patientPlanOf({
+      voters: 1,
+      faults: [{ atMs: 0, fault: { ...stall, count: 1, delayMs: 0, forMs: 200_000 } }],
+    });
     const { child, ended } = begin(drillCommand("--plan", planFile(plan), "--out", out));
     await waitUntil(() => isRecorded(join(out, "steady-11-faultline"), '"slowFile"'), "the stalled disk");
     expect(readFileSync("/proc/mounts", "utf8")).toContain(temporary);
@@ -196,48 +86,6 @@ test.skipIf(whyNoFuse !== undefined)(
   },
 );
 
-test.skipIf(whyNoStockEtcd !== undefined)(
-  "a stock etcd that panics on an old copy of its disk breaks no promise: the run is undecided",
-  async () => {
-    const out = join(directory, "out");
-    // The leader remembers the follower's log and tells it to commit entries that the copy lacks.
-    const faults: readonly PlannedFault[] = [
-      { atMs: 200, fault: { fault: "copyDisk", target: "follower", label: "early" } },
-      // Copying etcd's preallocated log takes about a second, and the follower must acknowledge writes after that.
-      { atMs: 3_000, fault: { fault: "restoreDisk", label: "early" } },
-      { atMs: 3_100, fault: { fault: "restart", target: "all" } },
-    ];
-    const onEtcd = async (plan: Plan) => {
-      rmSync(out, { recursive: true, force: true });
-      const { child, ended } = begin(drillCommand("--plan", planFile(plan), "--target", "etcd", "--out", out));
-      const hasPanicked = () => isRecorded(join(out, "steady-11-etcd"), "by itself");
-      await waitUntil(() => hasPanicked() || child.exitCode !== null, "the panic or the end of the drill");
-      // The final reads would wait 30 s for the member that panics.
-      child.kill("SIGINT");
-      const printed = await ended;
-      return { ...printed, ...runIn(join(out, "steady-11-etcd")) };
-    };
-    const { stdout } = await atMachineSpeed(drillPlanOf(faults, 5_000), onEtcd, (run) =>
-      run.stdout.includes("by itself"),
-    );
-    const panic =
-      /n\d ended by itself at \d+ ms \(exit code 2\); last log message: panic: tocommit\(\d+\) is out of range/;
-    expect(stdout).toMatch(
-      new RegExp(`unknown members-stay-up: etcd does not promise to survive an old copy of a disk: ${panic.source}`),
-    );
-    expect(stdout).not.toContain("violated");
-    nothingIsLeft();
-  },
-);
-
-test("the members and their files are gone after the drill is killed", async () => {
-  const running = begin(drillCommand("--plan", endlessPlan(), "--out", join(directory, "out")));
-  await waitUntil(() => processesOfOurs("--data-dir").length === 1, "the member");
-  running.child.kill("SIGKILL");
-  await waitUntil(() => processesOfOurs().length === 0, "the end of the member");
-  await waitUntil(() => !readdirSync(temporary).some((name) => name.startsWith("faultline-drill")), "no files");
-});
-
 describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoNamespaces ?? ""}`, () => {
   const inside = (script: string, command: readonly string[]): readonly string[] => {
     const quoted = command.map((word) => `'${word}'`).join(" ");
@@ -256,9 +104,9 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     };
 
   const linkFaults: readonly PlannedFault[] = [
-    { atMs: 200, fault: { fault: "isolate", target: "leader" } },
+    { atMs: 200, fault: { fault: "isolate", target: "n1" } },
     { atMs: 1_400, fault: { fault: "healNetwork" } },
-    { atMs: 1_600, fault: { fault: "clogLinks", target: "leader" } },
+    { atMs: 1_600, fault: { fault: "clogLinks", target: "n2" } },
     { atMs: 2_000, fault: { fault: "healNetwork" } },
     { atMs: 2_200, fault: { fault: "cutOneWay", from: "n1", to: "n2" } },
     {
@@ -271,36 +119,46 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     { atMs: 2_900, fault: { fault: "healNetwork" } },
   ];
 
-  test("link faults drop packets, an isolated leader is replaced, and all checks hold", async () => {
+  test("link faults drop packets, and all checks hold", async () => {
     const links = execFileSync("ip", ["-oneline", "link"], { encoding: "utf8" });
-    const run = await atMachineSpeed(drillPlanOf(linkFaults, 3_000), withNamespaces("faultline"), hasNewLeader);
+    const run = await withNamespaces("faultline")(patientPlanOf({ load: "all", faults: linkFaults, safetyMs: 3_000 }));
     expect(run.faults.filter(({ result }) => result !== "done")).toEqual([]);
     expect(run.faults.map(({ detail }) => detail)).toContain("delay 5..20 ms by a proxy, 20000 ppm of packets lost");
     expect(failedChecks(run)).toEqual([]);
     expect(run).toMatchObject({ code: 0, network: "netns" });
-    expect(leadersOf(run).length).toBeGreaterThan(1);
+
     nothingIsLeft();
     expect(execFileSync("ip", ["-oneline", "link"], { encoding: "utf8" })).toBe(links);
   });
 
   test.skipIf(whyNoStockEtcd !== undefined)("link faults drop packets of a stock etcd", async () => {
-    const run = await atMachineSpeed(drillPlanOf(linkFaults, 3_000), withNamespaces("etcd"), hasNewLeader);
+    const run = await withNamespaces("etcd")(patientPlanOf({ faults: linkFaults, safetyMs: 3_000 }));
     expect(run.faults.filter(({ result }) => result !== "done")).toEqual([]);
     expect(failedChecks(run)).toEqual([]);
-    expect(leadersOf(run).length).toBeGreaterThan(1);
+
+    nothingIsLeft();
+  });
+
+  test.for(["faultline", "etcd"])("an isolated leader of %s is replaced", async (target, { skip }) => {
+    skip(target === "etcd" && whyNoStockEtcd !== undefined, whyNoStockEtcd);
+    const out = join(directory, "out");
+    const plan = planFile(patientPlanOf({ faults: [now.transferLeader("n1"), at(500).isolate("n1")] }));
+    const { child, ended } = begin(
+      drillCommand("--plan", plan, "--target", target, "--network", "netns", "--out", out),
+    );
+    await waitUntil(() => {
+      const history = recordedIn(join(out, `steady-11-${target}-netns`));
+      const cut = history.findIndex((event) => event.type === "fault" && event.fault === "isolate");
+      return cut > 0 && lastLeaderIn({ history })?.member !== "n1" && acceptedIn(history.slice(cut)).includes("put");
+    }, "a write under another leader");
+    child.kill("SIGINT");
+    expect((await ended).code).toBe(130);
     nothingIsLeft();
   });
 
   test("a member's disk is filled completely, and all checks hold", async () => {
-    const plan = drillPlanOf(
-      [
-        { atMs: 200, fault: { fault: "fillDisk", target: "n1" } },
-        { atMs: 2_000, fault: { fault: "mendDisk", target: "n1" } },
-        { atMs: 2_000, fault: { fault: "disarmAlarms" } },
-      ],
-      2_200,
-    );
-    const run = await atMachineSpeed(plan, withNamespaces("faultline"));
+    const faults = [at(200).fillDisk("n1"), at(2_000).mendDisk("n1"), at(2_000).disarmAlarms()];
+    const run = await withNamespaces("faultline")(patientPlanOf({ load: "all", faults, safetyMs: 2_200 }));
     expect(run.faults[0]?.detail).toMatch(/^its disk is full: the last \d{8,} bytes were written$/);
     expect(failedChecks(run)).toEqual([]);
     nothingIsLeft();
@@ -309,17 +167,15 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
   const asOtherUser = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
   /** Needs root to change the user, and a checkout that other users can read. */
   const canRunAsOtherUser = (): boolean =>
-    process.getuid?.() === 0 && spawnSync("setpriv", [...asOtherUser.slice(1), "test", "-r", entry]).status === 0;
+    process.getuid?.() === 0 &&
+    spawnSync("setpriv", [...asOtherUser.slice(1), "test", "-r", builtProgram]).status === 0;
   test.skipIf(!canRunAsOtherUser())("an ordinary user's drill runs as root of a user namespace", async () => {
-    const faults = [
-      { atMs: 200, fault: { fault: "isolate", target: "leader" } },
-      { atMs: 400, fault: { fault: "fillDisk", target: "follower" } },
-    ] as const;
+    const faults = [at(200).isolate("n1"), at(400).fillDisk("n2")];
     const out = join(directory, "out");
     mkdirSync(out);
     for (const path of [directory, temporary, out]) chmodSync(path, 0o777);
     const asUser = withNamespaces("faultline", (command) => [...asOtherUser, ...command]);
-    const run = await atMachineSpeed(drillPlanOf(faults, 1_000), asUser);
+    const run = await asUser(patientPlanOf({ faults, safetyMs: 1_000 }));
     expect(run.faults.filter(({ result }: FaultRow) => result !== "done")).toEqual([]);
     expect(run.verdict).toBe("holds");
     nothingIsLeft();
@@ -349,7 +205,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
 
   test("without nft, link faults are skipped with that reason", async () => {
     const hidden = "for nft in /usr/sbin/nft /sbin/nft; do [ ! -e $nft ] || mount --bind /dev/null $nft; done";
-    const plan = drillPlanOf([{ atMs: 0, fault: { fault: "isolate", target: "leader" } }], 100, 1);
+    const plan = patientPlanOf({ voters: 1, faults: [now.isolate("n1")], safetyMs: 100 });
     const { stderr, faults } = await withNamespaces("faultline", (command) => inside(hidden, command))(plan);
     expect(stderr).toMatch(/cut links {4} no {3}nft is not installed/);
     expect(faults[0]).toMatchObject({

@@ -65,11 +65,9 @@ export const failedChecks = (run: Drilled) =>
     return verdict === "unknown" || (verdict === "violated" && !isExcused);
   });
 
-export const leadersOf = ({ history }: Drilled): string[] => [
+export const leadersOf = ({ history }: Pick<Drilled, "history">): string[] => [
   ...new Set(history.flatMap((event) => (event.type === "role" && event.role === "leader" ? [event.member] : []))),
 ];
-
-export const hasNewLeader = (run: Drilled): boolean => leadersOf(run).length > 1;
 
 /**
  * Runs a plan, and repeats it more slowly if the machine did not keep up: a fault found no leader, the drill reports a

@@ -10,22 +10,19 @@ import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { faultlineCommand, programNamed } from "../../../chaos/cluster/programs.ts";
-import { run as drillCommand } from "../../../chaos/drill/commands/drill-command.ts";
-import { KeyScope } from "../../../chaos/drill/targets/nodes/key-scope.ts";
 import { NodeControl } from "../../../chaos/drill/targets/nodes/node-control.ts";
-import { planOnNodes } from "../../../chaos/drill/targets/nodes/node-plan.ts";
 import { readNodesFile } from "../../../chaos/drill/targets/nodes/nodes-file.ts";
 import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
-import { probeMachine } from "../../../chaos/drill/targets/target.ts";
-import { type DrillOptions, runDrill } from "../../../chaos/drill/world/world.ts";
-import { seededRandom } from "../../../chaos/member/random.ts";
+import type { Target } from "../../../chaos/drill/targets/target.ts";
+import type { DrillOptions } from "../../../chaos/drill/world/world.ts";
 import { type Cluster, startCluster } from "../../../index.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { Plan, PlannedOperation } from "../../../scenarios/plan/plan.ts";
-import { printedBy } from "../../kit/printed.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
-import { atMachineSpeed, drillPlanOf, failedChecks } from "./drill-plan.ts";
+import { failedChecks } from "./drill-plan.ts";
+import { patientPlanOf } from "./patient-plan.ts";
+import { drill as drillTarget, scriptedDrill } from "./scripted-drill.ts";
 
 const files = new Supervisor();
 const directory = files.temporaryDirectory("faultline-nodes-");
@@ -60,30 +57,28 @@ afterAll(async () => {
   await files.close();
 });
 
-const planOf = (faults: readonly Fault[], safetyMs: number): Plan =>
-  drillPlanOf(
-    faults.map((fault) => ({ atMs: 300, fault })),
-    safetyMs,
-  );
+const planOf = (faults: readonly Fault[], safetyMs?: number): Plan =>
+  patientPlanOf({
+    load: "leases",
+    faults: faults.map((fault) => ({ atMs: 300, fault })),
+    ...(safetyMs && { safetyMs }),
+  });
 
-async function drill(plan: Plan, text: string, more: Partial<DrillOptions> = {}) {
+function parsed(text: string): Target {
   write("sent", "");
   const target = parseTarget(text);
   if ("problem" in target) throw new Error(target.problem);
-  const rest = {
-    random: seededRandom("nodes"),
-    sink() {},
-    logFileOf: () => "",
-    signal: new AbortController().signal,
-  };
-  return runDrill({ plan, target, ...(await probeMachine(target, "proxy")), ...rest, ...more });
+  return target;
 }
+
+const drill = (plan: Plan, text: string, more: Partial<DrillOptions> = {}) => drillTarget(plan, parsed(text), more);
 
 describe("three nodes with the operator's data", () => {
   let cluster: Cluster;
   let client: Etcd3;
   const content = async () => [(await client.getAll().exec()).kvs, (await client.leaseClient.leaseLeases()).leases];
-  const operations = planOf([], 1).clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));
+  const endless = planOf([]);
+  const operations = endless.clients.flatMap(({ calls }) => calls.slice(0, 20).map(({ operation }) => operation));
 
   beforeAll(async () => {
     // No test here needs an election, and one would fail the calls of the test's own client.
@@ -124,7 +119,9 @@ describe("three nodes with the operator's data", () => {
       { fault: "killAll", powerLoss: false },
     ];
     const target = targetOf({ cut: ": drop {peer}", heal: ": flush" });
-    const run = await atMachineSpeed(planOf(faults, 1_000), (plan) => drill(plan, target));
+    const run = await scriptedDrill(endless, parsed(target), (stage) =>
+      stage.make(...faults.map((fault) => ({ atMs: 0, fault }))),
+    );
     expect(failedChecks(run)).toEqual([]);
     const { pid } = cluster.member("m3");
     expect(sent()).toEqual([
@@ -143,13 +140,11 @@ describe("three nodes with the operator's data", () => {
   });
 
   test("a write of another client is given to the checks, which hold", async () => {
-    const prologue = (plan: Plan) => async () => {
+    const prologue = async () => {
       await client.put("other").value("1");
-      return plan;
+      return endless;
     };
-    const run = await atMachineSpeed(planOf([], 200), (plan) =>
-      drill(plan, targetOf({}), { prologue: prologue(plan) }),
-    );
+    const run = await scriptedDrill(endless, parsed(targetOf({})), (stage) => stage.written(), { prologue });
     expect(failedChecks(run)).toEqual([]);
     expect(run.history.at(-1)).toMatchObject({ type: "otherWrites", revisions: [2] });
   });
@@ -317,39 +312,4 @@ describe("a start that leaves its server in the background", () => {
     await expectServer();
     await control.close();
   });
-});
-
-const oneNode = "nodes:\n  - endpoint: 127.0.0.1:1\n    ssh: a\n";
-
-test("a drill never compacts the operator's store or changes its users", () => {
-  const file = readNodesFile(write("one.yaml", oneNode));
-  const plan = planOf([], 1);
-  const only = (operation: PlannedOperation) =>
-    planOnNodes(
-      { ...plan, clients: plan.clients.slice(0, 1).map((it) => ({ ...it, calls: [{ id: 1, atMs: 0, operation }] })) },
-      file,
-    );
-  expect(only({ op: "compact", revisionBack: 0 })).toMatchObject({ clients: [{ calls: [] }] });
-  expect(only({ op: "login", user: "a", password: "b" })).toHaveProperty("problem");
-  const scope = new KeyScope(1n, 1);
-  expect(scope.request({ type: "compact", revision: 1, physical: false })).toBeUndefined();
-  expect(scope.request({ type: "authDisable" })).toBeUndefined();
-});
-
-test.each([
-  ["", ":1: the file: null is not an object"],
-  ["nodes: []", ":1: nodes: is empty"],
-  ["nodes: *all", ":1: *all has no anchor"],
-  ["nodes:\n  - ssh: a", ":2: nodes[0].endpoint: is missing; add it\n"],
-  [oneNode.replace("ssh: a", "ssh: -p 22 a"), ':3: nodes[0].ssh: "-p 22 a" is not valid; write HOST'],
-  [`${oneNode}commands: { stop: x }`, ":4: commands.stop: is an unknown field"],
-  [`${oneNode}commands: { kill: x }`, "its command kill cannot be undone; add the command start"],
-  [`${oneNode}commands: { cut: x, heal: y }`, "its command cut has no {peer}"],
-  [`${oneNode}commands: { start: a\u00a0b }`, ":4: this line has a no-break space"],
-  ["nodes: [{ endpoint: a:1 }]\ncommands: { kill: x, start: y }", "its commands have no place to run; add ssh"],
-  [`${oneNode}user: root`, ":4: user: has no password"],
-  [oneNode, "name the scenarios for your own nodes"],
-])("the file %j is refused before any command", async (text, message) => {
-  const { code, stderr } = await printedBy(() => drillCommand(["--target", `nodes:${write("bad.yaml", text)}`]));
-  expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
 });

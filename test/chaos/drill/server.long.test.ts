@@ -4,7 +4,6 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { faultlineCommand } from "../../../chaos/cluster/programs.ts";
-import { parseTarget } from "../../../chaos/drill/targets/parse-target.ts";
 import { has, needsOf, type ServerApi } from "../../../chaos/drill/targets/server/features.ts";
 import { serverTarget } from "../../../chaos/drill/targets/server/server.ts";
 import { probeMachine } from "../../../chaos/drill/targets/target.ts";
@@ -14,7 +13,7 @@ import { shellWord } from "../../../core/text.ts";
 import { rareCommits } from "../../../scenarios/catalog/search/search-scenario.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
-import { drillPlanOf } from "./drill-plan.ts";
+import { patientPlanOf } from "./patient-plan.ts";
 
 const { signal } = new AbortController();
 const { command, args } = faultlineCommand("etcd");
@@ -31,14 +30,6 @@ async function probeServer(template: string) {
 const addingFlag = (plan: Plan): Plan => ({
   ...plan,
   members: plan.members.map((it) => ({ ...it, flags: ["--max-txn-ops=9", ...rareCommits] })),
-});
-
-test.each([
-  ["command:server --data {data-dir}", "where to listen"],
-  ["command:server {client-url}", "add {data-dir}"],
-  ["command:server {client-url} {datadir}", "{datadir} is no placeholder"],
-])("the target %s is refused", (text, problem) => {
-  expect(parseTarget(text)).toEqual({ problem: expect.stringContaining(problem) });
 });
 
 test("the probe finds exactly the feature that a server refuses", async () => {
@@ -78,8 +69,8 @@ test("a correct server holds with the few calls and fields of a server like kine
     { atMs: 300, fault: { fault: "isolate", target: "n2" } },
     { atMs: 900, fault: { fault: "kill", target: "n3", powerLoss: false } },
   ] as const;
-  expect(target.fit(drillPlanOf(faults.slice(0, 1), 1_000))).toHaveProperty("problem");
-  const plan = target.fit(addingFlag(drillPlanOf(faults, 1_000)));
+  expect(target.fit(patientPlanOf({ faults: faults.slice(0, 1), safetyMs: 1_000 }))).toHaveProperty("problem");
+  const plan = target.fit(addingFlag(patientPlanOf({ load: "all", faults, safetyMs: 1_000 })));
   if ("problem" in plan) throw new Error(plan.problem);
   expect(plan.faults).toMatchObject([{ fault: { fault: "kill", target: "n1" } }]);
   const operations = plan.clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));
