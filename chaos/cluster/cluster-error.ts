@@ -10,6 +10,9 @@ export class ClusterError extends Error {
 /** The members of a new cluster run, but do not serve in time. A busy machine can explain that. */
 export class LateStartError extends ClusterError {}
 
+/** A cause outside the members has spoiled a run, and would spoil further ones. A search therefore ends. */
+export class RecurringError extends ClusterError {}
+
 /** An option is wrong. Nothing was started or changed. */
 export class OptionError extends ClusterError {
   override readonly name = "OptionError";

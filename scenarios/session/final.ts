@@ -5,7 +5,8 @@
  * Refused and failed requests are repeated until a time limit. If the revision for the hashes was compacted in the
  * meantime, all steps start again.
  *
- * A store without ranges gets one read of each written key through each member, and has no hashes.
+ * A store without ranges gets one read of each written key through each member or through its leader, and has no
+ * hashes.
  */
 
 import { refusals } from "../../core/index.ts";
@@ -36,6 +37,8 @@ export interface FinalReads {
    * "none": it has no read at all.
    */
   readonly keyByKey?: "linearizable" | "catching-up" | "stale" | "none" | undefined;
+  /** With `keyByKey`: only its leader answers, so each key is read once. After an error the next member is asked. */
+  readonly atLeader?: boolean | undefined;
 }
 
 export type FinalOutput =
@@ -99,6 +102,8 @@ export class FinalSession {
   readonly #boundMs: number;
   /** Members that have failed the read of one key. They are not asked for the others. */
   readonly #givenUp = new Set<number>();
+  /** The member that is taken for the leader; undefined: each member is read. */
+  #leader: number | undefined;
   #catchUpEndsMs: number | undefined;
   #client: number;
   /** Array position of the current step. */
@@ -133,7 +138,8 @@ export class FinalSession {
     this.#client = options.recorder.freshClient();
     this.#isAsked = options.isAsked ?? (() => true);
     const members = [...options.members.keys()];
-    const reads = members.map((member): Step => ({ kind: "read", member }));
+    this.#leader = options.atLeader === true ? 0 : undefined;
+    const reads = (this.#leader === undefined ? members : [0]).map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
     const { keyByKey, withoutHashes, recorder } = options;
     this.#keyByKey = keyByKey;
@@ -165,7 +171,7 @@ export class FinalSession {
 
   #maybeStartAttempt(outputs: FinalOutput[], nowMs: number): void {
     while (this.#isStepSkipped()) this.#advance();
-    const step = this.#steps[this.#position];
+    const step = this.#step();
     if (step === undefined) {
       this.#finished = true;
       outputs.push({ type: "finished", missing: this.#missing });
@@ -188,19 +194,25 @@ export class FinalSession {
     return this.#keyByKey === "linearizable" ? { op: "range", key } : { op: "range", key, serializable: true };
   }
 
-  #isStepSkipped(): boolean {
+  #step(): Step | undefined {
     const step = this.#steps[this.#position];
+    return step === undefined || this.#leader === undefined ? step : { ...step, member: this.#leader };
+  }
+
+  #isStepSkipped(): boolean {
+    const step = this.#step();
+    if (step !== undefined && this.#leader !== undefined) return this.#givenUp.size > 0;
     return step !== undefined && (!this.#isAsked(step.member) || this.#givenUp.has(step.member));
   }
 
   #giveUp(outputs: FinalOutput[], attempt: Attempt, nowMs: number): void {
-    const member = this.#steps[this.#position]?.member ?? 0;
+    const member = this.#step()?.member ?? 0;
     outputs.push({ type: "abandon", callId: attempt.callId, member });
     this.#handleOutcome(attempt, { kind: "unknown", error: noAnswer, moveOn: true }, nowMs);
   }
 
   #handleOutcome(attempt: Attempt, outcome: Outcome, nowMs: number): void {
-    const step = this.#steps[this.#position];
+    const step = this.#step();
     this.#attempt = undefined;
     if (step === undefined) return;
     if (step.kind === "read") {
@@ -218,7 +230,10 @@ export class FinalSession {
     } else if (outcome.error === refusals.compacted.text) {
       this.#skip(outcome.error);
     } else if (nowMs >= (this.#stepEndsMs ?? nowMs) || this.#fallenBack.has(step.member)) this.#skip(outcome.error);
-    else this.#notBeforeMs = nowMs + pauseMs;
+    else {
+      this.#notBeforeMs = nowMs + pauseMs;
+      if (this.#leader !== undefined) this.#leader = (this.#leader + 1) % this.#members.length;
+    }
   }
 
   /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
@@ -229,7 +244,7 @@ export class FinalSession {
     if (missed === undefined) return;
     this.#catchUpEndsMs ??= nowMs + this.#boundMs;
     if (nowMs < this.#catchUpEndsMs) {
-      this.#position -= step.member + 1;
+      this.#position -= this.#leader === undefined ? step.member + 1 : 1;
       this.#notBeforeMs = nowMs + pauseMs;
     } else if (!this.#missing.some(({ member }) => member === this.#nameOf(step))) {
       this.#noteMissing(step, `the acknowledged call ${missed.id} is still missing after ${this.#boundMs} ms`);
@@ -253,7 +268,7 @@ export class FinalSession {
   }
 
   #skip(error: string): void {
-    const step = this.#steps[this.#position];
+    const step = this.#step();
     if (step !== undefined && !this.#isStepSkipped()) this.#noteMissing(step, error);
     if (step?.key !== undefined) this.#givenUp.add(step.member);
     this.#advance();

@@ -1,5 +1,5 @@
 /*
- * `faultline drill`: runs scenarios on real processes. It first tests and prints which faults this
+ * `faultline drill`: runs scenarios on real processes. It first tests which faults this
  * machine supports. Ctrl-C ends the current run in order: its processes stop and its report is written.
  */
 
@@ -34,7 +34,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import { isPromised } from "../faults/unpromised.ts";
-import { capabilityLines, type NetworkKind } from "../machine/abilities.ts";
+import { type Ability, capabilityLines, capabilitySummary, type NetworkKind, whyNot } from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
 import { type DrillOptions, exitCodeOfDrillError, generateDrill } from "../record/drill-plans.ts";
 import { chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
@@ -44,7 +44,7 @@ import { probeMachine, type Target } from "../targets/target.ts";
 import { fitPlan } from "./fit-plan.ts";
 import { runPlans } from "./run-plans.ts";
 import { runSearch } from "./search-command.ts";
-import { runTrial } from "./trial.ts";
+import { runTrial, runTrialOnServedDisks, trialResultOf } from "./trial.ts";
 
 interface DrillFlags extends SearchFlags, TargetOptions {
   readonly target: string;
@@ -90,7 +90,7 @@ export function run(argv: readonly string[]): Promise<number> {
       repeated,
     )
     .option("--file-system <kind>", "what a power loss keeps: posix (default for faultline) or ext4 (for others)")
-    .option("--probe", "list the faults this machine supports, then exit")
+    .option("--probe", "list the faults this machine supports, and try a store file; then exit")
     .addOption(flag("--out").default(defaultOut))
     .addOption(flag("--json", "one object for each run, or one for a whole search"))
     .addHelpText("after", help);
@@ -307,6 +307,9 @@ async function chooseNetwork(
   return { network: "proxy" };
 }
 
+/** On a store, each of them needs the drill's file system. */
+const diskAbilities: readonly Ability[] = ["powerLoss", "fullDisk", "failingSync", "slowSync"];
+
 /** Probes the machine, and calls `work` unless the probe is all that was asked for. */
 async function runDrills(work: Work, given: Target, network: NetworkKind, flags: DrillFlags): Promise<number> {
   const interruption = new Interruption();
@@ -320,15 +323,21 @@ async function runDrills(work: Work, given: Target, network: NetworkKind, flags:
     const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
     // A probe leaves running members alone.
     const trial = flags.probe === true && !target.startsMembers ? undefined : target.trial;
-    if (trial !== undefined) await runTrial(trial, { target, network, out: flags.out, signal });
+    const trying = { target, network, out: flags.out, signal };
+    const warning = trial && (await runTrial(trial, trying));
     const machine = await probeMachine(target, network);
+    const { capabilities } = machine;
     const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;
-    const text = [title, ...capabilityLines(machine.capabilities), ...lines].join("\n");
     if (flags.probe === true) {
-      process.stdout.write(`${flags.json === true ? JSON.stringify({ ...machine, api }) : text}\n`);
+      const needsDisks = diskAbilities.some((ability) => whyNot(capabilities[ability]) === undefined);
+      if (trial !== undefined && needsDisks) await runTrialOnServedDisks(trial, trying);
+      const result = trial === undefined ? [] : [trialResultOf(target.name, warning)];
+      const text = [title, ...capabilityLines(capabilities, target.possibleAbilities), ...lines, ...result].join("\n");
+      process.stdout.write(`${flags.json === true ? JSON.stringify({ ...machine, api, warning }) : text}\n`);
       return exitCodes.passed;
     }
-    process.stderr.write(`${text}\n`);
+    const summary = `${title} ${capabilitySummary(capabilities, target.possibleAbilities)}`;
+    process.stderr.write(`${[summary, ...lines].join("\n")}\n`);
     return await work({ target, machine, out: flags.out, signal });
   } catch (error) {
     return exitCodeOfDrillError(error, interruption.signal);

@@ -15,6 +15,7 @@ import { problemOf, ToolError } from "../machine/tools.ts";
 import type { Disks } from "./disks.ts";
 import { type Mount, mountFuse } from "./fuse/mount.ts";
 import type { DiskCommands, DiskMessage } from "./fuse/server.ts";
+import type { UnsupportedFile } from "./unsupported-files.ts";
 
 /** Mounts a file system once, to see whether this machine allows it. */
 export async function probeServedDisks(): Promise<Answer> {
@@ -27,6 +28,8 @@ export async function probeServedDisks(): Promise<Answer> {
 }
 
 export class ServedDisks implements Disks {
+  /** The files that the file system has refused to create, oldest first. */
+  readonly unsupported: UnsupportedFile[] = [];
   readonly #mount: Mount;
   readonly #server: ChildProcess;
   /** Resolves with the way in which the server ended. */
@@ -59,6 +62,7 @@ export class ServedDisks implements Disks {
     });
     server.on("message", (message: DiskMessage) => {
       if (message.type === "done") this.#waiting.shift()?.(message.result);
+      else if (message.type === "unsupported") this.unsupported.push({ ...message, atMs: performance.now() });
       else this.#traps.get(message.id)?.(message.member);
     });
   }

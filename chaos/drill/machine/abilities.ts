@@ -33,9 +33,16 @@ export const whyNotPossible = (fault: Fault, capabilities: Capabilities): string
     .map((ability) => whyNot(capabilities[ability]))
     .find((reason) => reason !== undefined);
 
+/** The abilities in one line, without their methods and reasons. */
+export function capabilitySummary(capabilities: Capabilities, shown: readonly Ability[] = abilityNames): string {
+  const titles = shown.filter((it) => "how" in capabilities[it]).map((it) => abilities[it].title);
+  const lacking = shown.length - titles.length;
+  return `${titles.join(", ") || "none"}${lacking === 0 ? "" : `; for the other ${lacking}, see --probe`}`;
+}
+
 /** One line of text for each ability. */
-export function capabilityLines(capabilities: Capabilities): string[] {
-  return abilityNames.map((ability) => {
+export function capabilityLines(capabilities: Capabilities, shown: readonly Ability[] = abilityNames): string[] {
+  return shown.map((ability) => {
     const answer = capabilities[ability];
     const said = "how" in answer ? `yes  ${answer.how}` : `no   ${answer.whyNot}`;
     return `  ${abilities[ability].title.padEnd(12)}  ${said}`;

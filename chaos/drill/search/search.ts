@@ -10,6 +10,7 @@ import { type Finding, findingsOf } from "../../../scenarios/findings/causes.ts"
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
 import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
 import type { Search } from "./choose-search.ts";
 
@@ -48,7 +49,7 @@ const failedStartsMax = 3;
 /**
  * Resolves when the time is over and the last run has ended, or when the signal aborts.
  *
- * @throws ClusterError when the first cluster does not start, or several in a row
+ * @throws ClusterError when the first cluster does not start, or several in a row, or after a failure that would recur
  */
 export async function search(
   { planOf, learn, searchMs, jobs }: Search,
@@ -81,7 +82,8 @@ export async function search(
     const { run, summary, directory, failure } = await drillOne(plan, { ...options, signal }, { keeps, onFinalReads });
     if (signal.aborted && findings.length === 0) return undefined;
     failedStarts = failure === undefined ? 0 : failedStarts + 1;
-    if (failure !== undefined && failedStarts >= failedStartsMax) throw failure;
+    const wouldRecur = failure instanceof RecurringError || failure instanceof OptionError;
+    if (failure !== undefined && (wouldRecur || failedStarts >= failedStartsMax)) throw failure;
     learn(run);
     const searched = searchedRunOf(run, { summary, directory: isKept ? directory : undefined, findings });
     events.onRun(searched);

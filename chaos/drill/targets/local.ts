@@ -3,9 +3,11 @@
  * work, whatever program the members run.
  */
 import { withProbability } from "../../../scenarios/random-values.ts";
-import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
+import { ClusterError, LateStartError, RecurringError } from "../../cluster/cluster-error.ts";
 import { retryTakenPorts } from "../../cluster/link/free-ports.ts";
 import { lastLogLines } from "../../cluster/process/crash-reason.ts";
+import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
+import { fileBehindEnd, type UnsupportedFile, unsupportedFileText } from "../disk/unsupported-files.ts";
 import { localFaults } from "../faults/local-faults.ts";
 import { LoadClient } from "../load/load-client.ts";
 import { Cluster, type Connections } from "../members/cluster.ts";
@@ -16,6 +18,8 @@ import type { OpenTarget } from "./target.ts";
 export interface LocalSetup extends MemberSetup, Pick<Connections, "mayLackLeader"> {
   /** Returns other clients for members that serve; undefined if those for etcd will do. */
   readonly connect?: (processes: MemberProcesses) => Promise<Connections["clients"] | undefined>;
+  /** Tells the user how to leave out the faults that need the drill's file system. */
+  readonly withoutDiskFaults?: string;
 }
 
 /** Two large responses exhaust it, so that streams wait for their connection and not only for their own window. */
@@ -42,15 +46,23 @@ export const openMembers = (setup: LocalSetup, options: ClusterOptions, create: 
   retryTakenPorts(() => start(setup, options, create));
 
 async function start(setup: LocalSetup, options: ClusterOptions, create: Create): Promise<OpenTarget> {
-  const processes = new MemberProcesses(setup, options);
+  const ends: { readonly member: string; readonly atMs: number }[] = [];
+  const onEnd = (end: ProcessEnd): void => {
+    if (!end.expected) ends.push({ member: end.name, atMs: performance.now() });
+    options.onEnd?.(end);
+  };
+  const processes = new MemberProcesses(setup, { ...options, onEnd });
+  let unsupported: readonly UnsupportedFile[] = [];
+  const refusal = (text: string, file: UnsupportedFile): RecurringError =>
+    new RecurringError(`${text}\n${unsupportedFileText(file, setup.withoutDiskFaults)}`);
   let cluster: Cluster | undefined;
   const close = async () => {
     await cluster?.close();
     await processes.close();
-    return {};
   };
   try {
     await processes.prepare();
+    if (processes.hasServedDisks) unsupported = processes.servedDisks.unsupported;
     cluster = await create(processes);
     await startAll(cluster, processes);
     const clients = await setup.connect?.(processes);
@@ -59,10 +71,18 @@ async function start(setup: LocalSetup, options: ClusterOptions, create: Create)
       cluster = new Cluster(processes, { ...setup, clients }, options);
     }
     const pids = () => processes.names.flatMap((name) => processes.pidOf(name) ?? []);
-    return { ...localFaults(cluster, processes), cluster, pids, processes, close };
+    const readyMs = performance.now();
+    const closeRun = async () => {
+      await close();
+      const file = fileBehindEnd(unsupported, { readyMs, ends });
+      if (file === undefined) return {};
+      throw refusal(`member ${file.member} has ended; see ${processes.logFileOf(file.member)}`, file);
+    };
+    return { ...localFaults(cluster, processes), cluster, pids, processes, close: closeRun };
   } catch (error) {
     await close();
-    throw error;
+    const file = options.signal.aborted ? undefined : unsupported.at(-1);
+    throw file !== undefined && error instanceof ClusterError ? refusal(error.message, file) : error;
   }
 }
 

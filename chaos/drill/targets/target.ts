@@ -12,7 +12,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { FaultMaker } from "../faults/faults.ts";
-import type { Capabilities, Machine, NetworkKind } from "../machine/abilities.ts";
+import type { Ability, Capabilities, Machine, NetworkKind } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
@@ -41,6 +41,8 @@ export interface Target {
   readonly searchScenario?: Scenario;
   /** A run without faults that precedes all others, for a target whose client is the user's code. */
   readonly trial?: Trial;
+  /** The abilities that targets of its kind can have, on any machine. Absent: a probe lists all. */
+  readonly possibleAbilities?: readonly Ability[];
   /** Finds out which calls it supports. Returns the target for all further steps, and its findings as data and text. */
   examine?(
     options: Pick<ClusterOptions, "logFileOf" | "signal">,
@@ -56,10 +58,17 @@ export interface Target {
 }
 
 export interface Trial {
-  readonly plan: Plan;
-  /** Returns undefined if the run is as expected. The drill goes on after a warning. */
-  judge(run: RunResult): Problem | { readonly warning: string } | undefined;
+  /** The second is longer. It runs only if the first has shown too little. */
+  readonly plans: readonly [Plan, Plan];
+  /** Returns undefined if the run is as expected. */
+  judge(run: Pick<RunResult, "plan" | "history" | "checks">): TrialFinding | undefined;
 }
+
+/** The drill goes on only after a warning. `needsTime`: a longer run may not have the problem. */
+export type TrialFinding =
+  | (Problem & { readonly needsTime?: true })
+  | { readonly undecided: string }
+  | { readonly warning: string };
 
 /** The target during one run. */
 export interface OpenTarget extends FaultMaker {

@@ -147,7 +147,8 @@ class DrillRun {
     } catch (error) {
       // If the cluster cannot be closed either, the user needs both errors.
       await this.#close(open).catch((later: Error) => {
-        throw error instanceof ClusterError ? new ClusterError(`${error.message}\n${later.message}`) : later;
+        const areTwo = error instanceof ClusterError && error !== later;
+        throw areTwo ? new ClusterError(`${error.message}\n${later.message}`) : later;
       });
       throw error;
     }

@@ -2,11 +2,12 @@
  * Compiles a store file of `--target` and its own imports into one ES module. Packages stay outside, because a client
  * may load native code or files of its own. They are searched from the file, and then from the working directory.
  */
+import { realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Plugin } from "esbuild";
 import { compileUsersFile, placeOf, scriptName } from "./compile.ts";
+import { entryName } from "./module-places.ts";
 
 /** The module has no place on the disk, so each package gets its absolute path. */
 const installedPackages: Plugin = {
@@ -33,17 +34,15 @@ const installedPackages: Plugin = {
 
 /** @throws UsageError with file, line and column when the file does not compile */
 export async function compileStore(path: string) {
-  const file = resolve(path);
-  const places = { url: pathToFileURL(file).href, filename: file, dirname: resolve(file, "..") };
+  const file = JSON.stringify(realpathSync(path));
   const compiled = await compileUsersFile(path, {
     format: "esm",
     // Resolve packages as Node does.
     conditions: [],
     mainFields: ["main"],
-    define: Object.fromEntries(
-      Object.entries(places).map(([name, value]) => [`import.meta.${name}`, JSON.stringify(value)]),
-    ),
-    banner: { js: `const require = process.getBuiltinModule("node:module").createRequire(${JSON.stringify(file)});` },
+    banner: {
+      js: `const ${entryName} = ${file}, require = process.getBuiltinModule("node:module").createRequire(${entryName});`,
+    },
     plugins: [installedPackages],
   });
   return {

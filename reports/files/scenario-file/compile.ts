@@ -3,20 +3,21 @@
  * run this script, so an edit during a campaign changes nothing. "faultline" always means the running program: the file
  * also works outside a project that has the package installed.
  */
-import { statSync } from "node:fs";
+import { readFileSync, realpathSync, statSync } from "node:fs";
 import { SourceMap } from "node:module";
-import { resolve, sep } from "node:path";
+import { dirname, relative, resolve, sep } from "node:path";
 import type { BuildFailure, BuildOptions, Message, Plugin } from "esbuild";
 import { nestingProblem } from "../../../core/text.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
 import { UsageError } from "../../exit-code.ts";
 import { readTextFile } from "../text-file.ts";
+import { placeDefinitions, placeFunction, withPlace } from "./module-places.ts";
 
 /** Plain data, so that it can be sent to a thread. */
 export interface CompiledScenario {
   /** As the user typed it. */
   readonly path: string;
-  /** A CommonJS module. It contains no paths, so it is equal on all machines. */
+  /** A CommonJS module. It contains no absolute paths, so it is equal on all machines. */
   readonly code: string;
   readonly sourceMap: string;
 }
@@ -37,30 +38,34 @@ const runningProgram: Plugin = {
 /** The file runs again for each seed. */
 const sourceBytesMax = 16 * 2 ** 20;
 
-/** Reads the user's own files as other text files are read: in the same encodings, and with limits. */
-const usersFiles: Plugin = {
+/**
+ * Reads the user's own files as other text files are read: in the same encodings, and with limits. Each source gets its
+ * place, also one of a package.
+ */
+const usersFiles = (entry: string): Plugin => ({
   name: "users-files",
   setup({ onLoad }) {
-    onLoad({ filter: /\.([cm]?[jt]s|json)$/, namespace: "file" }, ({ path }) => {
-      if (path.split(sep).includes("node_modules")) return undefined;
-      const contents = readTextFile(path, sourceBytesMax);
-      const problem = nestingProblem(contents);
-      if (problem !== undefined) throw new UsageError(`${path}: ${problem}; use fewer brackets within brackets`);
+    onLoad({ filter: /\.([cm]?[jt]s|[jt]sx|json)$/, namespace: "file" }, ({ path }) => {
+      const source = path.split(sep).includes("node_modules") ? readFileSync(path, "utf8") : readOwnFile(path);
+      const contents = path.endsWith(".json") ? source : withPlace(source, relative(dirname(entry), path));
       return { contents, loader: "default" };
     });
   },
-};
+});
+
+function readOwnFile(path: string): string {
+  const source = readTextFile(path, sourceBytesMax);
+  const problem = nestingProblem(source);
+  if (problem !== undefined) throw new UsageError(`${path}: ${problem}; use fewer brackets within brackets`);
+  return source;
+}
 
 /** @throws UsageError with file, line and column when the file does not compile */
 export async function compileScenario(path: string): Promise<CompiledScenario> {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
     throw new UsageError(`--from ${path} is not a file; give a .ts or .js file whose default export is a scenario`);
   }
-  return compileUsersFile(path, {
-    format: "cjs",
-    logOverride: { "empty-import-meta": "error" },
-    plugins: [runningProgram],
-  });
+  return compileUsersFile(path, { format: "cjs", plugins: [runningProgram] });
 }
 
 /** Joins the file and its imports. @throws UsageError with file, line and column */
@@ -79,7 +84,9 @@ export async function compileUsersFile(path: string, options: BuildOptions): Pro
       outfile: "compiled-scenario.cjs",
       write: false,
       logLevel: "silent",
-      plugins: [...(options.plugins ?? []), usersFiles],
+      define: placeDefinitions,
+      banner: { js: `${options.banner?.["js"] ?? ""}${placeFunction}` },
+      plugins: [...(options.plugins ?? []), usersFiles(realpathSync(path))],
     });
     const textOf = (ending: string) => outputFiles.find((file) => file.path.endsWith(ending))?.text ?? "";
     return { path, code: textOf(".cjs"), sourceMap: textOf(".map") };

@@ -4,6 +4,7 @@
  * the seeds that the same thread generated before.
  */
 
+import { existsSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
@@ -14,9 +15,11 @@ import { askedChecksOf } from "../../../scenarios/plan/checks.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import { isRecord } from "../../../scenarios/shape.ts";
 import { UsageError } from "../../exit-code.ts";
 import { type CompiledScenario, compileScenario, placeOf, scriptName } from "./compile.ts";
 import { forbiddenGlobals } from "./forbidden-globals.ts";
+import { entryName } from "./module-places.ts";
 
 /** How a world generates the plan of a seed. */
 type Generate = (scenario: Scenario, seed: number) => Plan;
@@ -72,13 +75,18 @@ export function verifiedPlanOfFile(compiled: CompiledScenario, seed: number, gen
 
 function evaluate({ path, code }: CompiledScenario): Scenario {
   const module: { exports: { default?: unknown } } = { exports: {} };
-  const require = (name: string): unknown => (name === "faultline" ? authoring : createRequire(resolve(path))(name));
-  const scope = { ...forbiddenGlobals, module, exports: module.exports, require };
+  // A campaign goes on if its file is removed.
+  const entry = existsSync(path) ? realpathSync(path) : resolve(path);
+  const require = (name: string): unknown => (name === "faultline" ? authoring : createRequire(entry)(name));
+  const scope = { ...forbiddenGlobals, module, exports: module.exports, require, [entryName]: entry };
   compileFunction(code, Object.keys(scope), { filename: scriptName })(...Object.values(scope));
-  if (module.exports.default === undefined) {
+  // As under Node, the default export of a CommonJS file is the value of `module.exports`.
+  const isCommonJs = isRecord(module.exports) && !("__esModule" in module.exports) && "name" in module.exports;
+  const exported = module.exports.default ?? (isCommonJs ? module.exports : undefined);
+  if (exported === undefined) {
     throw new Error('the file has no default export; write: export default scenario({ name: "my-scenario" })');
   }
-  return scenarioOfValue(module.exports.default);
+  return scenarioOfValue(exported);
 }
 
 const tooDeep = `a function calls itself without end, or a value nests far deeper than the limit of ${nestingMax} levels`;

@@ -17,6 +17,7 @@ import {
 import * as protocol from "./protocol.ts";
 
 type ErrorCode = keyof typeof constants.errno;
+type OnUnsupported = (member: string, what: string) => void;
 
 /** A file or directory that the kernel knows by an id. */
 interface Known {
@@ -48,13 +49,16 @@ const permissionBits = 0o7777;
 export class FileSystem {
   readonly #trees: ReadonlyMap<string, FileTree>;
   readonly #faults: CallFaults;
+  readonly #onUnsupported: OnUnsupported;
   readonly #known = new Map<number, Known>();
   readonly #ids = new Map<TreeNode, number>();
   /** The entries of each open directory as they were when it was opened, so that removals do not shift them. */
   readonly #listings = new Map<number, readonly (readonly [string, TreeNode])[]>();
   #lastNumber = protocol.rootId;
 
-  constructor(members: readonly string[], kind: FileSystemKind, faults: CallFaults) {
+  /** @param onUnsupported called before the refusal of a link, a socket or a pipe */
+  constructor(members: readonly string[], kind: FileSystemKind, faults: CallFaults, onUnsupported: OnUnsupported) {
+    this.#onUnsupported = onUnsupported;
     this.#faults = faults;
     const newTree = (): FileTree => new FileTree({ kind, nowMs: Date.now, nextInode: () => ++this.#lastNumber });
     this.#trees = new Map(members.map((member) => [member, newTree()]));
@@ -147,6 +151,9 @@ export class FileSystem {
         await this.#call(known, "rename", { place: from }, () => tree.rename({ from, to }));
         return nothing;
       }
+      case "unsupported":
+        this.#onUnsupported(known.member, operation.what);
+        return refuse("ENOSYS");
       default:
         return operation satisfies never;
     }

@@ -21,6 +21,11 @@ const decoders = {
       mode: body.readUInt32LE(0) & 0x01 ? body.readUInt32LE(68) : undefined,
       size: body.readUInt32LE(0) & 0x08 ? numberAt(body, 16) : undefined,
     }) as const,
+  6: (body: Buffer) => ({ type: "unsupported", what: `the symbolic link "${nameAt(body, 0)}"` }) as const,
+  8: (body: Buffer) => {
+    const kind = (body.readUInt32LE(0) & constants.S_IFMT) === constants.S_IFSOCK ? "socket" : "special file";
+    return { type: "unsupported", what: `the ${kind} "${nameAt(body, 16)}"` } as const;
+  },
   9: (body: Buffer) => ({ type: "makeDirectory", mode: body.readUInt32LE(0), name: nameAt(body, 8) }) as const,
   10: (body: Buffer) => ({ type: "remove", name: nameAt(body, 0) }) as const,
   11: (body: Buffer) => ({ type: "remove", name: nameAt(body, 0) }) as const,

@@ -15,6 +15,7 @@ import { decodeRequest, requestBytesMax } from "./protocol.ts";
 /** Each command gets one `done`, in the order of the commands. */
 export type DiskMessage =
   | { readonly type: "done"; readonly result?: unknown }
+  | { readonly type: "unsupported"; readonly member: string; readonly what: string }
   | { readonly type: "trapped"; readonly id: number; readonly member: string };
 
 const device = 3;
@@ -24,7 +25,9 @@ const faults = new CallFaults(
   (delayMs, work) => setTimeout(work, delayMs),
   (id, member) => send({ type: "trapped", id, member }),
 );
-const fileSystem = new FileSystem(members, kind === "ext4" ? kind : "posix", faults);
+const fileSystem = new FileSystem(members, kind === "ext4" ? kind : "posix", faults, (member, what) =>
+  send({ type: "unsupported", member, what }),
+);
 
 const setFreeBytes = (bytes: number) => (member: string) => {
   fileSystem.treeOf(member).freeBytes = bytes;

@@ -28,6 +28,7 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
   return {
     ...target,
     trial: trialOf(store),
+    possibleAbilities: ["processes", "cut"],
     fit: (plan) => planOnStore(plan, store),
     tested: async () => ({ program: target.name, flags: [] }),
     open: (options) => open(file, store, nodes, options),
@@ -78,6 +79,11 @@ async function open(
   const close = async () => {
     try {
       await control.close();
+      const failure = await cluster.failureOfFile();
+      if (failure !== undefined) {
+        process.stderr.write(`faultline: ${store.file.name} has failed; delete the keys that begin with ${prefix}\n`);
+        throw failure;
+      }
       await clean(cluster, store, prefix);
     } finally {
       await cluster.close();

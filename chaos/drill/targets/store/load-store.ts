@@ -3,7 +3,7 @@
  */
 import { existsSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { OptionError } from "../../../cluster/cluster-error.ts";
+import { OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { compiledFile } from "../../../cluster/programs.ts";
 import type { LoadedStore } from "./store-cluster.ts";
 import { type StoreFile, StoreProcess } from "./store-process.ts";
@@ -42,6 +42,8 @@ export async function loadStore(text: string, compile: CompileStore): Promise<Lo
   const host = new StoreProcess(file, undefined);
   try {
     return { ...(await host.load()), file };
+  } catch (error) {
+    throw error instanceof RecurringError ? new OptionError(error.message) : error;
   } finally {
     await host.close();
   }

@@ -27,17 +27,17 @@ const putAnswer = { type: "put", prevKv: undefined } as const;
 export function storeClient(host: StoreProcess, node: number, keyOf: (key: string) => string): PlanClient {
   const call = (request: Request): Pending<CallResult> => {
     if (request.type === "range") {
-      return answering(host.send("read", node, keyOf(textOfBytes(request.key))), (value) =>
+      return answering(host, host.send("read", node, keyOf(textOfBytes(request.key))), (value) =>
         rangeAnswer(request.key, value),
       );
     }
     const put = request.type === "txn" ? request.success[0] : request;
     if (put?.type !== "put") return unsupported();
     const [key, value] = [keyOf(textOfBytes(put.key)), textOfBytes(put.value)];
-    if (request.type !== "txn") return answering(host.send("write", node, key, value), () => putAnswer);
+    if (request.type !== "txn") return answering(host, host.send("write", node, key, value), () => putAnswer);
     const operand = request.compares[0]?.operand;
     const expected = operand?.target === "value" ? textOfBytes(operand.value) : undefined;
-    return answering(host.send("compareAndSet", node, key, expected, value), (succeeded) => ({
+    return answering(host, host.send("compareAndSet", node, key, expected, value), (succeeded) => ({
       type: "txn",
       succeeded,
       responses: succeeded ? [{ revision, answer: putAnswer }] : [],
@@ -50,11 +50,14 @@ function unsupported(): never {
   throw new Error("a plan for a store has only reads, writes and compare-and-sets");
 }
 
+/** After a failure of the file, the result rejects. That ends the run. */
 function answering<Value>(
+  host: StoreProcess,
   { result, cancel }: Pending<HostResult<Value>>,
   answerOf: (value: Value) => Answer,
 ): Pending<CallResult> {
   const convert = (ended: HostResult<Value>): CallResult => {
+    if (host.failure !== undefined) throw host.failure;
     if ("value" in ended) return { type: "reply", reply: { ok: true, header, answer: answerOf(ended.value) } };
     const { in: code, message: text, isNotDone } = ended.error;
     return { type: "status", code, text, ...(isNotDone && { isNotDone }) };

@@ -8,40 +8,38 @@ import { memberIdOf } from "../../../../core/index.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { FinalReads } from "../../../../scenarios/session/final.ts";
 import type { PlanClient } from "../../../client/with-callbacks.ts";
-import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
+import { ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
 import { Cluster, type KnownMembers, type MemberStatus } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import type { HostResult } from "./host/host.ts";
 import type { StoreFacts } from "./host/load.ts";
+import { attemptMs, untilReady } from "./readiness.ts";
 import type { StoreNodes } from "./store.ts";
 import { storeClient } from "./store-client.ts";
 import { loadMs, onThisMachine, type StoreFile, StoreProcess } from "./store-process.ts";
+import { stuckCallOf } from "./stuck-calls.ts";
 
 /** A store file that has passed its validation. */
 export interface LoadedStore extends StoreFacts {
   readonly file: StoreFile;
 }
 
-export const startMsOf = ({ startMs = 8_000 }: StoreFacts): number => startMs;
-
-export function finalReadsOf({ has, promises }: StoreFacts): FinalReads {
+export function finalReadsOf({ has, promises, readsAt }: StoreFacts): FinalReads {
   if (!has.includes("read")) return { keyByKey: "none" };
-  if (promises.includes("linearizable-reads")) return { keyByKey: "linearizable" };
-  return { keyByKey: promises.includes("durable") ? "catching-up" : "stale" };
+  const weak = promises.includes("durable") ? "catching-up" : "stale";
+  return { keyByKey: promises.includes("linearizable-reads") ? "linearizable" : weak, atLeader: readsAt === "leader" };
 }
 
 /** No plan uses this key. */
-const probeKey = "probe";
-const retryMs = 100;
-const attemptMs = 2_000;
+export const probeKey = "probe";
 
-/** One condition of readiness. It must hold at one of its nodes. */
-interface Condition {
-  readonly nodes: readonly number[];
-  readonly test: (node: number, timeoutMs: number) => Promise<HostResult>;
-  /** The problem if the test returns false. Absent: every answer will do. */
-  readonly ifFalse?: string;
+interface Place {
+  readonly members: KnownMembers;
+  readonly nodes: StoreNodes;
+  /** Begins each key. */
+  readonly prefix?: string;
+  /** Runs when the nodes have started. Its argument throws if one of them has ended. */
+  readonly beforeCalls?: ((check: () => void) => Promise<void>) | undefined;
 }
 
 export class StoreCluster extends Cluster {
@@ -53,32 +51,27 @@ export class StoreCluster extends Cluster {
   readonly #signal: AbortSignal;
   readonly #clients: readonly PlanClient[];
   readonly #prefix: string;
+  readonly #beforeCalls: Place["beforeCalls"];
+  readonly #clientLog: string;
   /** The nodes that claim to lead, the newest claim last. A deposed leader may not know its successor yet. */
   readonly #claims = new Set<number>();
 
-  /**
-   * Starts the process of the file. Call `load` next, and `close` also after an error.
-   *
-   * @param place.prefix begins each key
-   */
-  constructor(
-    store: LoadedStore,
-    place: { readonly members: KnownMembers; readonly nodes: StoreNodes; readonly prefix?: string },
-    options: ClusterOptions,
-  ) {
+  /** Starts the process of the file. Call `load` next, and `close` also after an error. */
+  constructor(store: LoadedStore, place: Place, options: ClusterOptions) {
     super(place.members, { clients: [] }, options);
     this.#store = store;
     this.#nodes = place.nodes;
     this.#prefix = place.prefix ?? "";
     this.#signal = options.signal;
-    this.host = new StoreProcess(store.file, options.logFileOf("client"));
+    this.#beforeCalls = place.beforeCalls;
+    this.#clientLog = options.logFileOf("client");
+    this.host = new StoreProcess(store.file, this.#clientLog);
     this.#clients = place.nodes.map((_, node) => storeClient(this.host, node, this.#keyOf));
   }
 
   /** @throws OptionError */
   async load(): Promise<void> {
-    await this.host.load();
-    await this.host.require(loadMs, "place", this.#nodes);
+    await this.host.load(this.#nodes);
   }
 
   readonly #keyOf = (key: string): string => {
@@ -105,6 +98,19 @@ export class StoreCluster extends Cluster {
       : host.ask(timeoutMs, "connect", node);
     return "value" in (await asked);
   }
+
+  override async allServe(timeoutMs = 300): Promise<boolean> {
+    if (this.#store.readsAt !== "leader") return super.allServe(timeoutMs);
+    const nodes = this.#runningNodes();
+    const method = this.#store.has.includes("isLeader") ? "isLeader" : "connect";
+    const [reads, answers] = await Promise.all([
+      Promise.all(nodes.map((node) => this.serves(node, timeoutMs))),
+      Promise.all(nodes.map((node) => this.host.ask(timeoutMs, method, node))),
+    ]);
+    return (nodes.length === 0 || reads.includes(true)) && answers.every((answer) => "value" in answer);
+  }
+
+  #runningNodes = (): number[] => this.names.flatMap((name, node) => (this.stateOf(name) === "running" ? [node] : []));
 
   /** Whether the node leads; undefined if it does not answer. */
   async leads(node: number, timeoutMs: number): Promise<boolean | undefined> {
@@ -134,75 +140,53 @@ export class StoreCluster extends Cluster {
   }
 
   /** Waits until the nodes are set up and ready, and each call has worked. @throws OptionError for a mistake in the file */
-  override untilReady(check?: () => void) {
-    return this.untilServing(() => {
+  override async untilReady(check?: () => void) {
+    const checkAll = (): void => {
       if (this.#signal.aborted) throw new ClusterError("interrupted before the cluster was ready");
       check?.();
+    };
+    await this.#beforeCalls?.(checkAll);
+    const late = await this.untilServing(checkAll);
+    if (late === undefined) {
+      this.host.watch();
+      return undefined;
+    }
+    if (this.host.failure === undefined) return { silent: [late.node], problem: late.problem };
+    const log = this.logFileOf ? `;${lastLogLines(this.logFileOf(late.node)).replace("\n", " ")}` : "";
+    throw new OptionError(`${late.problem}\nthe call went to ${late.node}${log}`);
+  }
+
+  /** As `untilReady`, but it goes on after Ctrl-C, and returns a failure of the file as its problem. */
+  untilServing(check: () => void = () => undefined) {
+    return untilReady({
+      ...{ store: this.#store, names: this.names, host: this.host, key: this.#keyOf(probeKey), check },
+      tell: (text) => process.stderr.write(`${text}\n`),
+      clock: { nowMs: () => performance.now(), pause, stretch: onThisMachine },
     });
   }
 
-  /** As `untilReady`, but it goes on after Ctrl-C. */
-  async untilServing(check?: () => void) {
-    const beganMs = performance.now();
-    for (const { nodes, test, ifFalse } of this.#conditions()) {
-      for (let attempt = 0; ; attempt++, await pause(retryMs)) {
-        const node = nodes[attempt % nodes.length] ?? 0;
-        const name = this.names[node] ?? "";
-        const result = await test(node, onThisMachine(attemptMs));
-        check?.();
-        if ("value" in result && (result.value !== false || ifFalse === undefined)) break;
-        const reason = "error" in result ? this.host.textOf(result.error) : `${this.#store.file.name}: ${ifFalse}`;
-        if (this.host.end !== undefined || ("error" in result && result.error.isMistake)) {
-          throw new OptionError(
-            `${reason}\nthe call went to ${name}${this.logFileOf ? `;${lastLogLines(this.logFileOf(name)).replace("\n", " ")}` : ""}`,
-          );
-        }
-        const waitedMs = Math.round(performance.now() - beganMs);
-        if (waitedMs <= onThisMachine(startMsOf(this.#store))) continue;
-        return {
-          silent: [name],
-          problem: `${reason}\n${name} is not ready after ${waitedMs} ms; correct the file, or raise its startMs`,
-        };
-      }
-    }
-    return undefined;
-  }
-
-  #conditions(): Condition[] {
-    const { host } = this;
-    const all = [...this.names.keys()];
-    const key = this.#keyOf(probeKey);
-    const atEach = (condition: Omit<Condition, "nodes">): Condition[] =>
-      all.map((node) => ({ ...condition, nodes: [node] }));
-    const atOne = (test: Condition["test"]): Condition => ({ nodes: all, test });
-    const write = (value: string) => atOne((node, ms) => host.ask(ms, "write", node, key, value));
-    const compareAndSet = (expected: string | undefined, value: string) =>
-      atOne((node, ms) => host.ask(ms, "compareAndSet", node, key, expected, value));
-    const written = this.#store.has.includes("write") ? "2" : "3";
-    const ifHas = (name: StoreFacts["has"][number], conditions: Condition | Condition[]) =>
-      this.#store.has.includes(name) ? [conditions].flat() : [];
-    return [
-      ...atEach({ test: (node, ms) => host.ask(ms, "connect", node) }),
-      // It may take long, and an abandoned attempt would go on beside the next one.
-      ...ifHas("setUp", { nodes: [0], test: (node) => host.ask(onThisMachine(startMsOf(this.#store)), "setUp", node) }),
-      ...ifHas(
-        "isReady",
-        atEach({ test: (node, ms) => host.ask(ms, "isReady", node), ifFalse: "isReady returns false" }),
-      ),
-      ...ifHas("read", atEach({ test: (node, ms) => host.ask(ms, "read", node, key) })),
-      // Each call must also work with a key that exists. In a run its errors are unknown outcomes, which break no check.
-      ...ifHas("write", [write("1"), write("2")]),
-      ...ifHas("compareAndSet", [compareAndSet(undefined, "3"), compareAndSet(written, "4")]),
-      ...ifHas(
-        "read",
-        atOne((node, ms) => host.ask(ms, "read", node, key)),
-      ),
-      ...ifHas("isLeader", {
-        nodes: all,
-        test: (node, ms) => host.ask(ms, "isLeader", node),
-        ifFalse: "isLeader returns false for each node",
-      }),
-    ];
+  /** Returns the failure of the store's file during the run, if it had one. Call it while the nodes still run. */
+  async failureOfFile(): Promise<ClusterError | undefined> {
+    const { host: used } = this;
+    if (used.failure !== undefined || this.#signal.aborted) return used.failure;
+    let second: StoreProcess | undefined;
+    const fresh = async (): Promise<StoreProcess> => {
+      if (second !== undefined) return second;
+      second = new StoreProcess(used.file, this.#clientLog);
+      // A file that cannot run twice fails each call there, and so is not blamed.
+      const { code, settings } = used.file;
+      await second.ask(onThisMachine(loadMs), "load", { code, settings });
+      await second.ask(onThisMachine(loadMs), "place", this.#nodes);
+      return second;
+    };
+    const calls = { store: this.#store, nodes: this.#runningNodes(), key: this.#keyOf(probeKey) };
+    const stuck = await stuckCallOf({ ...calls, timeoutMs: onThisMachine(attemptMs), used, fresh }).finally(() =>
+      second?.close(),
+    );
+    if (used.failure !== undefined || stuck === undefined) return used.failure;
+    return new RecurringError(
+      `${used.file.name}: ${stuck} fails or hangs in the process of the run, but works in a new one; keep connections and errors only in the client that connect returns`,
+    );
   }
 
   async #listens(node: number, timeoutMs: number): Promise<boolean> {

@@ -1,15 +1,19 @@
 /*
  * The drill's end of the process that runs a store file (`host/host.ts`). `close` ends that process and its children.
+ *
+ * It also notices when the file itself fails. Its calls then time out or fail, which a check would blame on the store.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
-import { OptionError } from "../../../cluster/cluster-error.ts";
+import { type ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { ExitGuard } from "../../../cluster/process/exit-guard.ts";
 import { ProcessTree } from "../../../cluster/process/process-tree.ts";
 import { programFile } from "../../../cluster/programs.ts";
-import type { HostApi, HostError, HostRequest, HostResult } from "./host/host.ts";
+import { BlockWatch, blockedMsMax, pingEveryMs } from "./block-watch.ts";
+import type { HostApi, HostError, HostMessage, HostRequest, HostResult } from "./host/host.ts";
 import type { StoreCode } from "./host/load.ts";
+import type { StoreNodes } from "./store.ts";
 
 export interface StoreFile extends StoreCode {
   /** As the user typed it. */
@@ -34,13 +38,19 @@ export class StoreProcess {
   /** Resolves when the process accepts requests, or has ended. */
   readonly #started: Promise<unknown>;
   readonly #ended: Promise<void>;
-  readonly #waiting = new Map<number, (result: HostResult) => void>();
+  readonly #waiting = new Map<number, { readonly method: Method; readonly settle: (result: HostResult) => void }>();
+  readonly #blocks = new BlockWatch(() => this.#tell("ping"));
+  /** Ends the messages that point to the file's output. */
+  readonly #seeLog: string;
+  #pings: NodeJS.Timeout | undefined;
+  #failure: ClusterError | undefined;
   #lastId = 0;
   #end: string | undefined;
 
   /** @param logFile receives what the file prints; undefined: standard error */
   constructor(file: StoreFile, logFile: string | undefined) {
     this.file = file;
+    this.#seeLog = logFile === undefined ? "" : `; see ${logFile}`;
     const log = logFile === undefined ? 2 : openSync(logFile, "a");
     this.#guard.set(this.#tree.killScript);
     this.#child = spawn(process.execPath, [programFile("store-host")], {
@@ -56,30 +66,44 @@ export class StoreProcess {
       this.#child.once("exit", (exitCode, signal) => resolve(signal ?? `exit code ${exitCode}`));
     }).then((how) => {
       this.#end = `the process that runs the file has ended (${how})`;
-      for (const settle of this.#waiting.values()) settle(failure("", this.#end));
+      this.#failure ??= new RecurringError(`${file.name}: ${this.#end}${this.#seeLog}`);
+      for (const { settle } of this.#waiting.values()) settle(failure("", this.#end));
     });
     this.#started = Promise.race([new Promise((resolve) => this.#child.once("message", resolve)), this.#ended]);
-    this.#child.on("message", ({ id, result }: { readonly id: number; readonly result: HostResult }) =>
-      this.#waiting.get(id)?.(result),
-    );
+    this.#child.on("message", (message: HostMessage) => this.#receive(message));
   }
 
-  /** Why the process no longer answers; undefined while it runs. */
-  get end(): string | undefined {
-    return this.#end;
+  /**
+   * The first failure of the file itself; undefined if it has none. A run with such a failure has no verdict.
+   * An `OptionError` is a mistake in its code.
+   */
+  get failure(): ClusterError | undefined {
+    return this.#failure;
+  }
+
+  /** From now on, a blocked process is a failure. Until then, `prepare` and `setUp` may block it. */
+  watch(): void {
+    this.#pings ??= setInterval(() => {
+      const calls = this.#blocks.tick([...this.#waiting.values()].map(({ method }) => method));
+      if (calls === undefined) return;
+      const where = calls.length === 0 ? "" : ` in ${calls.join(" or ")}`;
+      this.#failure ??= new RecurringError(
+        `${this.file.name} blocked its process for more than ${blockedMsMax / 1_000} s${where}, so no call reached the store; wait with await, and not with execFileSync or a loop`,
+      );
+    }, pingEveryMs);
   }
 
   /** The result never rejects. After `cancel` it is an error. */
   send<Name extends Method>(method: Name, ...args: ArgsOf<Name>) {
     const id = ++this.#lastId;
     const result = new Promise<HostResult>((resolve) => {
-      if (this.#end === undefined) this.#waiting.set(id, resolve);
+      if (this.#end === undefined) this.#waiting.set(id, { method, settle: resolve });
       else resolve(failure(method, this.#end));
     }).finally(() => this.#waiting.delete(id));
     this.#tell({ id, method, args });
     const cancel = (message = "it was abandoned"): void => {
       if (this.#waiting.has(id)) this.#tell({ abandon: id });
-      this.#waiting.get(id)?.(failure(method, message));
+      this.#waiting.get(id)?.settle(failure(method, message));
     };
     return { result: result as Promise<HostResult<ValueOf<Name>>>, cancel };
   }
@@ -92,21 +116,24 @@ export class StoreProcess {
     return result.finally(() => clearTimeout(timer));
   }
 
-  /** As `ask`, for a step that needs no node and must succeed. @throws OptionError */
+  /** As `ask`, for a step that needs no node and must succeed. @throws `failure` */
   async require<Name extends Method>(idleMs: number, method: Name, ...args: ArgsOf<Name>): Promise<ValueOf<Name>> {
     const result = await this.ask(onThisMachine(idleMs), method, ...args);
-    if ("error" in result) throw new OptionError(this.textOf(result.error));
-    return result.value;
+    if ("value" in result) return result.value;
+    this.#failure ??= new OptionError(this.textOf(result.error));
+    throw this.#failure;
   }
 
-  /** Runs the file. @throws OptionError */
-  load() {
+  /** Runs the file, and tells it the nodes if there are any. @throws `failure` */
+  async load(nodes?: StoreNodes) {
     const { code, settings } = this.file;
-    return this.require(loadMs, "load", { code, settings });
+    const facts = await this.require(loadMs, "load", { code, settings });
+    if (nodes !== undefined) await this.require(loadMs, "place", nodes);
+    return facts;
   }
 
   /** For example `my-store.ts:12:5: write: x is not defined`. */
-  textOf({ stack, in: method, message }: HostError): string {
+  textOf({ stack, in: method, message }: Pick<HostError, "stack" | "in" | "message">): string {
     return [
       this.file.placeOf(stack) || this.file.name,
       ...(method === "" || method === "load" ? [] : [method]),
@@ -114,10 +141,27 @@ export class StoreProcess {
     ].join(": ");
   }
 
+  /** Call it after reading `failure`, because it ends the process. */
   async close(): Promise<void> {
+    clearInterval(this.#pings);
     this.#tree.kill();
     await this.#ended;
     this.#guard.set("");
+  }
+
+  #receive(message: HostMessage): void {
+    if (message === "pong") this.#blocks.answered();
+    // The file may send messages too.
+    if (typeof message !== "object" || message === null) return;
+    if ("stray" in message) {
+      // Many clients emit an error without a listener when their connection breaks. Its call fails by itself.
+      const isOwn = message.stray.isMistake || this.file.placeOf(message.stray.stack) !== "";
+      if (isOwn) this.#failure ??= new OptionError(`${this.textOf(message.stray)}${this.#seeLog}`);
+    } else if ("result" in message) {
+      const { id, result } = message;
+      if ("error" in result && result.error.isMistake) this.#failure ??= new OptionError(this.textOf(result.error));
+      this.#waiting.get(id)?.settle(result);
+    }
   }
 
   #tell(request: HostRequest): void {

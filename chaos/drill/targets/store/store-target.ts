@@ -7,7 +7,7 @@ import { assert } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
-import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
+import { OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
 import type { Command } from "../../../cluster/link/links.ts";
 import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
@@ -21,8 +21,11 @@ import type { Launcher, MemberProcesses, MemberSetup } from "../../members/membe
 import { openMembers } from "../local.ts";
 import { localAbilities } from "../local-abilities.ts";
 import type { OpenTarget, Target } from "../target.ts";
+import { oneAtATime } from "./one-at-a-time.ts";
+import { callBeforeStart, type EarlyCalls, refuseOtherServer } from "./other-server.ts";
+import { startMsOf } from "./readiness.ts";
 import type { StoreFault, StoreNodes } from "./store.ts";
-import { finalReadsOf, type LoadedStore, StoreCluster, startMsOf } from "./store-cluster.ts";
+import { finalReadsOf, type LoadedStore, probeKey, StoreCluster } from "./store-cluster.ts";
 import { planOnStore } from "./store-plan.ts";
 import { loadMs, onThisMachine } from "./store-process.ts";
 import { storeScenario, survives } from "./store-scenario.ts";
@@ -30,13 +33,20 @@ import { trialOf } from "./trial.ts";
 
 type Setup = Pick<MemberSetup, "fileSystem">;
 
+/** What the runs so far have shown. The trial comes first, so all later steps can depend on it. */
+interface Known {
+  /** What the nodes have run. */
+  readonly programs: Set<string>;
+  early?: EarlyCalls;
+  hasServed: boolean;
+}
+
 /** @param name the text of `--target` @throws OptionError */
 export function storeTarget(name: string, store: LoadedStore, setup: Setup): Target {
   if (!store.has.includes("start")) {
     throw new OptionError(`${store.file.name}: store.start: is missing; add it, or name the file in a nodes file`);
   }
-  /** What the nodes have run so far. The trial comes first, so the abilities can depend on them. */
-  const programs = new Set<string>();
+  const known: Known = { programs: new Set(), hasServed: false };
   let hasWarned = false;
   const onNoFiles = (): void => {
     if (hasWarned || !store.promises.includes("durable") || !survives(store, "powerLoss")) return;
@@ -56,14 +66,25 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     prefersNamespaces: store.nodes > 1,
     searchScenario: storeScenario(store),
     trial: trialOf(store),
-    abilities: (network) => abilitiesOf(store, network, [...programs]),
+    possibleAbilities,
+    abilities: (network) => abilitiesOf(store, network, [...known.programs]),
     fit: (plan) => planOnStore(plan, store),
     tested: () => testedOnce(),
-    open: (options) => testedOnce().then(() => open(store, { ...setup, programs, onNoFiles }, options)),
+    open: oneAtATime(
+      () => known.early?.hasFixedPorts === true,
+      (options) => testedOnce().then(() => open(store, { ...setup, known, onNoFiles }, options)),
+    ),
   };
 }
 
+const possibleAbilities: readonly Ability[] = [
+  ...(["processes", "cut", "loss", "delay", "slowLinks", "clog", "clockJump"] as const),
+  ...(["powerLoss", "fullDisk", "failingSync", "slowSync"] as const),
+];
+
 const inExceptFaults = { whyNot: "the store's exceptFaults excludes it" };
+
+const withoutDiskFaults = 'add "powerLoss", "slowDisk" and "failingDisk" to exceptFaults';
 
 /** The abilities that only one kind of fault needs. */
 const abilitiesOfFaults: readonly (readonly [StoreFault, readonly Ability[]])[] = [
@@ -126,7 +147,7 @@ async function testedOf(program: string, { version: command, file, install }: Lo
 
 async function open(
   store: LoadedStore,
-  { programs, onNoFiles, ...setup }: Setup & { readonly programs: Set<string>; readonly onNoFiles: () => void },
+  { known, onNoFiles, ...setup }: Setup & { readonly known: Known; readonly onNoFiles: () => void },
   options: ClusterOptions,
 ): Promise<OpenTarget> {
   // In its own namespace, each node can have the same ports.
@@ -135,15 +156,16 @@ async function open(
   const launcher: Launcher = async ({ name }) => {
     assert(cluster !== undefined, "the cluster exists before its first node starts");
     const commands = await cluster.host.require(loadMs, "start", cluster.names.indexOf(name));
-    for (const [program = ""] of commands) programs.add(pathOf(program, store));
+    for (const [program = ""] of commands) known.programs.add(pathOf(program, store));
     return { ...joined(commands), env: process.env, notes: [] };
   };
   const create = async (processes: MemberProcesses): Promise<StoreCluster> => {
-    const created = new StoreCluster(
-      store,
-      { members: processes, nodes: await nodesOf(store, processes, shared) },
-      options,
-    );
+    const nodes = await nodesOf(store, processes, shared);
+    const early =
+      known.early ?? (await callBeforeStart(store, { nodes, key: probeKey, logFile: options.logFileOf("client") }));
+    known.early = early;
+    const beforeCalls = known.hasServed ? undefined : (check: () => void) => refuseOtherServer(early, store, check);
+    const created = new StoreCluster(store, { members: processes, nodes, beforeCalls }, options);
     await prepare(created, store, processes).catch((error: unknown) =>
       created.close().then(() => Promise.reject(error)),
     );
@@ -151,10 +173,11 @@ async function open(
     return created;
   };
   const opened = await openMembers(
-    { ...setup, launcher, hasUnknownLog: true, mayLeaveGroup: true, directPorts: shared ?? [] },
+    { ...setup, launcher, withoutDiskFaults, hasUnknownLog: true, mayLeaveGroup: true, directPorts: shared ?? [] },
     options,
     create,
   );
+  known.hasServed = true;
   // A kernel would write the files of a first start within half a minute, and many servers rely on that.
   const files: string[] = [];
   for (const name of opened.cluster.names) {
@@ -164,9 +187,9 @@ async function open(
   }
   if (files.length === 0) onNoFiles();
   const close = async () => {
-    const end = cluster?.host.end;
+    const failure = await cluster?.failureOfFile();
     const aftermath = await opened.close();
-    if (end !== undefined) throw new ClusterError(`${store.file.name}: ${end}; see ${options.logFileOf("client")}`);
+    if (failure !== undefined) throw failure;
     return aftermath;
   };
   return { ...opened, finalReads: finalReadsOf(store), close };

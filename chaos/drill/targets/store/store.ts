@@ -45,6 +45,8 @@ export interface Store<Port extends string = string, Client = unknown> {
   readonly ports: readonly [Port, ...Port[]];
   /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
   readonly promises: readonly StorePromise[];
+  /** "leader": only one node at a time answers reads. Default: each node must answer them. */
+  readonly readsAt?: "each" | "leader";
   /** The faults that the store does not promise to survive. The drill leaves them out. */
   readonly exceptFaults?: readonly StoreFault[];
   /** About how long the store needs to replace a failed node. Faults and time limits grow with it. Default: 1,000. */

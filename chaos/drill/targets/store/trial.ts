@@ -1,53 +1,89 @@
 /*
  * The run without faults that precedes the drills of a store. If it breaks a check, the file is wrong: its client, or
- * its promises. Every later run would repeat that failure, and blame the faults for it.
+ * its promises. Every later run would repeat that failure, and blame the faults for it. The trial must also show that
+ * each call has its effect, because no check can fail on a store whose reads never see a write.
  */
 import { assert } from "../../../../core/index.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
 import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
+import type { Plan, PlannedClient, PlannedOperation } from "../../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { Trial } from "../target.ts";
-import type { LoadedStore } from "./store-cluster.ts";
+import { missingEffectOf } from "./call-effects.ts";
+import type { StoreFacts } from "./host/load.ts";
 import { planOnStore } from "./store-plan.ts";
-import { failoverMsOf, storeLoad, storeScenario } from "./store-scenario.ts";
+import { compareAndSet, failoverMsOf, storeLoad, storeScenario } from "./store-scenario.ts";
 
-export function trialOf(store: LoadedStore): Trial {
-  const scenario: Scenario = {
-    ...storeScenario(store),
-    name: "store-trial",
-    variant: () => ({}),
-    workload: storeLoad(200),
-    durationMs: { sim: 0, real: 1_500 },
-  };
-  const fitted = planOnStore(generatePlan(scenario, { seed: 1, random: seededRandom("1"), world: "real" }), store);
-  assert(!("problem" in fitted), "a plan without faults fits each store");
-  const plan = { ...fitted, phases: { ...fitted.phases, progressBoundMs: 4_000 + 2 * failoverMsOf(store) } };
+export function trialOf(store: StoreFacts & { readonly file: { readonly name: string } }): Trial {
   const { name } = store.file;
   return {
-    plan,
-    judge({ checks, history }) {
+    // The second leaves time for reads that lag, and for a slow machine.
+    plans: [planOf(store, 1_500), planOf(store, 3_000 + 2 * failoverMsOf(store))],
+    judge({ checks, history, plan }) {
       const [broken, ...others] = checks.filter(({ verdict }) => verdict === "violated");
-      if (broken === undefined) return undefined;
       // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
       const isOfReads =
         store.nodes > 1 &&
-        broken.name === "linearizable" &&
+        broken?.name === "linearizable" &&
         others.length === 0 &&
         checkRun(history.map(withStaleReads), { ...plan, checks: ["linearizable", "serializable"] }).every(
           ({ verdict }) => verdict === "holds",
         );
-      // Faults make stale reads more frequent and easier to understand, so the drill goes on.
-      if (isOfReads)
+      if (broken !== undefined && !isOfReads) {
         return {
-          warning: `${name} has stale reads even without faults; correct its read, or remove "linearizable-reads" from its promises`,
+          problem: `${name} breaks the check ${broken.name} without any fault; correct its calls or its promises\n  ${broken.detail}`,
         };
-      return {
-        problem: `${name} breaks the check ${broken.name} without any fault; correct its calls or its promises\n  ${broken.detail}`,
-      };
+      }
+      const missing = missingEffectOf(history, store);
+      if (missing !== undefined) return { problem: `${name}: ${missing}`, needsTime: true };
+      const open = checks.find(({ verdict }) => verdict === "unknown");
+      if (open !== undefined) {
+        return { undecided: `the check ${open.name} of ${name} is undecided without any fault\n  ${open.detail}` };
+      }
+      // Faults make stale reads more frequent and easier to understand, so the drill goes on.
+      const remedy = 'correct its read, or remove "linearizable-reads" from its promises';
+      return isOfReads ? { warning: `${name} has stale reads even without faults; ${remedy}` } : undefined;
     },
   };
+}
+
+function planOf(store: StoreFacts, durationMs: number): Plan {
+  const scenario: Scenario = {
+    ...storeScenario(store),
+    name: "store-trial",
+    variant: () => ({}),
+    workload: (context) => {
+      const load = storeLoad(200)(context);
+      return { ...load, clients: [...load.clients, ...soleWriter(load.clients, durationMs)] };
+    },
+    durationMs: { sim: 0, real: durationMs },
+  };
+  const fitted = planOnStore(generatePlan(scenario, { seed: 1, random: seededRandom("1"), world: "real" }), store);
+  assert(!("problem" in fitted), "a plan without faults fits each store");
+  return { ...fitted, phases: { ...fitted.phases, progressBoundMs: 4_000 + 2 * failoverMsOf(store) } };
+}
+
+const stepMs = 30;
+
+/**
+ * The only writer of one key, and its reader. The writer knows the key's value, so on a correct store one of its
+ * compare-and-sets always succeeds and the other always fails.
+ */
+function soleWriter(others: readonly PlannedClient[], durationMs: number): PlannedClient[] {
+  const key = "trial";
+  const writes = (value: string): PlannedOperation[] => [
+    { op: "put", key, value: `${value}a` },
+    compareAndSet(key, "last-seen", `${value}b`),
+    compareAndSet(key, "absent", `${value}c`),
+  ];
+  const steps = [...Array(Math.floor(durationMs / stepMs / 3)).keys()].flatMap((round) => writes(`t${round}`));
+  let lastId = others.reduce((sum, { calls }) => sum + calls.length, 0);
+  return [steps, steps.map((): PlannedOperation => ({ op: "range", key }))].map((operations, number) => ({
+    ...{ client: others.length + 1 + number, home: 0, timeoutMs: 2_000, failover: true },
+    calls: operations.map((operation, step) => ({ id: ++lastId, atMs: (step + number / 2) * stepMs, operation })),
+  }));
 }
 
 const withStaleReads = (event: HistoryEvent): HistoryEvent =>

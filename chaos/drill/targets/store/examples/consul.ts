@@ -2,11 +2,18 @@
  * Three Consul servers. With `reads=stale` the file still claims linearizable reads, which Consul documents only for
  * `consistent` ones.
  */
+import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import Consul from "consul";
 import { setting, store } from "faultline";
 
 const reads = setting("reads", ["consistent", "stale", "default"]);
+
+/** The ports that all servers would share. Consul 1.14 has added `grpc_tls`, and older releases refuse that key. */
+function unusedPorts() {
+  const [, major, minor] = /v(\d+)\.(\d+)/.exec(execFileSync("consul", ["version"], { encoding: "utf8" })) ?? [];
+  return { serf_wan: -1, dns: -1, grpc: -1, ...((Number(major) > 1 || Number(minor) >= 14) && { grpc_tls: -1 }) };
+}
 
 export default store({
   nodes: 3,
@@ -20,7 +27,7 @@ export default store({
   prepare({ name, host, ports, directory }, nodes) {
     const config = {
       ...{ server: true, node_name: name, data_dir: directory, bind_addr: host, client_addr: host },
-      ports: { http: ports.http, server: ports.server, serf_lan: ports.gossip, serf_wan: -1, dns: -1, grpc: -1 },
+      ports: { http: ports.http, server: ports.server, serf_lan: ports.gossip, ...unusedPorts() },
       bootstrap_expect: nodes.length,
       retry_join: nodes.map((node) => `${node.host}:${node.ports.gossip}`),
       retry_interval: "1s",

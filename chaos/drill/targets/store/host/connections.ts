@@ -14,9 +14,12 @@ export class Connections {
   readonly #store: Store;
   readonly #node: StoreNode;
   readonly #nodes: StoreNodes;
+  readonly #onCloseError: (error: unknown) => void;
   readonly #idle: { readonly client: unknown }[] = [];
 
-  constructor(store: Store, node: StoreNode, nodes: StoreNodes) {
+  /** @param onCloseError receives each error of the file's `close` */
+  constructor(store: Store, node: StoreNode, nodes: StoreNodes, onCloseError: (error: unknown) => void) {
+    this.#onCloseError = onCloseError;
     this.#store = store;
     this.#node = node;
     this.#nodes = nodes;
@@ -57,8 +60,7 @@ export class Connections {
     else this.#close(connection);
   }
 
-  /** The host logs an error of `close`, as any unhandled one. */
   #close({ client }: { readonly client: unknown }): void {
-    void (async () => this.#store.close?.(client))();
+    (async () => this.#store.close?.(client))().catch(this.#onCloseError);
   }
 }

@@ -6,6 +6,7 @@ import { inspect } from "node:util";
 import { describeValue, requireShape } from "../../../../../scenarios/shape.ts";
 import type { Store, StoreCommand, StoreNode, StoreNodes } from "../store.ts";
 import { Connections, NotConnected } from "./connections.ts";
+import { dials, recordDials } from "./dials.ts";
 import { commandShape, factsOf, loadStore, type StoreCode } from "./load.ts";
 
 export interface HostError {
@@ -19,7 +20,14 @@ export interface HostError {
 }
 export type HostRequest =
   | { readonly id: number; readonly method: keyof HostApi; readonly args: readonly unknown[] }
-  | { readonly abandon: number };
+  | { readonly abandon: number }
+  | "ping";
+/** `stray`: an error outside any call. `pong` answers `ping`, as soon as the process is free. */
+export type HostMessage =
+  | { readonly id: number; readonly result: HostResult }
+  | { readonly stray: HostError }
+  | "ready"
+  | "pong";
 export type HostResult<Value = unknown> = { readonly value: Value } | { readonly error: HostError };
 
 let loaded: Store | undefined;
@@ -53,8 +61,13 @@ const api = {
   },
   place(_abandoned: AbortSignal, nodes: StoreNodes): void {
     const store = loaded;
-    cluster = { nodes, connections: store ? nodes.map((node) => new Connections(store, node, nodes)) : [] };
+    cluster = {
+      nodes,
+      connections: store ? nodes.map((node) => new Connections(store, node, nodes, closeFailed)) : [],
+    };
   },
+  recordDials: (_abandoned: AbortSignal) => recordDials(),
+  dials: (_abandoned: AbortSignal) => dials,
   async prepare(_abandoned: AbortSignal, position: number) {
     const { store, node, nodes } = at(position);
     await store.prepare?.(node, nodes);
@@ -106,11 +119,12 @@ function errorOf(method: string, thrown: unknown): HostError {
   try {
     return { ...described, isNotDone: loaded?.isNotDone?.(error) === true };
   } catch (own) {
-    return errorOf("isNotDone", own);
+    return { ...errorOf("isNotDone", own), isMistake: true };
   }
 }
 
 async function handle(request: HostRequest): Promise<void> {
+  if (request === "ping") return send("pong");
   if ("abandon" in request) return running.get(request.abandon)?.abort();
   const { id, method, args } = request;
   const abandoned = new AbortController();
@@ -120,11 +134,27 @@ async function handle(request: HostRequest): Promise<void> {
     (thrown: unknown) => ({ error: errorOf(method, thrown) }),
   );
   running.delete(id);
-  process.send?.({ id, result });
+  send({ id, result });
 }
+
+/** A broken connection may fail to close. */
+function closeFailed(thrown: unknown): void {
+  process.stderr.write(`close: ${inspect(thrown)}\n`);
+  const error = errorOf("close", thrown);
+  if (error.isMistake) send({ stray: error });
+}
+
+function handleUncaught(thrown: unknown): void {
+  process.stderr.write(`unhandled: ${inspect(thrown)}\n`);
+  const error = errorOf("unhandled error", thrown);
+  // A value that is no object has no stack that could show its origin.
+  send({ stray: { ...error, isMistake: error.isMistake || typeof thrown !== "object" } });
+}
+
+const send = (message: HostMessage): void => void process.send?.(message);
 
 process.on("message", handle);
 process.on("disconnect", () => process.exit());
-// Many clients emit an error without a listener when their connection breaks. Its call fails or times out by itself.
-process.on("uncaughtException", (error) => process.stderr.write(`unhandled: ${inspect(error)}\n`));
-process.send?.("ready");
+process.on("uncaughtException", handleUncaught);
+process.on("unhandledRejection", handleUncaught);
+send("ready");

@@ -42,6 +42,7 @@ const storeShape = objectOf(
     connect: aFunction,
   },
   {
+    readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(storeFaults)),
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
     startMs: milliseconds,
@@ -78,6 +79,9 @@ function problemOf({ ports, promises, read, write, compareAndSet }: Store): stri
   if (write === undefined && compareAndSet === undefined) return "store: it cannot write; add write or compareAndSet";
   const unread = promises.find((promise) => promise !== "linearizable-writes" && read === undefined);
   if (unread !== undefined) return `store.promises: "${unread}" cannot be checked without read; add read`;
+  if (read === undefined && compareAndSet === undefined) {
+    return "store: no call shows whether a write took effect, so no check could fail; add read or compareAndSet";
+  }
   return promises.includes("linearizable-reads") && !promises.includes("linearizable-writes")
     ? 'store.promises: "linearizable-reads" needs "linearizable-writes"; add it'
     : undefined;
