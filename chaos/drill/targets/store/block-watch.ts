@@ -4,7 +4,9 @@
  */
 export const pingEveryMs = 250;
 /** Longer than the time limit of a call, and much shorter than that of any check. */
-export const blockedMsMax = 3_000;
+const blockedMsMax = 3_000;
+/** `start` may repair files with a tool. */
+const blockedInStartMsMax = 8_000;
 
 export class BlockWatch {
   readonly #ping: () => void;
@@ -23,16 +25,15 @@ export class BlockWatch {
    * Call it every `pingEveryMs`.
    *
    * @param calls the functions of the file that have not returned
-   * @returns the functions that may block the process; undefined if it is not blocked
+   * @returns the functions that may block the process, and the limit that it has exceeded; undefined if it is not blocked
    */
-  tick(calls: readonly string[]): readonly string[] | undefined {
+  tick(calls: readonly string[]): { readonly calls: readonly string[]; readonly limitMs: number } | undefined {
     if (this.#open === undefined) {
       this.#open = { ticks: 0, calls: [...new Set(calls)].sort() };
       this.#ping();
       return undefined;
     }
-    // `start` may repair files with a tool. It has a time limit of its own.
-    if (this.#open.calls.includes("start") && calls.includes("start")) return undefined;
-    return ++this.#open.ticks * pingEveryMs > blockedMsMax ? this.#open.calls : undefined;
+    const limitMs = this.#open.calls.includes("start") ? blockedInStartMsMax : blockedMsMax;
+    return ++this.#open.ticks * pingEveryMs > limitMs ? { calls: this.#open.calls, limitMs } : undefined;
   }
 }

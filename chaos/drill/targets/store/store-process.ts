@@ -10,7 +10,7 @@ import { type ClusterError, OptionError, RecurringError } from "../../../cluster
 import { ExitGuard } from "../../../cluster/process/exit-guard.ts";
 import { ProcessTree } from "../../../cluster/process/process-tree.ts";
 import { programFile } from "../../../cluster/programs.ts";
-import { BlockWatch, blockedMsMax, pingEveryMs } from "./block-watch.ts";
+import { BlockWatch, pingEveryMs } from "./block-watch.ts";
 import type { HostApi, HostError, HostMessage, HostRequest, HostResult } from "./host/host.ts";
 import type { StoreCode } from "./host/load.ts";
 import type { StoreNodes } from "./store.ts";
@@ -84,11 +84,12 @@ export class StoreProcess {
   /** From now on, a blocked process is a failure. Until then, `prepare` and `setUp` may block it. */
   watch(): void {
     this.#pings ??= setInterval(() => {
-      const calls = this.#blocks.tick([...this.#waiting.values()].map(({ method }) => method));
-      if (calls === undefined) return;
+      const block = this.#blocks.tick([...this.#waiting.values()].map(({ method }) => method));
+      if (block === undefined) return;
+      const { calls, limitMs } = block;
       const where = calls.length === 0 ? "" : ` in ${calls.join(" or ")}`;
       this.#failure ??= new RecurringError(
-        `${this.file.name} blocked its process for more than ${blockedMsMax / 1_000} s${where}, so no call reached the store; wait with await, and not with execFileSync or a loop`,
+        `${this.file.name} blocked its process for more than ${limitMs / 1_000} s${where}, so no call reached the store; wait with await, and not with execFileSync or a loop`,
       );
     }, pingEveryMs);
   }
