@@ -1,9 +1,11 @@
 /*
  * A binary of etcd as a program: where it is, which release it is, and what it offers.
  */
+
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { etcdShutdownMsPerPeer } from "../../scenarios/drive/fault-effect.ts";
 import { ClusterError, OptionError } from "./cluster-error.ts";
 import { askVersion, type Release, type StockEtcd } from "./member-program.ts";
 import { isProgram, programNamed } from "./programs.ts";
@@ -43,7 +45,7 @@ export function etcdAt(binary: string, otherBinaries: readonly string[] = []): S
     keepsProposalsInTransfer: false,
     // It first ends its round of version requests, one peer after the other. In 3.5 each lasts until the peer closes the
     // idle connection.
-    shutdownMsPerPeer: 10_000,
+    shutdownMsPerPeer: etcdShutdownMsPerPeer,
     otherReleases: otherBinaries.map((other) => etcdAt(other)),
     command: (flags = []) => ({ command: binary, args: flags }),
     environment: () => Object.fromEntries(Object.entries(process.env).filter(([name]) => !configuring.test(name))),

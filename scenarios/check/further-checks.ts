@@ -36,7 +36,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     addedBy: ["etcd simulator", "drill"],
   },
   faults: {
-    meaning: "A planned fault was made, and no killed or paused member kept answering.",
+    meaning: "A planned fault had an observed effect, and none was ignored.",
     addedBy: ["simulator", "etcd simulator", "drill"],
   },
   evidence: {

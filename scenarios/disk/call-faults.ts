@@ -2,12 +2,12 @@
  * Decides what happens to each call that changes a member's disk: it passes, waits, fails, or is held at a trap until
  * the world has made a fault. A member cannot end while one of its calls waits here, so a kill must `detach` it.
  *
- * A world whose calls can wait uses `pass`. Any other takes the three decisions itself: `springTrap`, `delayMsOf` and
- * `takeError`.
+ * A call that can wait goes through `pass`, and any other through `passAtOnce`.
  */
 import type { Later } from "../later.ts";
 import type { FileKind } from "../plan/fault-fields.ts";
 import type { FaultOf } from "../plan/faults.ts";
+import type { DiskUse } from "./disk-use.ts";
 import type { TreeError } from "./file-tree.ts";
 
 export interface FileCall {
@@ -85,6 +85,8 @@ class MemberFaults {
   readonly delayed = new Set<(goesOn: boolean) => void>();
 }
 
+type OnUse = (member: string, what: keyof DiskUse) => void;
+
 export class CallFaults {
   readonly #members = new Map<string, MemberFaults>();
   #traps: { readonly trap: Trap; callsLeft: number }[] = [];
@@ -92,25 +94,39 @@ export class CallFaults {
   readonly #held = new Map<number, { readonly member: string; readonly end: (goesOn: boolean) => void }>();
   readonly #later: Later;
   readonly #onTrap: (id: number, member: string) => void;
+  readonly #onUse: OnUse | undefined;
 
-  /** @param onTrap called when `pass` holds a call */
-  constructor(later: Later, onTrap: (id: number, member: string) => void) {
+  /**
+   * @param onTrap called when `pass` holds a call
+   * @param onUse called before the member learns the result of its call
+   */
+  constructor(later: Later, onTrap: (id: number, member: string) => void, onUse?: OnUse) {
+    this.#onUse = onUse;
     this.#later = later;
     this.#onTrap = onTrap;
   }
 
   /** Takes a call through the traps and the rules. */
-  pass(call: FileCall, { change, fail, end }: CallSteps): void {
+  pass(call: FileCall, steps: CallSteps): void {
+    const { end } = steps;
     const unlessKilled = (next: () => void) => (goesOn: boolean) => (goesOn ? next() : end("EIO"));
     const carryOut = (): void => {
-      const error = this.takeError(call);
-      if (error !== undefined) fail?.();
-      const refusal = error ?? change();
+      const refusal = this.passAtOnce(call, steps);
       if (refusal !== undefined) end(refusal);
       else this.#passTraps(call, "after", () => end(undefined));
     };
     const delay = (): void => this.#wait(call, unlessKilled(carryOut));
     this.#passTraps(call, "before", unlessKilled(delay));
+  }
+
+  /** Takes a call through the rules with errors. It meets no trap and no delay. */
+  passAtOnce(call: FileCall, { change, fail }: Omit<CallSteps, "end">): DiskError | TreeError | undefined {
+    const error = this.#takeError(call);
+    if (error !== undefined) fail?.();
+    const refusal = error ?? change();
+    if (refusal === "EIO" || refusal === "ENOSPC") this.#onUse?.(call.member, "failedAtMs");
+    else if (refusal === undefined && !matches(allSyncs, call)) this.#onUse?.(call.member, "changedAtMs");
+    return refusal;
   }
 
   /** Counts the call. Returns the trap that it springs, and removes that trap. One call springs at most one. */
@@ -128,7 +144,7 @@ export class CallFaults {
   }
 
   /** Returns the error with which the call fails. This ends a rule with `once`. */
-  takeError(call: FileCall): DiskError | undefined {
+  #takeError(call: FileCall): DiskError | undefined {
     const own = this.#of(call.member);
     const failure = this.#rulesFor(call).find((rule) => "error" in rule);
     if (failure?.once) own.rules = own.rules.filter((rule) => rule !== failure);
@@ -195,6 +211,9 @@ export class CallFaults {
     };
     if (delayMs === 0) next(true);
     else {
+      if (this.#rulesFor(call).some((rule) => "delayMs" in rule && rule.delayMs > 0)) {
+        this.#onUse?.(call.member, "delayedAtMs");
+      }
       delayed.add(end);
       this.#later(delayMs, () => end(true));
     }

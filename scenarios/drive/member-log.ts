@@ -64,6 +64,8 @@ export const alarmingLines = [
   },
 ] as const;
 
+export const noSpaceLine = /no space left on device|disk quota exceeded|disk is full/i;
+
 /** The last panic or fatal line, or else the last line. Undefined for an empty log. */
 export function crashReasonIn(log: readonly string[]): string | undefined {
   const [telling] = fromCrashReason(log);

@@ -5,6 +5,7 @@
 import type { Later } from "../later.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
+import { phaseEnded } from "./fault-effect.ts";
 
 export interface FaultWorld {
   readonly nowMs: () => number;
@@ -39,7 +40,7 @@ export function makePacedFaults(plan: Plan, world: FaultWorld, done: () => void)
     if (leftMs(Number.POSITIVE_INFINITY) > 0) makeFault(fault, next);
     else {
       // The healing that follows replaces a late repair.
-      if (!isRepair(fault)) skipFault?.(fault, "the fault phase ended before its turn");
+      if (!isRepair(fault)) skipFault?.(fault, phaseEnded);
       next();
     }
   };

@@ -59,13 +59,18 @@ export class PlanRunner {
     this.#world = world;
     this.#clients = plan.clients;
     const isPaced = plan.phases.awaitsRestarts === true;
-    this.#schedule = new PhaseSchedule({ plan: isPaced ? { ...plan, faults: [] } : plan, recorder });
+    this.#schedule = new PhaseSchedule({
+      plan: isPaced ? { ...plan, faults: [] } : plan,
+      recorder,
+      awaitsRepairs: true,
+    });
     this.#links = new ClientLinks({ clientsOf, nowMs, handle: this.#handle });
     this.#sessions = new PlannedSessions({
       ...{ plan, members, recorder, links: this.#links },
       world: {
         nowMs,
         servesClients,
+        dueMsOf: (plannedMs) => this.#schedule.dueMsOf(plannedMs, nowMs()),
         wakeAt: (caller, atMs) => this.#later(atMs - nowMs(), () => this.#sessions.wake(caller)),
         finalFinished: (missing) => {
           this.#missing = missing;
@@ -158,7 +163,12 @@ export class PlanRunner {
     for (const output of outputs) {
       switch (output.type) {
         case "fault":
-          this.#inTurn((done) => makeFault(output.fault, done));
+          this.#inTurn((done) =>
+            makeFault(output.fault, () => {
+              if (output.fault === this.#schedule.healing) this.#schedule.repaired(nowMs());
+              done();
+            }),
+          );
           break;
         case "stopClients":
           this.#sessions.stopClients();

@@ -24,6 +24,8 @@ export interface SessionsWorld {
   wakeAt(caller: CallerId, atMs: number): void;
   /** Whether the final reads include the member at that position. */
   servesClients(member: number): boolean;
+  /** The time of a call that is planned for that time. Absent: the same. */
+  readonly dueMsOf?: (plannedMs: number) => number;
   finalFinished(missing: readonly Violation[]): void;
 }
 
@@ -112,6 +114,7 @@ export class PlannedSessions {
       client: this.#atHome(client),
       members: this.#members,
       recorder: this.#recorder,
+      dueMsOf: this.#world.dueMsOf,
     });
     return this.#add(client, { kind: "client", requireLeader: client.requireLeader === true, session });
   }

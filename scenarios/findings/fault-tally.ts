@@ -2,6 +2,7 @@
  * How many faults a run made, which decides whether it tested anything.
  */
 import type { HistoryEvent } from "../history/history.ts";
+import { madeFaults } from "../history/made-faults.ts";
 import { isRepairName } from "../plan/faults.ts";
 
 /** Repairs and preparations are no faults. An interrupt that occurred is counted by the fault that it made. */
@@ -10,7 +11,9 @@ export const countsAsFault = (name: string, isSkipped: boolean): boolean =>
 
 export function faultTallyOf(history: readonly HistoryEvent[]): { readonly made: number; readonly skipped: number } {
   const faults = history.filter((event) => event.type === "fault");
-  const counted = faults.filter(({ fault, result }) => countsAsFault(fault, result === "skipped"));
-  const made = counted.filter(({ result }) => result === "done").length;
-  return { made, skipped: counted.length - made };
+  const skipped = faults.filter(({ fault, result }) => result === "skipped" && countsAsFault(fault, true));
+  return {
+    made: madeFaults(history).filter(({ fault }) => countsAsFault(fault, false)).length,
+    skipped: skipped.length,
+  };
 }

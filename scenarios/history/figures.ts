@@ -2,6 +2,7 @@
  * The figures of a history that an overview shows. They stay in the summary of a run whose history is not kept.
  */
 import type { HistoryEvent } from "./history.ts";
+import { madeFaults } from "./made-faults.ts";
 
 /** How often each fault was made, by its name. Skipped faults do not count. */
 export type FaultCounts = { readonly [fault: string]: number };
@@ -14,9 +15,7 @@ export interface Latency {
 
 export function faultCountsOf(history: readonly HistoryEvent[]): FaultCounts {
   const counts: { [fault: string]: number } = {};
-  for (const event of history) {
-    if (event.type === "fault" && event.result === "done") counts[event.fault] = (counts[event.fault] ?? 0) + 1;
-  }
+  for (const { fault } of madeFaults(history)) counts[fault] = (counts[fault] ?? 0) + 1;
   return counts;
 }
 

@@ -264,6 +264,8 @@ export interface FaultEvent {
   readonly result: "done" | "skipped";
   /** In a drill: the members also lost the data that they had not synced. */
   readonly powerLoss?: true;
+  /** This event follows the end of the run. It says that an earlier fault, recorded as done, had no observed effect. */
+  readonly withdraws?: { readonly fault: string; readonly atMs: number };
   /** For a stall: the number of the function at which a goroutine sleeps. */
   readonly site?: number;
   /** For a fault of a program's client or process: its name. */

@@ -43,6 +43,7 @@ export class ClientSession {
   readonly #followsWrites: boolean;
   readonly #user: string | undefined;
   readonly #recorder: Recorder;
+  readonly #dueMsOf: ((plannedMs: number) => number) | undefined;
   readonly #observed = new ObservedState();
   readonly #wakeTimer = new WakeTimer();
   /** Number in the history. It changes after each call with an unknown outcome. */
@@ -66,7 +67,10 @@ export class ClientSession {
     /** Names in plan order. */
     readonly members: readonly string[];
     readonly recorder: Recorder;
+    /** The time of a call that is planned for that time. Absent: the same. */
+    readonly dueMsOf?: ((plannedMs: number) => number) | undefined;
   }) {
+    this.#dueMsOf = options.dueMsOf;
     const { client } = options;
     this.#calls = client.calls;
     this.#members = options.members;
@@ -102,7 +106,7 @@ export class ClientSession {
 
   #maybeCall(outputs: ClientOutput[], nowMs: number): void {
     const call = this.#calls[this.#next];
-    if (call === undefined || this.#stopped || nowMs < Math.max(call.atMs, this.#notBeforeMs)) return;
+    if (call === undefined || this.#stopped || nowMs < this.#timeOf(call)) return;
     if (this.#followsWrites && !this.#hasSeenWrite()) {
       this.#notBeforeMs = nowMs + followEveryMs;
       return;
@@ -144,7 +148,11 @@ export class ClientSession {
   #nextTimeMs(): number | undefined {
     if (this.#inFlight !== undefined) return this.#inFlight.deadlineMs;
     const call = this.#stopped ? undefined : this.#calls[this.#next];
-    return call === undefined ? undefined : Math.max(call.atMs, this.#notBeforeMs);
+    return call === undefined ? undefined : this.#timeOf(call);
+  }
+
+  #timeOf({ atMs }: PlannedCall): number {
+    return Math.max(this.#dueMsOf?.(atMs) ?? atMs, this.#notBeforeMs);
   }
 
   #giveUp(outputs: ClientOutput[], call: CallInFlight, nowMs: number): void {

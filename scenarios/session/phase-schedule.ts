@@ -29,7 +29,13 @@ const progressCheckMs = 100;
 
 type Phase = PhaseEvent["phase"] | "notStarted" | "settling" | "over";
 
+/** Calls that are planned after this part of the time limit for progress wait for late repairs. */
+const postponedFrom = 1 / 4;
+
 export class PhaseSchedule {
+  /** The repair that ends the fault phase. */
+  readonly healing: Fault;
+  readonly #awaitsRepairs: boolean;
   readonly #plan: Plan;
   readonly #recorder: Recorder;
   readonly #wakeTimer = new WakeTimer();
@@ -41,6 +47,8 @@ export class PhaseSchedule {
   #safetyMs: number;
   #phase: Phase = "notStarted";
   #healedAtMs = 0;
+  /** The time limit for progress begins here. Infinite while the repairs are in progress. */
+  #repairedAtMs = 0;
   #settledAtMs = 0;
   #progressAfterMs: number | undefined;
   /**
@@ -50,12 +58,15 @@ export class PhaseSchedule {
   #searchedUntil = 0;
   readonly #writes = new Set<number>();
 
-  constructor(options: { readonly plan: Plan; readonly recorder: Recorder }) {
+  /** @param options.awaitsRepairs repairs take time in this world. It calls `repaired` when it has made `healing` */
+  constructor(options: { readonly plan: Plan; readonly recorder: Recorder; readonly awaitsRepairs?: boolean }) {
+    this.#awaitsRepairs = options.awaitsRepairs === true;
     this.#plan = options.plan;
     this.#recorder = options.recorder;
     this.#safetyMs = options.plan.phases.safetyMs;
     const configs = options.plan.members.map(({ config }) => config);
     this.#core = mayDoubtDisk(configs, options.plan.faults) ? undefined : options.plan.phases.core;
+    this.healing = this.#core === undefined ? { fault: "healAll" } : { fault: "healCore", members: this.#core };
     this.#faults = options.plan.faults.toSorted((a, b) => a.atMs - b.atMs);
   }
 
@@ -89,6 +100,21 @@ export class PhaseSchedule {
     return this.wake(nowMs);
   }
 
+  repaired(nowMs: number): void {
+    this.#repairedAtMs = nowMs;
+  }
+
+  /**
+   * The time of a call that is planned for that time. The clients have calls only for one time limit, so they must not
+   * use them up while the repairs are late.
+   */
+  dueMsOf(plannedMs: number, nowMs: number): number {
+    const isEarly = plannedMs < this.#healedAtMs + postponedFrom * this.#plan.phases.progressBoundMs;
+    if (this.#phase !== "liveness" || isEarly) return plannedMs;
+    if (this.#repairedAtMs > nowMs) return Math.max(plannedMs, nowMs + progressCheckMs);
+    return plannedMs + Math.floor(this.#repairedAtMs - this.#healedAtMs);
+  }
+
   /** Call this when the FinalSession has finished. */
   finalDone(): readonly PhaseOutput[] {
     if (this.#phase !== "final") return [];
@@ -111,13 +137,10 @@ export class PhaseSchedule {
   }
 
   #heal(outputs: PhaseOutput[], nowMs: number): void {
-    const core = this.#core;
-    outputs.push({
-      type: "fault",
-      fault: core === undefined ? { fault: "healAll" } : { fault: "healCore", members: core },
-    });
+    outputs.push({ type: "fault", fault: this.healing });
     this.#begin("liveness", nowMs);
     this.#healedAtMs = nowMs;
+    this.#repairedAtMs = this.#awaitsRepairs ? Number.POSITIVE_INFINITY : nowMs;
     this.#searchedUntil = this.#recorder.history.length;
   }
 
@@ -128,7 +151,7 @@ export class PhaseSchedule {
       if (event !== undefined) this.#checkForWrite(event);
     }
     const { progressBoundMs, settleMs } = this.#plan.phases;
-    if (this.#progressAfterMs === undefined && nowMs < this.#healedAtMs + progressBoundMs) return;
+    if (this.#progressAfterMs === undefined && nowMs < this.#repairedAtMs + progressBoundMs) return;
     if (this.#core !== undefined) outputs.push({ type: "fault", fault: { fault: "healAll" } });
     outputs.push({ type: "stopClients" });
     this.#phase = "settling";
@@ -148,7 +171,7 @@ export class PhaseSchedule {
         return Math.min(this.#safetyMs, this.#faults[this.#nextFault]?.atMs ?? this.#safetyMs);
       }
       case "liveness":
-        return Math.min(nowMs + progressCheckMs, this.#healedAtMs + this.#plan.phases.progressBoundMs);
+        return Math.min(nowMs + progressCheckMs, this.#repairedAtMs + this.#plan.phases.progressBoundMs);
       case "settling":
         return this.#settledAtMs;
       case "final":

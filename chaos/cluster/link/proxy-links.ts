@@ -118,6 +118,11 @@ export class ProxyLinks {
     return this.set(linksBetween(members), "up");
   }
 
+  /** A number that grows whenever a cut stops data. @throws the error with which the proxies have failed */
+  async stoppedData(): Promise<number> {
+    return (await this.proxies?.call("stoppedChunks")) ?? 0;
+  }
+
   /** Resolves when the faults have taken effect. */
   protected async apply(faults: LinkFaults): Promise<void> {
     await this.proxies?.call("apply", faults);

@@ -47,6 +47,7 @@ const api = {
   },
   addSender: proxy.addSender.bind(proxy),
   silence: proxy.silence.bind(proxy),
+  stoppedChunks: () => proxy.stoppedChunks,
   apply: proxy.apply.bind(proxy),
 };
 export type Proxies = typeof api;

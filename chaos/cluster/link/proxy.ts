@@ -32,6 +32,8 @@ export class LinkProxy {
   /** By `linkName`: when the link will have sent all bytes that it has taken. */
   readonly #busyUntilMs = new Map<string, number>();
   #faults = noLinkFaults();
+  /** The chunks that cuts have lost. */
+  stoppedChunks = 0;
 
   /** @param options.senderOf returns the member that opened a new connection */
   constructor(options: {
@@ -207,6 +209,10 @@ class Connection {
     const proxy = this.#proxy;
     const state = (): LinkState => (this.isSilent ? "cut" : proxy.stateOf(from, to));
     const isCut = (): boolean => state() === "cut";
+    const lose = (): void => {
+      this.#lossy.add(state);
+      if (!this.isSilent) proxy.stoppedChunks += 1;
+    };
     const line = new DelayLine(() => state() === "held");
     let heldBytes = 0;
     /** While a link with a limited bandwidth sends a chunk, further bytes wait in the sender's own buffers. */
@@ -220,7 +226,7 @@ class Connection {
     };
     source.on("data", (bytes: Buffer) => {
       if (isCut()) {
-        this.#lossy.add(state);
+        lose();
         return;
       }
       const { lossPpm } = proxy.parameters;
@@ -241,7 +247,7 @@ class Connection {
       line.after(delayMs() + slow.sendMs + slow.delayMs, () => {
         heldBytes -= bytes.length;
         // A cut that began during the delay also loses these bytes.
-        if (isCut()) this.#lossy.add(state);
+        if (isCut()) lose();
         else if (!sink.write(bytes)) source.pause();
         resume();
       });

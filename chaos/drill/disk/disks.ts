@@ -4,6 +4,7 @@
  * Faultline's own member.
  */
 import type { Random } from "../../../core/index.ts";
+import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
 
 export interface Disks {
   /** Prepares the member's disk and returns the path of its data directory. Called once, before all other methods. */
@@ -29,6 +30,14 @@ export interface Disks {
   access<Result>(name: string, work: () => Promise<Result>): Promise<Result>;
   /** Notes that the drill has replaced the member's files, and that they count as synced. */
   replaced(name: string): void;
+  /** The times are those of the wall clock. @throws ToolError if the disks themselves have failed */
+  useOf(name: string): Promise<DiskUse>;
+  /**
+   * The same as `failedAtMs` of `useOf`, for the moment at which a process ends.
+   *
+   * @param log its last lines. They are the only evidence of a disk whose calls the drill does not see
+   */
+  failedAtMs(name: string, log: readonly string[]): number | undefined;
   /** All members must be down. */
   close(): Promise<void>;
 }

@@ -2,11 +2,14 @@
  * Disks that are ordinary directories, or small file systems that can be filled. All other faults use the fault points
  * of Faultline's own member, and a power loss trusts that member's record of what it synced.
  */
-import { rmSync } from "node:fs";
+import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
+import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
+import { noSpaceLine } from "../../../scenarios/drive/member-log.ts";
+import { unlessGone } from "../../cluster/process/process-tree.ts";
 import { readDurableRecord } from "../../member/disk/durable-record.ts";
-import { durableRecordOf } from "../../member/disk/fault-points.ts";
+import { durableRecordOf, effectFileOf } from "../../member/disk/fault-points.ts";
 import type { Disks } from "./disks.ts";
 import type { FaultPointFiles } from "./fault-point-files.ts";
 import { losePower } from "./power-loss.ts";
@@ -78,7 +81,32 @@ export class PlainDisks implements Disks {
     rmSync(durableRecordOf(this.#points.fileOf(name)), { force: true });
   }
 
+  async useOf(name: string): Promise<DiskUse> {
+    const dataDir = this.#dataDirs.get(name);
+    return {
+      changedAtMs: dataDir === undefined || !existsSync(dataDir) ? undefined : newestBelow(dataDir),
+      delayedAtMs: modifiedAtMs(effectFileOf(this.#points.fileOf(name), "delayed")),
+      failedAtMs: this.failedAtMs(name, []),
+    };
+  }
+
+  failedAtMs(name: string, log: readonly string[]): number | undefined {
+    const atPointMs = modifiedAtMs(effectFileOf(this.#points.fileOf(name), "failed"));
+    // The kernel refuses the calls of a small disk. The last one came at the latest when it got space again.
+    const isRefused = log.some((line) => noSpaceLine.test(line));
+    const refusedMs = isRefused ? this.#small?.fullUntilMs(name) : undefined;
+    return refusedMs === undefined ? atPointMs : Math.max(refusedMs, atPointMs ?? 0);
+  }
+
   async close(): Promise<void> {
     await this.#small?.close();
   }
+}
+
+const modifiedAtMs = (path: string): number | undefined => statSync(path, { throwIfNoEntry: false })?.mtimeMs;
+
+/** The member removes files meanwhile. */
+function newestBelow(directory: string): number {
+  const names = unlessGone(() => readdirSync(directory, { recursive: true, encoding: "utf8" })) ?? [];
+  return Math.max(...["", ...names].map((name) => modifiedAtMs(join(directory, name)) ?? 0));
 }

@@ -8,6 +8,7 @@ import { closeSync } from "node:fs";
 import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
+import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
@@ -39,6 +40,7 @@ export class ServedDisks implements Disks {
   readonly #traps = new Map<number, (member: string) => void>();
   #lastTrapId = 0;
   readonly #attached = new Set<string>();
+  readonly #failedAtMs = new Map<string, number>();
 
   /** @throws ToolError when this machine does not allow it */
   static async open(names: readonly string[], kind: FileSystemKind): Promise<ServedDisks> {
@@ -63,6 +65,7 @@ export class ServedDisks implements Disks {
     server.on("message", (message: DiskMessage) => {
       if (message.type === "done") this.#waiting.shift()?.(message.result);
       else if (message.type === "unsupported") this.unsupported.push({ ...message, atMs: performance.now() });
+      else if (message.type === "failed") this.#failedAtMs.set(message.member, message.atMs);
       else this.#traps.get(message.id)?.(message.member);
     });
   }
@@ -101,7 +104,10 @@ export class ServedDisks implements Disks {
 
   losePower = (member: string, random: Random): Promise<string> => this.#ask("losePower", member, random.nextUint32());
 
-  /** Afterwards all files count as synced. */
+  useOf = (member: string): Promise<DiskUse> => this.#ask("useOf", member);
+  failedAtMs = (member: string): number | undefined => this.#failedAtMs.get(member);
+
+  /** Afterwards all files count as synced, and as unchanged. */
   async access<Result>(member: string, work: () => Promise<Result>): Promise<Result> {
     await this.#ask("detach", member, { wasKilled: false });
     const result = await work();

@@ -15,6 +15,8 @@ const smallestChunkBytes = 4096;
 export class SmallDisks {
   readonly #directory: string;
   readonly #mounted: string[] = [];
+  /** On the wall clock, for each disk that was filled. Infinite while it is full. */
+  readonly #freedAtMs = new Map<string, number>();
 
   /** @param directory parent directory of the disks */
   constructor(directory: string) {
@@ -32,6 +34,7 @@ export class SmallDisks {
 
   /** Fills the disk completely. Returns the number of bytes that were free. */
   async fill(name: string): Promise<number> {
+    this.#freedAtMs.set(name, Number.POSITIVE_INFINITY);
     const filler = await open(this.#fillerOf(name), "a");
     let filledBytes = 0;
     try {
@@ -54,6 +57,13 @@ export class SmallDisks {
 
   free(name: string): void {
     rmSync(this.#fillerOf(name), { force: true });
+    if (this.#freedAtMs.get(name) === Number.POSITIVE_INFINITY) this.#freedAtMs.set(name, Date.now());
+  }
+
+  /** The last time at which the disk was full, on the wall clock. */
+  fullUntilMs(name: string): number | undefined {
+    const freedAtMs = this.#freedAtMs.get(name);
+    return freedAtMs === undefined ? undefined : Math.min(freedAtMs, Date.now());
   }
 
   async close(): Promise<void> {

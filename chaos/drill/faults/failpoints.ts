@@ -8,6 +8,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { messageOf } from "../../../core/text.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { withoutMember } from "../../../scenarios/drive/fault-targets.ts";
+import { hasFailpointPanic } from "../../../scenarios/drive/process-exit.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { hasWaited } from "../load/timers.ts";
 import { type FaultContext, nameOf } from "./fault-targets.ts";
@@ -63,7 +64,7 @@ async function untilPanic({ url, name, ended, signal }: Wait, { processes }: Fau
   if (!hasEnded && ((await countAt(url)) !== 0 || typeof (await request(url, "DELETE")) !== "string")) {
     await processes.kill(name);
   }
-  return processes.stateOf(name) === "down" && processes.endedAtFailpoint(name);
+  return processes.stateOf(name) === "down" && hasFailpointPanic(processes.lastLog(name));
 }
 
 async function untilSleep({ url, ended, signal }: Wait): Promise<boolean> {

@@ -4,12 +4,13 @@
  */
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import {
-  checkOutcomes,
+  concludeFaults,
   type FaultResult,
   faultEventOf,
   type Outcome,
   skipped,
 } from "../../../scenarios/drive/fault-effect.ts";
+import { type ObservedRun, type Signs, signsAreTaken } from "../../../scenarios/drive/observed-effect.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
@@ -22,6 +23,8 @@ import { Interrupts } from "./interrupts.ts";
 export interface FaultMaker {
   /** Returns undefined for a fault that waits for its moment, and records its result through `interrupts`. */
   make(fault: Fault, interrupts: Interrupts, capabilities: Capabilities): Promise<FaultResult | undefined>;
+  /** Absent: the drill sees neither the disks nor the links. @throws ClusterError if its own parts have failed */
+  signs?(): Promise<Signs>;
   /** Whether a fault explains that a member has ended by itself. The target may then start it again. */
   explains?(end: ProcessEnd, interrupts: Interrupts): boolean;
 }
@@ -35,10 +38,12 @@ export interface FaultOptions {
   readonly makeLater: (fault: Fault) => Promise<void>;
 }
 
+type Recorded = Outcome & { signs?: Signs | undefined };
+
 export class Faults {
   readonly #options: FaultOptions;
   readonly #interrupts: Interrupts;
-  readonly #outcomes: Outcome[] = [];
+  readonly #outcomes: Recorded[] = [];
 
   constructor(options: FaultOptions) {
     this.#options = options;
@@ -52,15 +57,19 @@ export class Faults {
 
   /** The faults of a plan come one after the other. Those of interrupts come at any time. */
   async make(planned: Fault): Promise<void> {
-    const { capabilities, nowMs, record } = this.#options;
+    const { target, capabilities, nowMs, record } = this.#options;
     // Without the ability, a power loss is still a kill.
     const noLoss = "powerLoss" in planned && planned.powerLoss ? whyNot(capabilities.powerLoss) : undefined;
     const fault = "powerLoss" in planned && noLoss !== undefined ? { ...planned, powerLoss: false } : planned;
-    const result = await this.#options.target.make(fault, this.#interrupts, capabilities);
+    const [beganMs, when] = [nowMs(), signsAreTaken(fault)];
+    const before = when === "before" ? await target.signs?.() : undefined;
+    const result = await target.make(fault, this.#interrupts, capabilities);
     if (result === undefined) return;
-    this.#record(fault, result);
-    if (noLoss === undefined || result.skipped === true) return;
-    record(faultEventOf("powerLoss", skipped(noLoss, result.members), nowMs()));
+    const outcome = this.#record(fault, result, beganMs);
+    if (noLoss !== undefined && result.skipped !== true) {
+      record(faultEventOf("powerLoss", skipped(noLoss, result.members), nowMs()));
+    }
+    outcome.signs = when === "after" ? await target.signs?.() : before;
   }
 
   /** Records a fault that the drill does not try. */
@@ -69,7 +78,10 @@ export class Faults {
   }
 
   explains(end: ProcessEnd): boolean {
-    return this.#options.target.explains?.(end, this.#interrupts) === true;
+    // The server that has survived its kill still has the port, so the new process fails. The run is unknown anyway.
+    const hasSurvived = ({ fault, result }: Outcome): boolean =>
+      result.wasIgnored === true && fault.fault !== "pause" && result.members.includes(end.name);
+    return this.#outcomes.some(hasSurvived) || this.#options.target.explains?.(end, this.#interrupts) === true;
   }
 
   /** Ends all waits for a moment. @throws the error of a fault that waited */
@@ -77,13 +89,22 @@ export class Faults {
     return this.#interrupts.close();
   }
 
-  check(): readonly CheckResult[] {
-    return checkOutcomes(this.#outcomes);
+  /**
+   * Records the faults that had no observed effect. Call it once, after the last event of the run.
+   *
+   * @throws ClusterError if the drill's own disks or links have failed, because no result of the run is valid then
+   */
+  async conclude(run: Omit<ObservedRun, "signs">): Promise<readonly CheckResult[]> {
+    const { target, record } = this.#options;
+    const { events, checks } = concludeFaults(this.#outcomes, { ...run, signs: await target.signs?.() });
+    for (const event of events) record(event);
+    return checks;
   }
 
-  #record(fault: Fault, result: FaultResult): void {
-    const { nowMs, record } = this.#options;
-    this.#outcomes.push({ fault, result });
-    record(faultEventOf(fault.fault, result, nowMs()));
+  #record(fault: Fault, result: FaultResult, beganMs = this.#options.nowMs()): Recorded {
+    const outcome = { fault, result, beganMs, atMs: this.#options.nowMs() };
+    this.#outcomes.push(outcome);
+    this.#options.record(faultEventOf(fault.fault, result, outcome.atMs));
+    return outcome;
   }
 }

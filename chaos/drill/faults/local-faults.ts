@@ -3,7 +3,9 @@
  */
 import { once } from "node:events";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { joinAttemptsMax, joinPauseMs, prematureJoin } from "../../../scenarios/drive/join-rules.ts";
+import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
+import { defragmentResultOf } from "../../../scenarios/drive/operator-results.ts";
+import { isCrash } from "../../../scenarios/drive/process-exit.ts";
 import type { FaultName, FaultOf } from "../../../scenarios/plan/faults.ts";
 import { hasWaited } from "../load/timers.ts";
 import { whyNotPossible } from "../machine/abilities.ts";
@@ -26,10 +28,12 @@ export function localFaults(cluster: Cluster, processes: MemberProcesses): Fault
       if (reason !== undefined) return skippedFault(fault, reason);
       return make(fault.fault, fault, { cluster, processes, interrupts });
     },
+    signs: () => processes.signs(),
     explains(end, interrupts) {
-      if (processes.isCausedByFault(end)) return true;
+      const reason = processes.reasonOf(end);
+      if (reason !== "prematureJoin") return !isCrash(reason);
       const attempts = (joinAttempts.get(end.name) ?? 0) + 1;
-      if (attempts > joinAttemptsMax || !prematureJoin.test(processes.crashReason(end.name) ?? "")) return false;
+      if (attempts > joinAttemptsMax) return false;
       joinAttempts.set(end.name, attempts);
       processes.renewJoin(end.name);
       interrupts.inBackground(async ({ signal, makeFault }) => {
@@ -92,9 +96,9 @@ async function defragment(name: string, { cluster, interrupts }: FaultContext): 
   const client = cluster.clients[cluster.names.indexOf(name)];
   const call = client?.callBytes("/etcdserverpb.Maintenance/Defragment", new Uint8Array(), { timeoutMs: 3_000 });
   interrupts.notice("defragmentStarted", name);
-  if ((await call?.result)?.type !== "bytes") return skipped("it did not report the end of a defragmentation", [name]);
-  interrupts.notice("defragmentFinished", name);
-  return { members: [name], detail: "defragmented" };
+  const answer = await call?.result;
+  if (answer?.type === "bytes") interrupts.notice("defragmentFinished", name);
+  return defragmentResultOf(name, answer);
 }
 
 /**
@@ -109,12 +113,15 @@ async function heal(context: FaultContext, healed: readonly string[]): Promise<F
   for (const name of healed) processes.points.clear(name, ["clock-drift"]);
   cluster.disarm();
   const resumed = resumePaused(context, healed);
+  const runningBefore = healed.filter((name) => processes.stateOf(name) !== "down");
   const started = await startDown(context, healed, { waitsForMajority: true });
   // A member that got an error just before the repair is still about to end.
-  for (const name of healed.filter((each) => processes.mayEndByDisk(each))) {
+  for (const name of runningBefore) {
     interrupts.inBackground(async ({ signal, makeFault }) => {
       const end = await Promise.race([processes.ended(name), once(signal, "abort").then(() => undefined)]);
-      if (end !== undefined && processes.isCausedByFault(end)) await makeFault({ fault: "restart", target: name });
+      if (end?.expected === false && processes.reasonOf(end) === "disk") {
+        await makeFault({ fault: "restart", target: name });
+      }
     });
   }
   return { members: healed, detail: `links healed; ${resumed.detail}; ${started.detail}` };

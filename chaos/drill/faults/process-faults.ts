@@ -2,6 +2,7 @@
  * Faults of whole processes: kills, power losses, shutdowns, pauses, and their repairs. A kill or a pause counts only if
  * the member stops answering. A program that starts its server elsewhere, for example in a container, ignores both.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { type FaultContext, type FaultTable, onMember, roleNote, withMembers } from "./fault-targets.ts";
@@ -56,13 +57,13 @@ async function kill(
 
 /** A running member answers within a few milliseconds. A paused one delays the next fault by this time. */
 const silentForMs = 100;
-/** A signal takes a moment to reach all threads, so one answer proves nothing. */
-const answersMax = 20;
+/** A signal takes a moment to reach all threads, and longer on a busy machine. So early answers prove nothing. */
+const answersForMs = 1_000;
 
 /** Returns the result if its members no longer answer, and marks it as ignored otherwise. */
 async function ifSilent(result: FaultResult, { cluster }: FaultContext): Promise<FaultResult> {
   const keepsAnswering = async (name: string): Promise<boolean> => {
-    for (let answers = 0; answers < answersMax; answers++) {
+    for (const untilMs = performance.now() + answersForMs; performance.now() < untilMs; await pause(10)) {
       const status = await cluster.status(cluster.names.indexOf(name), silentForMs);
       // An interrupt may have repaired it meanwhile.
       if (status === undefined || cluster.stateOf(name) === "running") return false;

@@ -3,6 +3,7 @@
  * that hangs in its shutdown, and reports an error as a failure of the service.
  */
 import { type FaultResult, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
+import { isCrash } from "../../../scenarios/drive/process-exit.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
 import { roleNote } from "./fault-targets.ts";
@@ -21,7 +22,7 @@ export async function shutDown(
   const end = await processes.ended(name);
   const result = (how: string) => ({ members: [name], detail: `SIGTERM${roleNote(fault.target)}; ${how}` });
   if (!isInTime) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
-  if (orderlyEnds.includes(end.exitCode ?? end.signal) || processes.isCausedByFault(end))
+  if (orderlyEnds.includes(end.exitCode ?? end.signal) || !isCrash(processes.reasonOf(end)))
     return result(`it ended (${end.how})`);
   const reason = processes.crashReason(name) ?? "its log is empty";
   return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error" };

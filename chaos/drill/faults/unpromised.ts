@@ -2,29 +2,46 @@
  * Faults that only Faultline's member promises to survive. Raft assumes that a disk keeps what it has synced, so other
  * programs may panic or lose writes after an old copy of a disk. Such a result is no violation.
  */
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { CheckResult, Violation } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 
 const reason = "etcd does not promise to survive an old copy of a disk";
+
+/** The calls of these violations are their whole evidence. A lost write, for example, names only the write. */
+const rulesOfAnswers = ["wrong-answer", "no-order", "real-time", "revision-claimed-twice"];
 
 const isOldDisk = (fault: string): boolean => fault === "restoreDisk" || fault === "rollBackDisk";
 
 /** Whether etcd promises to survive all faults of the plan. */
 export const isPromised = ({ faults }: Plan): boolean => !faults.some(({ fault }) => isOldDisk(fault.fault));
 
-/** Turns violated checks into undecided ones if the run made such a fault. */
+/** Turns the violations that such a fault can explain into undecided checks. One that was complete before it stays. */
 export function withoutUnpromised(
   checks: readonly CheckResult[],
   history: readonly HistoryEvent[],
 ): readonly CheckResult[] {
-  const wasRestored = history.some(
-    (event) => event.type === "fault" && isOldDisk(event.fault) && event.result === "done",
+  const restore = history
+    .filter((event) => event.type === "fault")
+    .find(({ fault, result }) => isOldDisk(fault) && result === "done");
+  if (restore === undefined) return checks;
+  // A call with an unknown outcome may take effect later.
+  const endedBefore = new Set(
+    history.flatMap((event) =>
+      event.type === "return" && event.outcome !== "unknown" && event.atMs < restore.atMs ? event.id : [],
+    ),
   );
-  if (!wasRestored) return checks;
-  return checks.map((check) =>
-    check.verdict === "violated"
-      ? { ...check, verdict: "unknown", detail: `${reason}: ${check.detail}`, violations: [] }
-      : check,
-  );
+  const isEarlier = ({ endedAtMs, calls, watches, rule }: Violation): boolean =>
+    endedAtMs === undefined
+      ? rulesOfAnswers.includes(rule) &&
+        watches.length === 0 &&
+        calls.length > 0 &&
+        calls.every((id) => endedBefore.has(id))
+      : endedAtMs < restore.atMs;
+  return checks.map((check) => {
+    if (check.verdict !== "violated") return check;
+    const earlier = check.violations.filter(isEarlier);
+    if (earlier[0] !== undefined) return { ...check, detail: earlier[0].text, violations: earlier };
+    return { ...check, verdict: "unknown", detail: `${reason}: ${check.detail}`, violations: [] };
+  });
 }

@@ -14,7 +14,14 @@ import type { Capabilities } from "../machine/abilities.ts";
 import { whyNot } from "../machine/abilities.ts";
 import { runTool } from "../machine/tools.ts";
 import { createNamespaces, deleteNamespaces, drillPeerAddress, inside, type MemberNamespace } from "./namespace.ts";
-import { filterChange, filterTable, type PacketRules, peerInterface } from "./packet-rules.ts";
+import {
+  cutListing,
+  droppedPacketsIn,
+  filterChange,
+  filterTable,
+  type PacketRules,
+  peerInterface,
+} from "./packet-rules.ts";
 
 const clientPort = 2379;
 export const peerPort = 2380;
@@ -32,6 +39,8 @@ export class NamespaceLinks extends ProxyLinks {
   #namespaces: readonly MemberNamespace[] = [];
   /** The token bucket of each member's interfaces. A member without one counts as open. */
   readonly #buckets = new Map<string, readonly string[]>();
+  /** Undefined if a link was cut since they were counted. Counting starts a process for each member. */
+  #droppedPackets: number | undefined = 0;
 
   /**
    * @param options.directory directory for the namespace files; created if missing
@@ -82,8 +91,25 @@ export class NamespaceLinks extends ProxyLinks {
   /** Connections that were redirected pass the proxy, so it gets all faults except the loss, which nft makes. */
   protected override async apply(faults: LinkFaults): Promise<void> {
     await super.apply({ ...faults, parameters: { ...faults.parameters, lossPpm: 0 } });
+    if (this.#hasCuts) this.#droppedPackets = undefined;
     await this.#applyRules();
     await this.#applyBuckets();
+  }
+
+  override async stoppedData(): Promise<number> {
+    const hadCuts = this.#hasCuts;
+    const dropped = this.#droppedPackets ?? (await this.#countDroppedPackets());
+    if (!hadCuts && !this.#hasCuts) this.#droppedPackets = dropped;
+    return dropped + (await super.stoppedData());
+  }
+
+  async #countDroppedPackets(): Promise<number> {
+    const listings = this.#namespaces.map((namespace) => runTool(inside(namespace, ["nft", ...cutListing])));
+    return droppedPacketsIn((await Promise.all(listings)).join("\n"));
+  }
+
+  get #hasCuts(): boolean {
+    return this.#can("cut") && [...this.faults.states.values()].includes("cut");
   }
 
   get #lossPpm(): number {

@@ -43,10 +43,10 @@ export function filterTable(): string {
     "  chain arriving {",
     "    type filter hook input priority 0",
     `    iifname != "${peerInterface}" accept`,
-    "    ip saddr @cut drop",
-    "    ip saddr @cutdata ip protocol udp drop",
-    "    ip saddr @cutdata tcp flags & psh == psh drop",
-    `    ip saddr @cutdata ip protocol tcp ip length > ${emptyPacketBytesMax} drop`,
+    "    ip saddr @cut counter drop",
+    "    ip saddr @cutdata ip protocol udp counter drop",
+    "    ip saddr @cutdata tcp flags & psh == psh counter drop",
+    `    ip saddr @cutdata ip protocol tcp ip length > ${emptyPacketBytesMax} counter drop`,
     "    jump loss",
     "  }",
     "  chain leaving {",
@@ -61,6 +61,13 @@ export function filterTable(): string {
     "",
   ].join("\n");
 }
+
+/** The arguments of nft that list the rules of cuts. */
+export const cutListing = ["list", "chain", ...table.split(" "), "arriving"];
+
+/** The packets that the rules of that listing have dropped. */
+export const droppedPacketsIn = (listing: string): number =>
+  [...listing.matchAll(/counter packets (\d+)/g)].reduce((sum, [, packets]) => sum + Number(packets), 0);
 
 /** Returns the script that replaces all rules in one transaction. */
 export function filterChange({ dropFrom, dropDataFrom, lossPpm, redirects }: PacketRules): string {

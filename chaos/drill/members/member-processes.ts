@@ -8,8 +8,17 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
+import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
+import {
+  type EndedProcess,
+  type ExitReason,
+  ProcessTimes,
+  reasonOfExit,
+} from "../../../scenarios/drive/process-exit.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { ClusterError } from "../../cluster/cluster-error.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import type { Command } from "../../cluster/link/links.ts";
 import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
@@ -19,6 +28,7 @@ import type { ProcessEnd, ProcessStart } from "../../cluster/process/supervisor.
 import type { Environment } from "../../cluster/programs.ts";
 import { failpointVariable } from "../../cluster/stock-etcd.ts";
 import { disguiseAsOriginal } from "../../member/bootstrap/original-mark.ts";
+import { exitCodes } from "../../member/exit-codes.ts";
 import type { Disks } from "../disk/disks.ts";
 import { FaultPointFiles } from "../disk/fault-point-files.ts";
 import { openDisks } from "../disk/open-disks.ts";
@@ -27,11 +37,6 @@ import { NamespaceLinks } from "../link/namespace-links.ts";
 import { type Ability, whyNot } from "../machine/abilities.ts";
 import { WallClocks } from "../machine/wall-clock.ts";
 import type { ClusterOptions, SettingNote } from "./cluster-options.ts";
-
-/** Exit code of Faultline's own member when its disk fails. */
-const diskExitCode = 74;
-/** What other programs log when they stop because of their disk. */
-const diskErrors = /input\/output error|no space left on device|disk I\/O error|disk is full/i;
 
 /** Returns the command that starts a member, and the settings that this command lacks. */
 export type Launcher = (
@@ -48,7 +53,7 @@ export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup"> {
   readonly hasFaultPoints?: boolean;
   /** The fault `shutDown` allows this much more time for each peer. */
   readonly shutdownMsPerPeer?: number;
-  /** Its messages are not known. So its log is not checked, and a broken disk explains every end of its process. */
+  /** Its messages are not known. So its log is not checked. */
   readonly hasUnknownLog?: boolean;
   /**
    * The members dial each other directly, on these ports. Only network namespaces can then break their links. Absent:
@@ -82,10 +87,9 @@ export class MemberProcesses extends LocalMembers {
   #disks: Disks | undefined;
   /** `host:port` by member. Empty if the plan sets no failpoint. */
   readonly #failpointAddresses = new Map<string, string>();
-  /** Members whose disk fails or is full until its repair. */
-  readonly #brokenDisks = new Set<string>();
-  /** Members whose disk has been broken since their process started. */
-  readonly #failingDisks = new Set<string>();
+  readonly #times = new Map<string, ProcessTimes>();
+  /** The rule needs the time of an end, so each is decided once, when it occurs. */
+  readonly #reasons = new WeakMap<ProcessEnd, ExitReason>();
   /** Members that have changed to another release. */
   readonly #launchers = new Map<string, Launcher>();
   /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
@@ -185,30 +189,64 @@ export class MemberProcesses extends LocalMembers {
     this.expectEnd(name);
   }
 
-  /** Whether the member ended because the drill made its disk fail, or set a failpoint. A member must stop then. */
-  isCausedByFault({ name, exitCode }: ProcessEnd): boolean {
-    if (this.endedAtFailpoint(name)) return true;
-    if (!this.#failingDisks.has(name)) return false;
-    if (this.setup.hasUnknownLog === true) return true;
-    return this.setup.hasFaultPoints
-      ? exitCode === diskExitCode
-      : this.lastLog(name).some((line) => diskErrors.test(line));
+  /** Why the process has ended, if no kill ended it. The first call must come at its end. */
+  reasonOf(end: ProcessEnd): ExitReason {
+    const reason = this.#reasons.get(end) ?? reasonOfExit(this.#factsOf(end));
+    this.#reasons.set(end, reason);
+    return reason;
   }
 
-  endedAtFailpoint = (name: string): boolean =>
-    this.#failpointAddresses.has(name) && this.lastLog(name).some((line) => line.includes("panic: failpoint panic"));
-  mayEndByDisk = (name: string): boolean => this.#failingDisks.has(name) && this.stateOf(name) !== "down";
+  #factsOf({ name, exitCode }: ProcessEnd): EndedProcess {
+    const log = this.lastLog(name);
+    return {
+      ...this.#timesOf(name).ended(),
+      log,
+      failedAtMs: this.disks.failedAtMs(name, log),
+      reportsBug: this.setup.hasFaultPoints === true && exitCode !== exitCodes.disk && exitCode !== exitCodes.failed,
+      hasFailpoints: this.#failpointAddresses.has(name),
+      hasJoined: this.#joinedAmong.has(name),
+    };
+  }
+
+  #timesOf(name: string): ProcessTimes {
+    // Disks report their times on the wall clock.
+    const times = this.#times.get(name) ?? new ProcessTimes(Date.now);
+    this.#times.set(name, times);
+    return times;
+  }
+
+  override pause(name: string): boolean {
+    const isPaused = super.pause(name);
+    if (isPaused) this.#timesOf(name).paused();
+    return isPaused;
+  }
+
+  override resume(name: string): boolean {
+    const isResumed = super.resume(name);
+    if (isResumed) this.#timesOf(name).resumed();
+    return isResumed;
+  }
 
   /** Call this before the member's disk is made to fail. */
   expectDiskFailure(name: string): void {
-    this.#brokenDisks.add(name);
-    this.#failingDisks.add(name);
+    this.#timesOf(name).isDiskRepaired = false;
   }
 
   /** Repairs the member's disk: it has space, and works at full speed without errors. */
-  repairDisk(name: string): Promise<void> {
-    this.#brokenDisks.delete(name);
-    return this.disks.repair(name);
+  async repairDisk(name: string): Promise<void> {
+    await this.disks.repair(name);
+    this.#timesOf(name).isDiskRepaired = true;
+  }
+
+  /** What shows the effect of faults. @throws ClusterError if the drill's own disks or proxies have failed */
+  async signs(): Promise<Signs> {
+    try {
+      const uses = this.names.map(async (name) => [name, await this.disks.useOf(name)] as const);
+      const [disks, stoppedData] = await Promise.all([Promise.all(uses), this.links.stoppedData()]);
+      return { disks: new Map(disks), stoppedData };
+    } catch (error) {
+      throw new ClusterError(`a part of the drill itself has failed, so the run shows nothing: ${messageOf(error)}`);
+    }
   }
 
   get hasServedDisks(): boolean {
@@ -238,7 +276,6 @@ export class MemberProcesses extends LocalMembers {
   }
 
   async #start(name: string, launcher: Launcher, flags: readonly string[]): Promise<void> {
-    if (!this.#brokenDisks.has(name)) this.#failingDisks.delete(name);
     const member = this.addressOf(name);
     const planned = this.#options.planned.find((candidate) => candidate.name === name);
     if (planned === undefined) throw new Error(`no planned member ${name}`);
@@ -251,6 +288,7 @@ export class MemberProcesses extends LocalMembers {
     const { notes, env, command, args } = await launcher({ ...planned, ...member }, cluster);
     for (const note of notes) this.#options.onSetting?.(note);
     await this.disks.beforeStart(name);
+    this.#timesOf(name).started();
     await this.launch(name, {
       command,
       args: [...args, ...flags],
@@ -262,6 +300,8 @@ export class MemberProcesses extends LocalMembers {
       },
       mayLeaveGroup: this.setup.mayLeaveGroup,
       onGone: (pid) => this.clocks.forget(pid),
+    }).catch((error: unknown) => {
+      throw new ClusterError(`${name} cannot be started: ${messageOf(error)}`);
     });
   }
 

@@ -6,7 +6,7 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { alarmingLines, logMessageOf, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
+import { alarmingLines, logMessageOf, noSpaceLine, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { tailOf } from "../../cluster/process/crash-reason.ts";
 
@@ -17,7 +17,6 @@ const lostState = {
   rule: "state-lost",
   pattern: /^.*"msg":"(?:this member lost state that|dropped a message from a peer that).*$/m,
 };
-const noSpace = /no space left on device|disk quota exceeded/i;
 /** etcd logs one broken connection up to four times. */
 const lostConnectionsMax = 8;
 const quotedMax = 400;
@@ -41,20 +40,20 @@ export class MemberLogs {
 
   /**
    * @param run.mayLoseState a fault or a flag lets a disk lose what the member has synced
-   * @returns `withoutSpace`: a member that logged a full disk
+   * @returns `withoutSpace`: the members that logged a full disk
    */
   read(run: { readonly mayLoseState: boolean }): {
     readonly check: CheckResult;
     readonly snapshots: number;
-    readonly withoutSpace: string | undefined;
+    readonly withoutSpace: readonly string[];
   } {
     const violations: Violation[] = [];
     let snapshots = 0;
-    let withoutSpace: string | undefined;
+    const withoutSpace: string[] = [];
     for (const [member, file] of this.#files) {
       const log = sizeOf(file) === 0 ? "" : readFileSync(file, "latin1");
       snapshots += log.match(installedSnapshot)?.length ?? 0;
-      if (noSpace.test(log)) withoutSpace ??= member;
+      if (noSpaceLine.test(log)) withoutSpace.push(member);
       for (const { rule, pattern } of run.mayLoseState ? alarmingLines : [...alarmingLines, lostState]) {
         const match = pattern.exec(log);
         if (match === null) continue;

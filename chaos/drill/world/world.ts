@@ -92,6 +92,7 @@ class DrillRun {
   /** The checks that need the running cluster. */
   readonly #liveChecks: CheckResult[] = [];
   #faults: Faults | undefined;
+  #faultChecks: readonly CheckResult[] = [];
   /** Aborts when so many members have crashed after healing that waiting for progress is pointless. */
   readonly #quorumLost = new AbortController();
   readonly #settings = new Map<string, SettingNote>();
@@ -200,6 +201,8 @@ class DrillRun {
   #handleEnd(end: ProcessEnd): void {
     if (this.#closing.signal.aborted || this.#zeroMs === 0 || (this.#isRecorded && end.expected)) return;
     const { name, how, expected } = end;
+    const processes = this.#open?.processes;
+    const isSlowExit = processes?.reasonOf(end) === "slowExit";
     const detail = expected ? how : `${how}, by itself`;
     this.#recorder.record({
       type: "life",
@@ -211,8 +214,8 @@ class DrillRun {
     });
     this.#roles?.note(name, "down");
     if (expected || this.#faults?.explains(end) === true) return;
-    const log = this.#open?.processes?.lastLog(name) ?? [];
-    this.#unexpectedEnds.push(crashViolation(name, { how, endedAtMs: this.#nowMs() }, log));
+    const crash = crashViolation(name, { how, endedAtMs: this.#nowMs() }, processes?.lastLog(name) ?? []);
+    this.#unexpectedEnds.push(isSlowExit ? { ...crash, isLate: true } : crash);
     const voters = this.#open?.cluster.names.filter((_name, member) => this.#open?.cluster.servesClients(member)) ?? [];
     const crashed = voters.filter((voter) => this.#hasCrashed(voter));
     if (this.#healedMs !== undefined && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
@@ -264,6 +267,8 @@ class DrillRun {
       this.#isRecorded = true;
       await this.#exercises.finish();
     }
+    const { history } = this.#recorder;
+    this.#faultChecks = await this.#faults.conclude({ history, isDurable: this.#plan.checks.includes("durable") });
     return outcome;
   }
 
@@ -274,12 +279,11 @@ class DrillRun {
   async #makeFault(fault: Fault, { cluster, pids }: OpenTarget): Promise<void> {
     if (this.#closing.signal.aborted) return;
     this.#logs?.endCalm();
-    if (fault.fault === "healAll" || fault.fault === "healCore") {
-      if (pids !== undefined) this.#lostTime.observe(pids);
-      this.#healedMs ??= performance.now();
-    }
+    const heals = fault.fault === "healAll" || fault.fault === "healCore";
+    if (heals && pids !== undefined) this.#lostTime.observe(pids);
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await this.#faults?.make(fault);
+    if (heals) this.#healedMs ??= performance.now();
     this.#recordSettings();
     for (const name of cluster.names) {
       const state = cluster.stateOf(name);
@@ -312,7 +316,7 @@ class DrillRun {
     ];
     const promised = this.#options.target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
     const measured = { ...phases, faults, samples: this.#lostTime.samples, healedMs: this.#healedMs };
-    const withSpace = excuseFullDisk(promised, { member: logs?.withoutSpace, needs: needsOf(this.#options) });
+    const withSpace = excuseFullDisk(promised, { members: logs?.withoutSpace ?? [], needs: needsOf(this.#options) });
     const { checks, tooBusy } = excuseMissedLimits(withSpace, measured);
     return {
       scenario: this.#plan.scenario,
@@ -346,7 +350,7 @@ class DrillRun {
     }
     const judged = this.#plan.members.length * 2;
     const final = resultOf("final-reads", missing, judged, "every member answered the final reads");
-    return [...results, final, ...(this.#faults?.check() ?? [])];
+    return [...results, final, ...this.#faultChecks];
   }
 }
 

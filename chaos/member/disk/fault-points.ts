@@ -10,7 +10,8 @@
  * no-room             files cannot grow, except into the reserve
  * clock-drift=-30000  the member's clock runs 30,000 ppm slower; all time in the core depends on it
  *
- * A second file with the suffix ".durable" records how far the log is durable (durable-record.ts).
+ * A second file with the suffix ".durable" records how far the log is durable (durable-record.ts). The member writes a
+ * file with the suffix ".failed" or ".delayed" whenever a point acts, so that the drill learns its effect and its time.
  */
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 
@@ -35,7 +36,7 @@ export class FaultPoints {
   }
 
   get simulatesFullDisk(): boolean {
-    return this.#words().includes("no-room");
+    return this.#noting("failed", this.#words().includes("no-room"));
   }
 
   get holdsSyncs(): boolean {
@@ -43,7 +44,9 @@ export class FaultPoints {
   }
 
   get slowSyncMs(): number {
-    return this.#numberOf("slow-sync");
+    const delayMs = this.#numberOf("slow-sync");
+    this.#noting("delayed", delayMs > 0);
+    return delayMs;
   }
 
   get clockDriftPpm(): number {
@@ -58,9 +61,14 @@ export class FaultPoints {
         this.#path,
         words.filter((word) => word !== "fail-sync-once"),
       );
-      return true;
     }
-    return words.includes("fail-sync");
+    return this.#noting("failed", words.includes("fail-sync") || words.includes("fail-sync-once"));
+  }
+
+  /** Returns `acts`. */
+  #noting(effect: PointEffect, acts: boolean): boolean {
+    if (acts && this.#path !== undefined) writeFileSync(effectFileOf(this.#path, effect), effect);
+    return acts;
   }
 
   #numberOf(point: FaultPoint): number {
@@ -87,6 +95,11 @@ export function setFaultPoints(path: string, points: SetPoints): void {
 
 /** Returns the path of the durable record that belongs to a file of fault points. */
 export const durableRecordOf = (pointsPath: string): string => `${pointsPath}.durable`;
+
+export type PointEffect = "failed" | "delayed";
+
+/** The time at which this file was modified is that of the last such effect. */
+export const effectFileOf = (pointsPath: string, effect: PointEffect): string => `${pointsPath}.${effect}`;
 
 function writeWords(path: string, words: readonly string[]): void {
   writeFileSync(`${path}.new`, words.join("\n"));

@@ -1,6 +1,6 @@
 /*
- * Checks that a write is acknowledged within a time limit after healing. The result is unknown if the run ended earlier
- * or no client tried to write.
+ * Checks that a write is acknowledged within a time limit after healing. The limit begins when the repairs are done. The
+ * result is unknown if the run ended earlier or no client tried to write.
  */
 
 import { answerWrote, mayWrite } from "../../history/operations.ts";
@@ -13,25 +13,36 @@ export function checkProgress(context: CheckContext): CheckResult {
   const { clusterEvents } = context.history;
   const phase = clusterEvents.find(({ event }) => event.type === "phase" && event.phase === "liveness")?.event;
   if (phase?.type !== "phase") return resultOf(name, [], 0, "no liveness phase");
-  const beganMs = phase.atMs;
+  const faults = context.events.filter((event) => event.type === "fault");
+  const healing = faults.find(({ fault, atMs }) => (fault === "healAll" || fault === "healCore") && atMs >= phase.atMs);
+  const beganMs = healing?.atMs ?? phase.atMs;
   let tried = 0;
   let firstMs = Number.POSITIVE_INFINITY;
   const waiting: number[] = [];
   for (const op of context.history.ops) {
     if (!mayWrite(op.step) || op.callMs > beganMs + boundMs) continue;
-    if (op.retMs >= 0 && op.retMs < beganMs) continue;
+    if (op.retMs >= 0 && op.retMs < phase.atMs) continue;
     tried++;
     const acknowledged = op.answer !== undefined && answerWrote(op.answer) !== false;
     if (acknowledged) firstMs = Math.min(firstMs, op.retMs);
     else waiting.push(op.id);
   }
   if (firstMs <= beganMs + boundMs) {
-    return resultOf(name, [], tried, `a write was acknowledged ${Math.round(firstMs - beganMs)} ms after healing`);
+    return resultOf(
+      name,
+      [],
+      tried,
+      `a write was acknowledged ${Math.round(Math.max(0, firstMs - beganMs))} ms after healing`,
+    );
   }
   const last = context.events.at(-1);
   const endMs = last === undefined || last.type === "meta" ? 0 : last.atMs;
   const unknown = (detail: string): CheckResult => unknownResult(name, tried, detail);
   if (tried === 0) return unknown("no client tried to write in the liveness phase");
+  const [meta] = context.events;
+  if (healing === undefined && faults.length > 0 && meta?.type === "meta" && meta.world === "real") {
+    return unknown("the run ended before its faults were repaired");
+  }
   if (endMs < beganMs + boundMs)
     return unknown(`the run ended ${Math.round(endMs - beganMs)} ms after healing, before the time limit`);
   const late =

@@ -7,17 +7,22 @@ import { unreachable } from "../../../core/index.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { allSyncs, type CallRule, patternOf } from "../../../scenarios/disk/call-faults.ts";
 import {
-  checkOutcomes,
+  concludeFaults,
+  etcdShutdownMsPerPeer,
   type FaultResult,
   faultEventOf,
   type Outcome,
+  phaseEnded,
   skipped,
   terminateWithinMs,
 } from "../../../scenarios/drive/fault-effect.ts";
 import { leaderAmong, memberOfTarget, withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import { diskTraps, Interrupts, type Occasion } from "../../../scenarios/drive/interrupts.ts";
 import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
+import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
+import { isCrash } from "../../../scenarios/drive/process-exit.ts";
 import { minorOf } from "../../../scenarios/drive/release-rules.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault, FaultOf, FaultTarget, Interrupt } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
 import { type MembershipFault, memberChangeOf, needsOperator } from "../../../scenarios/session/operator.ts";
@@ -36,6 +41,8 @@ const made = (members: Members, detail = ""): FaultResult => ({ members: namesOf
 const orderlyExitCodes = [0, 143];
 
 export class Faults {
+  /** Empty until `conclude`. */
+  checks: readonly CheckResult[] = [];
   readonly #stage: Stage;
   readonly #members: Members;
   readonly #operator: Operator;
@@ -44,6 +51,8 @@ export class Faults {
   readonly #outcomes: Outcome[] = [];
   /** The function that begins each interrupt that waits at a trap of the disks, by the trap's id. */
   readonly #traps: ((occasion: Occasion) => void)[] = [];
+  /** The stalls that no goroutine has met so far. */
+  readonly #idleStalls = new Set<Outcome>();
   readonly #healed = new Set<EtcdMember>();
 
   constructor(stage: Stage, members: Members, operator: Operator) {
@@ -101,12 +110,28 @@ export class Faults {
     }
   }
 
-  check(): readonly CheckResult[] {
-    return checkOutcomes(this.#outcomes);
+  /** Records the faults that had no observed effect. Call it once, after the last event of the run. */
+  conclude(history: readonly HistoryEvent[]): void {
+    for (const { fault, result } of this.#idleStalls) this.#record(fault, result);
+    const isDurable = this.#stage.plan.checks.includes("durable");
+    const { events, checks } = concludeFaults(this.#outcomes, { history, signs: this.#signs(), isDurable });
+    for (const event of events) this.#stage.record(event);
+    this.checks = checks;
+  }
+
+  #signs(): Signs {
+    const disks = new Map(this.#members.map(({ name }) => [name, this.#stage.diskUses.of(name)]));
+    return { disks, stoppedData: this.#links.stoppedPackets };
+  }
+
+  /** No member runs while a fault is made that needs signs, so those before and after it are the same. */
+  #outcomeOf(fault: Fault, result: FaultResult): Outcome {
+    const atMs = this.#stage.nowMs();
+    return { fault, result, beganMs: atMs, atMs, signs: this.#signs() };
   }
 
   #record(fault: Fault, result: FaultResult): void {
-    this.#outcomes.push({ fault, result });
+    this.#outcomes.push(this.#outcomeOf(fault, result));
     this.#stage.record(faultEventOf(fault.fault, result, this.#stage.nowMs()));
   }
 
@@ -144,9 +169,13 @@ export class Faults {
       case "failSync":
       case "failFile":
         for (const { name } of targets) this.#stage.diskFaults.addRule(name, ruleOf(fault));
+        if (!("byMs" in fault)) for (const { times } of targets) times.isDiskRepaired = false;
         return made(targets);
       case "fillDisk":
-        for (const { machine } of targets) machine.disk.tree.freeBytes = 0;
+        for (const { machine, times } of targets) {
+          machine.disk.tree.freeBytes = 0;
+          times.isDiskRepaired = false;
+        }
         return made(targets);
       case "mendDisk":
         for (const member of targets) this.#repairDisk(member);
@@ -210,7 +239,7 @@ export class Faults {
     };
     const change = memberChangeOf(fault, (target) => this.#resolve(target)[0]?.name);
     const [[from], [to]] = [this.#resolve("leader"), this.#resolve(change?.transferTo[0] ?? "")];
-    if (this.#healed.size > 0) finish(skipped("the fault phase ended before its turn"));
+    if (this.#healed.size > 0) finish(skipped(phaseEnded));
     else if (change === undefined) finish(skipped("there is no such member now"));
     else if (from !== undefined && to !== undefined) this.#operator.transfer({ from, to }, finish);
     else this.#operator.change(change, finish);
@@ -224,6 +253,7 @@ export class Faults {
   ): void {
     const members = [member.name];
     if (member.process === undefined) done(skipped("it is down", members));
+    else if (fault.fault === "defragment" && !member.isRunning) done(skipped("it is down or paused", members));
     else if (fault.fault === "defragment") {
       this.#operator.defragment(member, (moment) => this.notice(member, moment), done);
     } else if (fault.fault === "changeRelease") {
@@ -235,7 +265,8 @@ export class Faults {
       else if (programOf(build) === member.program) done(skipped(`it runs ${build.version} already`, members));
       else this.#operator.changeRelease(member, programOf(build), done);
     } else {
-      const withinMs = fault.fault === "shutDown" ? fault.withinMs : terminateWithinMs;
+      const peersMs = etcdShutdownMsPerPeer * (this.#members.length - 1);
+      const withinMs = fault.fault === "shutDown" ? fault.withinMs + peersMs : terminateWithinMs;
       member.shutDown(withinMs, (exit) => {
         this.noticeLateEnd(member);
         done({ members, ...shutdownResultOf(exit, withinMs) });
@@ -283,9 +314,10 @@ export class Faults {
   }
 
   #stall(fault: FaultOf<"stall">, member: EtcdMember): void {
-    const position = this.#outcomes.push({ fault, result: skipped("no goroutine passed its sites") }) - 1;
+    const idle = this.#outcomeOf(fault, skipped("no goroutine passed its sites", [member.name]));
+    this.#idleStalls.add(idle);
     beginStall(fault, member, this.#stage, () => {
-      this.#outcomes[position] = { fault, result: made([member]) };
+      if (this.#idleStalls.delete(idle)) this.#outcomes.push(this.#outcomeOf(fault, made([member])));
       this.notice(member, "goroutineStalled");
     });
   }
@@ -315,7 +347,8 @@ export class Faults {
     return made(healed);
   }
 
-  #repairDisk({ name, machine }: EtcdMember): void {
+  #repairDisk({ name, machine, times }: EtcdMember): void {
+    times.isDiskRepaired = true;
     this.#stage.diskFaults.repair(name);
     machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
   }
@@ -355,7 +388,7 @@ function startDown(members: Members): Members {
 function shutdownResultOf(exit: Exit | undefined, withinMs: number): Omit<FaultResult, "members"> {
   if (exit === undefined) return { detail: `SIGTERM; it was killed after ${withinMs} ms`, brokenRule: "shutdown-late" };
   const detail = `SIGTERM; it ended (exit code ${exit.code})`;
-  if (orderlyExitCodes.includes(exit.code) || exit.reason !== "signal") return { detail };
+  if (orderlyExitCodes.includes(exit.code) || !isCrash(exit.reason)) return { detail };
   return { detail: `${detail}: ${crashReasonIn(exit.lines)}`, brokenRule: "shutdown-error" };
 }
 

@@ -36,6 +36,10 @@ export class Links {
     this.set(everyLink, settingsOf(stage.plan.link));
   }
 
+  get stoppedPackets(): number {
+    return this.#all.reduce((sum, { link }) => sum + link.stoppedPackets, 0);
+  }
+
   /** Returns false if it selects no link. */
   block(selection: Selection, how: Blockage = "cut"): boolean {
     const links = this.#select(selection);

@@ -3,7 +3,6 @@
  * code has reached.
  */
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { prematureJoin } from "../../../scenarios/drive/join-rules.ts";
 import {
   alarmingLines,
   crashReasonIn,
@@ -14,12 +13,6 @@ import {
 import { heapBytesMax, mappingBytes } from "../host/instance.ts";
 import type { Exit } from "./member.ts";
 import type { TraceRecorder } from "./trace-recorder.ts";
-
-/** "limit": the process has met a limit of the simulation. "prematureJoin": a new member must be started again. */
-export interface End {
-  readonly type: "orderly" | "limit" | "prematureJoin" | "crash";
-  readonly text: string;
-}
 
 const stackLinesMax = 40;
 /** The steps of a member that often explain a failure. */
@@ -59,19 +52,17 @@ export class LogReader {
     this.#noteAlarm(member, "response-malformed", `${member}: ${problem}`);
   }
 
-  /** Tells why a process has ended. */
-  endOf(member: string, { reason, lines }: Exit): End {
-    const text = crashReasonIn(lines) ?? "its log is empty";
-    if (text === "fatal error: out of memory") {
+  /** The limit of the simulation that has ended the process, if there is one. */
+  limitOf(member: string, { lines }: Exit): string | undefined {
+    const text = crashReasonIn(lines) ?? "";
+    if (/^fatal error: (?:runtime: )?out of memory/.test(text)) {
       const stack = lines.slice(lines.indexOf(text)).slice(1, stackLinesMax).join("\n");
-      return { type: "limit", text: `${member} needs more than ${heapBytesMax >> 20} MiB of memory:${stack}` };
+      return `${member} needs more than ${heapBytesMax >> 20} MiB of memory, or more than this machine has:${stack}`;
     }
     // Only a mapped file gets EFBIG from the host.
-    if (/file too large/i.test(text)) {
-      return { type: "limit", text: `the database of ${member} needs more than ${mappingBytes >> 20} MiB: ${text}` };
-    }
-    if (prematureJoin.test(text)) return { type: "prematureJoin", text };
-    return { type: reason === "signal" ? "orderly" : "crash", text };
+    return /file too large/i.test(text)
+      ? `the database of ${member} needs more than ${mappingBytes >> 20} MiB: ${text}`
+      : undefined;
   }
 
   noteCrash(member: string, { code, lines }: Exit): void {

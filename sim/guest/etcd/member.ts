@@ -5,6 +5,7 @@ import { type MemberId, memberIdOf } from "../../../core/index.ts";
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
 import { logMomentNames, momentFinder, rolesIn } from "../../../scenarios/drive/member-log.ts";
 import type { MemberSettings } from "../../../scenarios/drive/member-settings.ts";
+import { type ExitReason, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
@@ -21,8 +22,9 @@ import { hasUsers, storeKey, userFlags } from "./users.ts";
 /** A process has ended without a kill. */
 export interface Exit {
   readonly code: number;
-  /** It was asked to end, was removed from the cluster, or got an error from its disk. */
-  readonly reason: "signal" | "removal" | "disk" | undefined;
+  readonly reason: ExitReason;
+  /** It had got SIGTERM. */
+  readonly wasAsked: boolean;
   /** The end of the log of that process. */
   readonly lines: readonly string[];
 }
@@ -42,6 +44,7 @@ const isEtcdFunction = (name: string): boolean => name.startsWith("go.etcd.io/")
 export class EtcdMember {
   readonly name: string;
   readonly machine: Machine;
+  readonly times: ProcessTimes;
   program: EtcdProgram;
   membership: "later" | "now" | "nevermore";
   isLearner = false;
@@ -73,6 +76,7 @@ export class EtcdMember {
     this.#position = plan.members.indexOf(planned);
     this.#observer = observer;
     this.name = name;
+    this.times = new ProcessTimes(() => timeline.nowMs);
     this.program = program;
     this.membership = planned.joins ? "later" : "now";
     const clock = new Clock(timeline);
@@ -104,8 +108,7 @@ export class EtcdMember {
   /** It must be down. */
   start(): void {
     const { random, plan } = this.#stage;
-    const { disk } = this.machine;
-    const errorsBefore = disk.errors;
+    this.times.started();
     this.#lines = [];
     this.process = this.program.program.start(
       {
@@ -115,8 +118,8 @@ export class EtcdMember {
         onLine: (line) => this.#read(line),
         onEffect: () => this.#observer.moment(this, "hostCalled"),
         onExit: (code) => {
-          const fault = this.isRemoved ? "removal" : disk.errors > errorsBefore ? "disk" : undefined;
-          const exit: Exit = { code, reason: fault ?? (this.#afterEnd && "signal"), lines: this.#lines };
+          const reason = this.#reasonOfExit();
+          const exit: Exit = { code, reason, wasAsked: this.#afterEnd !== undefined, lines: this.#lines };
           this.#ended(`exit code ${code}`, exit);
           this.#observer.exited(this, exit);
         },
@@ -157,6 +160,7 @@ export class EtcdMember {
   pause(): boolean {
     if (!this.isRunning) return false;
     this.process?.pause();
+    this.times.paused();
     this.#recordRole({ role: "paused", term: this.belief?.term ?? 0 });
     return true;
   }
@@ -165,8 +169,15 @@ export class EtcdMember {
   resume(): boolean {
     if (this.process?.isPaused !== true) return false;
     this.process.resume();
+    this.times.resumed();
     if (this.belief !== undefined) this.#recordRole(this.belief);
     return true;
+  }
+
+  #reasonOfExit(): ExitReason {
+    const { failedAtMs } = this.#stage.diskUses.of(this.name);
+    const hasJoined = this.#planned.joins === true;
+    return reasonOfExit({ ...this.times.ended(), failedAtMs, hasJoined, isRemoved: this.isRemoved, log: this.#lines });
   }
 
   #placeFlags(): readonly string[] {

@@ -5,8 +5,9 @@
 import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
 import type { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
 import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
-import type { CallResult, Cancel } from "../../../scenarios/drive/member-client.ts";
+import type { BytesResult, CallResult, Cancel } from "../../../scenarios/drive/member-client.ts";
 import { driveOperator, type OperatorWorld } from "../../../scenarios/drive/operator-driver.ts";
+import { defragmentResultOf } from "../../../scenarios/drive/operator-results.ts";
 import {
   allowedWithinMs,
   objectionToRelease,
@@ -90,7 +91,8 @@ export class Operator {
         (answer) => this.#clientOf(from).call({ type: "moveLeader", targetId }, {}, answer),
         (result) => {
           if (result?.type === "status") done(skipped(`${from.name} refused: ${result.text}`, members));
-          else done({ members, detail: result?.type === "reply" ? "carried out" : "it did not report the end" });
+          else if (result?.type === "reply" || to.belief?.role === "leader") done({ members, detail: "carried out" });
+          else done(skipped(`it did not lead within ${transferMs} ms`, members));
         },
         transferMs,
       );
@@ -119,13 +121,12 @@ export class Operator {
 
   /** Ends when the member has finished, so that the next fault of the plan follows directly. */
   defragment(member: EtcdMember, notice: (moment: RequestMoment) => void, done: Done): void {
-    const members = [member.name];
     const path = "/etcdserverpb.Maintenance/Defragment";
-    this.#withTimeLimit<boolean>(
-      (answer) => this.#clientOf(member).callBytes(path, new Uint8Array(), {}, ({ type }) => answer(type === "bytes")),
-      (hasFinished) => {
-        if (hasFinished) notice("defragmentFinished");
-        done({ members, detail: hasFinished ? "defragmented" : "it did not report the end" });
+    this.#withTimeLimit<BytesResult>(
+      (answer) => this.#clientOf(member).callBytes(path, new Uint8Array(), {}, answer),
+      (answer) => {
+        if (answer?.type === "bytes") notice("defragmentFinished");
+        done(defragmentResultOf(member.name, answer));
       },
     );
     notice("defragmentStarted");

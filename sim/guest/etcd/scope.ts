@@ -105,7 +105,7 @@ function checksOf(
     ...checkRun(recorder.history, plan),
     ...ofLogs,
     resultOf("final-reads", outcome.missing, members * 2, "every member answered the final reads"),
-    ...faults.check(),
+    ...faults.checks,
     ...checkFlags(recorder.history),
     ...(plan.meets === undefined ? [] : [checkSituations(plan.meets, met)]),
   ];

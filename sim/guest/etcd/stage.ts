@@ -3,6 +3,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Network } from "../host/network.ts";
@@ -14,6 +15,8 @@ export interface Stage {
   readonly timeline: Timeline;
   readonly network: Network;
   readonly diskFaults: CallFaults;
+  /** Its times are those of the timeline. */
+  readonly diskUses: DiskUses;
   /** The time of the history, which begins when all initial members serve. */
   readonly nowMs: () => number;
   readonly record: (event: HistoryEvent) => void;

@@ -2,7 +2,9 @@
  * Runs a plan on stock etcd members in virtual time, and records its history.
  */
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../scenarios/drive/grpc-client.ts";
+import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
 import { type PlanOutcome, PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -64,8 +66,13 @@ export class EtcdWorld implements Watched {
     this.logs = new LogReader(nowMs, this.trace);
     const random = new SimRandom(plan.seed).fork("etcd");
     const network = new Network({ timeline, random: random.fork("links"), settings: clientLink, tapsOf: this.#tapsOf });
-    const diskFaults = new CallFaults(timeline.later, (id, member) => this.faults.noticeTrap(id, member));
-    const stage: Stage = { plan, random, timeline, network, diskFaults, nowMs, record: this.#record };
+    const diskUses = new DiskUses();
+    const diskFaults = new CallFaults(
+      timeline.later,
+      (id, member) => this.faults.noticeTrap(id, member),
+      (member, what) => diskUses.note(member, what, timeline.nowMs),
+    );
+    const stage: Stage = { plan, random, timeline, network, diskFaults, diskUses, nowMs, record: this.#record };
     this.members = plan.members.map(
       (planned) =>
         new EtcdMember(stage, planned, programOf(buildOf(plan, planned)), {
@@ -158,6 +165,7 @@ export class EtcdWorld implements Watched {
       allServe: (answer) => answer(this.#allServe()),
       ended: (outcome) => {
         this.outcome = outcome;
+        faults.conclude(recorder.history);
       },
     });
     this.#runner.begin();
@@ -191,13 +199,15 @@ export class EtcdWorld implements Watched {
   }
 
   #handleExit(member: EtcdMember, exit: Exit): void {
-    if (exit.reason === "disk") this.faults.noticeLateEnd(member);
-    if (exit.reason === "disk" || exit.reason === "removal") return;
-    const end = this.logs.endOf(member.name, exit);
-    if (end.type === "orderly" || (end.type === "prematureJoin" && this.#operator.repeatJoin(member))) return;
-    if (end.type === "limit") this.obstacle = end.text;
-    else if (this.#zeroMs === undefined) this.obstacle = `${member.name} does not start: ${end.text}`;
-    else this.logs.noteCrash(member.name, exit);
+    const { reason, wasAsked, lines } = exit;
+    const limit = this.logs.limitOf(member.name, exit);
+    if (limit !== undefined) this.obstacle = limit;
+    else if (reason === "disk") this.faults.noticeLateEnd(member);
+    else if (reason === "removal" || (reason === "prematureJoin" && this.#operator.repeatJoin(member))) return;
+    // The fault that has asked it to end checks how it ends.
+    else if (wasAsked) return;
+    else if (this.#zeroMs !== undefined) this.logs.noteCrash(member.name, exit);
+    else this.obstacle = `${member.name} does not start: ${crashReasonIn(lines) ?? "its log is empty"}`;
   }
 
   #isGone(member: EtcdMember): boolean {

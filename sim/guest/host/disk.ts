@@ -42,8 +42,6 @@ export interface Underlay {
 export class Disk {
   readonly tree: FileTree;
   underlay: Underlay | undefined;
-  /** The number of calls that a fault has made fail. */
-  errors = 0;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
   #inodes = 0;
@@ -102,11 +100,10 @@ export class Disk {
   changeAtOnce({ call, path, apply }: Change): number {
     const { timeline, faults, name } = this.#options;
     timeline.note(`${call} ${name} ${path}`);
-    return this.#resultOf(faults.takeError({ member: name, call, file: fileKindOf(path) }) ?? apply());
+    return this.#resultOf(faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: apply }));
   }
 
   #resultOf(error: DiskError | TreeError | undefined): number {
-    if (error === "EIO" || error === "ENOSPC") this.errors += 1;
     return error === undefined ? 0 : errno[error];
   }
 }

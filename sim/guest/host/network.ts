@@ -38,6 +38,8 @@ interface HeldPackets {
 
 export class Link {
   settings: LinkSettings;
+  /** How often a cut has stopped packets. */
+  stoppedPackets = 0;
   readonly #random: Random;
   #state: "open" | Blockage = "open";
   readonly #held = new Set<HeldPackets>();
@@ -72,6 +74,7 @@ export class Link {
   }
 
   hold(packets: HeldPackets): void {
+    if (this.#state === "cut") this.stoppedPackets += 1;
     this.#held.add(packets);
   }
 

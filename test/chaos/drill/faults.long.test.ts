@@ -54,7 +54,7 @@ test("a paced fault whose turn comes after the fault phase is recorded as skippe
   const plan = patientPlanOf({ voters: 1, faults: [at(60_000).kill("n1"), at(61_000).restart("n1")], safetyMs: 100 });
   const run = await drill({ ...plan, phases: { ...plan.phases, awaitsRestarts: true } }, ownTarget);
   expect(run.history.filter((event) => event.type === "fault" && event.result === "skipped")).toMatchObject([
-    { fault: "kill", members: ["n1"], detail: "the fault phase ended before its turn" },
+    { fault: "kill", members: ["n1"], detail: expect.stringMatching(/^the fault phase ended before its turn; raise /) },
   ]);
   expect(run.verdict).toBe("unknown");
   expect(run.tooBusy).toBeUndefined();

@@ -17,7 +17,7 @@ test.each<[string, string, Ability[], string]>([
   const logs = new MemberLogs(new Map([["n1", join(temporaryFolder({ "n1.log": log }), "n1.log")]]));
   const checks = [violated("members-stay-up"), violated("durable")];
   const excused = excuseFullDisk(checks, {
-    member: logs.read({ mayLoseState: false }).withoutSpace,
+    members: logs.read({ mayLoseState: false }).withoutSpace,
     needs: new Set(needs),
   });
   expect(excused).toMatchObject([{ verdict }, { verdict: "violated" }]);

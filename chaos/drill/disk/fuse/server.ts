@@ -7,6 +7,7 @@
  */
 import { read, writevSync } from "node:fs";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
+import { DiskUses } from "../../../../scenarios/disk/disk-use.ts";
 import { describeLoss } from "../../../../scenarios/disk/file-tree.ts";
 import { seededRandom } from "../../../member/random.ts";
 import { FileSystem } from "./file-system.ts";
@@ -16,14 +17,22 @@ import { decodeRequest, requestBytesMax } from "./protocol.ts";
 export type DiskMessage =
   | { readonly type: "done"; readonly result?: unknown }
   | { readonly type: "unsupported"; readonly member: string; readonly what: string }
+  | { readonly type: "failed"; readonly member: string; readonly atMs: number }
   | { readonly type: "trapped"; readonly id: number; readonly member: string };
 
 const device = 3;
 const [kind, ...members] = process.argv.slice(2);
 const send = (message: DiskMessage): void => void process.send?.(message);
+const uses = new DiskUses();
 const faults = new CallFaults(
   (delayMs, work) => setTimeout(work, delayMs),
   (id, member) => send({ type: "trapped", id, member }),
+  (member, what) => {
+    const atMs = Date.now();
+    uses.note(member, what, atMs);
+    // The drill must know of the failure before the member can end because of it.
+    if (what === "failedAtMs") send({ type: "failed", member, atMs });
+  },
 );
 const fileSystem = new FileSystem(members, kind === "ext4" ? kind : "posix", faults, (member, what) =>
   send({ type: "unsupported", member, what }),
@@ -43,7 +52,11 @@ const commands = {
   removeTrap: faults.removeTrap.bind(faults),
   fill: setFreeBytes(0),
   free: setFreeBytes(Number.POSITIVE_INFINITY),
-  syncAll: (member: string) => fileSystem.treeOf(member).syncAll(),
+  useOf: (member: string) => uses.of(member),
+  syncAll(member: string): void {
+    fileSystem.treeOf(member).syncAll();
+    uses.note(member, "changedAtMs", undefined);
+  },
   losePower(member: string, seed: number): string {
     fileSystem.dropCaches(member);
     return describeLoss(fileSystem.treeOf(member).losePower(seededRandom(String(seed))));

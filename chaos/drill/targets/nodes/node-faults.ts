@@ -20,7 +20,7 @@ export interface Nodes {
   readonly file: NodesFile;
   readonly control: NodeControl;
   readonly cluster: Cluster;
-  /** The requests that a fault must stop. Without `hasMajority`, the effect of cuts is not tested. */
+  /** The requests that a fault must stop. Without `hasMajority`, only the clients show the effect of a cut. */
   readonly signs: { readonly isAlive: Probe; readonly hasMajority?: Probe };
   readonly onEnd: ClusterOptions["onEnd"];
   /** A sentence for each fault whose command succeeded without an effect. */
@@ -44,7 +44,7 @@ export async function makeNodeFault(fault: Fault, nodes: Nodes): Promise<FaultRe
     case "cutOneWay":
     case "partition": {
       const made = unsupported(nodes, "cut") ?? (await makeCut(fault, cluster, { cut: (links) => cut(nodes, links) }));
-      return made.skipped === true ? made : ((await cutWithoutEffect(nodes)) ?? made);
+      return made.skipped === true ? made : withEffectOfCut(nodes, made);
     }
     case "healNetwork":
       return repair(nodes, "cut", cluster.names);
@@ -83,15 +83,16 @@ async function stop(nodes: Nodes, damage: "kill" | "pause", names: readonly stri
   return answering[0] === undefined ? made : withoutEffect(nodes, answering[0], "still answers");
 }
 
-/** A node without a majority must not answer a linearizable read. Other cuts have no effect that a client can rely on. */
-async function cutWithoutEffect(nodes: Nodes): Promise<FaultResult | undefined> {
+/** A node without a majority must not answer a linearizable read. Other cuts count only if a client notices them. */
+async function withEffectOfCut(nodes: Nodes, made: FaultResult): Promise<FaultResult> {
   const { file, control, signs } = nodes;
-  if (signs.hasMajority === undefined) return undefined;
+  if (signs.hasMajority === undefined) return { ...made, isUnproven: true };
   const cuts = control.due.filter(({ damage }) => damage === "cut");
   const faults = cutOffNodes(file.nodes, cuts).flatMap((node) => cuts.find((fault) => fault.node === node) ?? []);
   const test = { making: Promise.resolve(), graceMs: effectWithinMs + 2 * file.electionTimeoutMs };
   const [first] = await answeringOf(nodes, faults, signs.hasMajority, test);
-  return first && withoutEffect(nodes, first, "still reaches a majority");
+  if (first !== undefined) return withoutEffect(nodes, first, "still reaches a majority");
+  return { ...made, isUnproven: faults.length === 0 };
 }
 
 /** Returns the faults whose nodes keep answering the probe. @throws the error of the commands */

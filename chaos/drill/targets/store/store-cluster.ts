@@ -1,8 +1,6 @@
 /*
  * The cluster of a store without etcd's API. It answers the drill's questions with the functions of the store's file.
  */
-import { once } from "node:events";
-import { connect } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { memberIdOf } from "../../../../core/index.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
@@ -10,6 +8,7 @@ import type { FinalReads } from "../../../../scenarios/session/final.ts";
 import type { PlanClient } from "../../../client/with-callbacks.ts";
 import { ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
+import { runsAt } from "../../faults/port-probe.ts";
 import { Cluster, type KnownMembers, type MemberStatus } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import type { StoreFacts } from "./host/load.ts";
@@ -122,8 +121,8 @@ export class StoreCluster extends Cluster {
 
   override async status(node: number, timeoutMs: number): Promise<MemberStatus | undefined> {
     const state = this.stateOf(this.names[node] ?? "");
-    // A client may turn to other nodes, so only the port shows that a killed server still runs.
-    const isAlive = state === "down" && (await this.#listens(node, timeoutMs));
+    // A client may turn to other nodes, so only the port shows that a killed or paused server still runs.
+    const isAlive = state !== "running" && (await runsAt(this.#clientAddressOf(node), state, timeoutMs));
     const leads = state === "running" ? await this.leads(node, timeoutMs) : isAlive ? false : undefined;
     if (leads === true) this.#claims.add(node);
     else this.#claims.delete(node);
@@ -189,15 +188,9 @@ export class StoreCluster extends Cluster {
     );
   }
 
-  async #listens(node: number, timeoutMs: number): Promise<boolean> {
+  #clientAddressOf(node: number): { readonly host: string; readonly port: number } {
     const { host, ports } = this.#nodes[node] ?? this.#nodes[0];
-    const socket = connect({ host, port: ports[this.#store.ports[0]] ?? 0 });
-    const isOpen = await once(socket, "connect", { signal: AbortSignal.timeout(timeoutMs) }).then(
-      () => true,
-      () => false,
-    );
-    socket.destroy();
-    return isOpen;
+    return { host, port: ports[this.#store.ports[0]] ?? 0 };
   }
 
   override async close(): Promise<void> {

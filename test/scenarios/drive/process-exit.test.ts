@@ -1,0 +1,75 @@
+import { expect, test } from "vitest";
+import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { defragmentResultOf } from "../../../scenarios/drive/operator-results.ts";
+import { type EndedProcess, type ExitReason, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
+import { virtualClock } from "./virtual-clock.ts";
+
+const ended: EndedProcess = {
+  startedAtMs: 1_000,
+  endedAtMs: 10_000,
+  pauses: [],
+  failedAtMs: undefined,
+  isDiskRepaired: false,
+  log: ["panic: runtime error"],
+};
+const refusedJoin = ['{"level":"fatal","msg":"discovery failed","error":"error validating peerURLs"}'];
+
+test.each<[string, Partial<EndedProcess>, ExitReason]>([
+  ["with a broken disk that no call has met", {}, "crash"],
+  ["with a disk error only in its log", { log: ["fatal: input/output error"] }, "crash"],
+  ["soon after a failed call", { failedAtMs: 9_990 }, "disk"],
+  ["some seconds after a failed call, before the repair", { failedAtMs: 6_000 }, "disk"],
+  ["long after a failed call", { failedAtMs: 4_000 }, "crash"],
+  ["in its start, on a full disk", { startedAtMs: 9_200, failedAtMs: 9_950, log: ["ENOSPC"] }, "disk"],
+  ["after a failed call of its predecessor", { startedAtMs: 9_900, failedAtMs: 9_800 }, "crash"],
+  ["just after a failed call and the repair", { failedAtMs: 9_900, isDiskRepaired: true }, "disk"],
+  ["two seconds after a failed call and the repair", { failedAtMs: 8_000, isDiskRepaired: true }, "slowExit"],
+  ["long after a failed call and the repair", { failedAtMs: 4_000, isDiskRepaired: true }, "crash"],
+  ["after a failed call and a pause", { failedAtMs: 2_000, pauses: [{ fromMs: 2_010, untilMs: 9_990 }] }, "disk"],
+  ["long after a pause and a failed call", { failedAtMs: 4_000, pauses: [{ fromMs: 1_000, untilMs: 3_900 }] }, "crash"],
+  ["with a violated invariant after a failed call", { failedAtMs: 9_990, reportsBug: true }, "crash"],
+  ["after its removal", { isRemoved: true }, "removal"],
+  ["at a failpoint", { hasFailpoints: true, log: ["panic: failpoint panic: {}"] }, "failpoint"],
+  ["beside a failpoint", { hasFailpoints: true }, "crash"],
+  ["because it has joined too early", { hasJoined: true, log: refusedJoin }, "prematureJoin"],
+  ["with that message as an initial member", { log: refusedJoin }, "crash"],
+])("a process that ends %s", (_how, facts, reason) => {
+  expect(reasonOfExit({ ...ended, ...facts })).toBe(reason);
+});
+
+test("a disk reports the calls that really fail, but not those of a killed process", () => {
+  const { later, run } = virtualClock();
+  const uses: string[] = [];
+  const faults = new CallFaults(
+    later,
+    () => expect.fail(),
+    (_member, what) => uses.push(what),
+  );
+  const call = (kind: "write" | "sync", error?: "ENOSPC" | "ENOENT") =>
+    faults.pass({ member: "n1", call: kind, file: "log" }, { change: () => error, end: () => undefined });
+  faults.attach("n1");
+  faults.addRule("n1", { calls: ["sync"], file: "any", error: "EIO", once: true });
+  call("write");
+  call("write", "ENOENT");
+  expect(uses.splice(0)).toEqual(["changedAtMs"]);
+  call("sync");
+  call("sync");
+  call("write", "ENOSPC");
+  expect(uses.splice(0)).toEqual(["failedAtMs", "failedAtMs"]);
+  faults.addRule("n1", { calls: ["sync"], file: "any", delayMs: 100 });
+  call("sync");
+  faults.detach("n1", false);
+  run();
+  expect(uses).toEqual(["delayedAtMs"]);
+});
+
+test.each<[Parameters<typeof defragmentResultOf>[1], boolean]>([
+  [{ type: "bytes", bytes: new Uint8Array() }, true],
+  [undefined, true],
+  [{ type: "status", code: "DEADLINE_EXCEEDED", text: "late" }, true],
+  [{ type: "connectionLost" }, true],
+  [{ type: "connectionRefused" }, false],
+  [{ type: "status", code: "UNIMPLEMENTED", text: "unknown method" }, false],
+])("a defragmentation with the answer %j is made: %s", (answer, isMade) => {
+  expect(defragmentResultOf("n1", answer).skipped !== true).toBe(isMade);
+});
