@@ -51,6 +51,11 @@ const rows = {
     value: "dir",
     meaning: "directory of causes that do not fail the command, each with its smallest plan",
   },
+  "--accepted": {
+    value: "dir",
+    meaning: "as --excuse, for CI: the directory is only read, so a new cause fails every attempt until you accept it",
+    conflicts: "excuse",
+  },
   "--shrink-s": {
     value: "n",
     meaning: "seconds for shrinking failed runs; 0: none",

@@ -4,8 +4,9 @@
  */
 
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { testedByAll } from "../../scenarios/history/tested.ts";
+import type { RunCause } from "../../scenarios/run.ts";
 import { UsageError } from "../exit-code.ts";
 import { judgeCampaign, linesOfCauses } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
@@ -14,6 +15,7 @@ import { exitCodeOfJudgement, linesOfJudgement, linesOfTested } from "../explain
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
+import { KnownCauses } from "../files/known-causes.ts";
 import { lineOfFailure, openKnownFailures } from "../files/known-failures.ts";
 import { requireWritableDirectory } from "../files/output.ts";
 import { amountText } from "../html.ts";
@@ -24,6 +26,7 @@ interface Flags {
   readonly out: string;
   readonly known?: string;
   readonly excuse?: string;
+  readonly accepted?: string;
   readonly json?: true;
 }
 
@@ -43,6 +46,7 @@ export function runMerge(argv: readonly string[]): Promise<number> {
     .addOption(flag("--out", "it gets overview.html and junit.xml").default("reports/out/merged"))
     .addOption(flag("--known", "as given to the shards"))
     .addOption(flag("--excuse", "as given to the shards").conflicts("known"))
+    .addOption(flag("--accepted", "as given to the shards"))
     .addOption(flag("--json"))
     .addHelpText("after", help);
   return runVerb(program, argv, merge);
@@ -51,7 +55,9 @@ export function runMerge(argv: readonly string[]): Promise<number> {
 function merge(paths: readonly string[], flags: Flags): number {
   requireWritableDirectory("--out", flags.out);
   // This comes first, so that failures are kept even if all shards were killed.
-  const known = openKnownFailures(flags)?.settle() ?? [];
+  const known = openKnownFailures({ known: flags.known, excuse: flags.excuse })?.settle() ?? [];
+  const ofAccepted = openKnownFailures({ accepted: flags.accepted });
+  const accepted = ofAccepted && new KnownCauses(ofAccepted, flags.out);
   // A file counts once, also if two of the paths lead to it.
   const files = [...new Map(paths.flatMap(shardFilesOf).map((file) => [resolve(file), file])).values()];
   if (files.length === 0) {
@@ -59,7 +65,10 @@ function merge(paths: readonly string[], flags: Flags): number {
   }
   const merged = mergeBlobs(files.map((path) => ({ path, blob: readBlob(path) })));
   const added = known.filter(({ isNew }) => isNew).map(({ directory }) => basename(directory));
-  const campaign = judgeCampaign({ ...merged, runs: merged.runs.map((run) => withoutExcuses(run, added)) });
+  // A shard that starts late takes the causes that other shards of its campaign have added for known ones.
+  const confirm = ({ known: name, ...cause }: RunCause): RunCause =>
+    name === undefined || added.includes(name) || accepted?.has(name) === false ? cause : { ...cause, known: name };
+  const campaign = judgeCampaign({ ...merged, runs: merged.runs.map((run) => withConfirmedCauses(run, confirm)) });
   const { judgement } = campaign;
   const { verdict, total, failed, problems } = judgement;
   const page = writeCampaign(flags.out, campaign);
@@ -92,6 +101,11 @@ function merge(paths: readonly string[], flags: Flags): number {
         `  report ${page}`,
       ];
   process.stdout.write(`${lines.join("\n")}\n`);
+  const fresh = failed.flatMap(({ causes = [] }) => causes.filter((cause) => cause.known === undefined));
+  for (const cause of new Set(fresh.map((it) => it.cause))) {
+    const line = accepted?.acceptLineOf(cause, files.map(dirname));
+    if (line !== undefined) process.stderr.write(`${line}\n`);
+  }
   const gap = problems.find(({ name }) => name === "all shards");
   if (gap !== undefined) {
     process.stderr.write(
@@ -101,11 +115,8 @@ function merge(paths: readonly string[], flags: Flags): number {
   return exitCodeOfJudgement(judgement);
 }
 
-/** A shard that starts late takes the causes that other shards of its campaign have added for known ones. */
-function withoutExcuses(run: ListedRun, added: readonly string[]): ListedRun {
-  const causes = run.summary.causes?.map(({ known = "", ...cause }) =>
-    known === "" || added.includes(known) ? cause : { ...cause, known },
-  );
+function withConfirmedCauses(run: ListedRun, confirm: (cause: RunCause) => RunCause): ListedRun {
+  const causes = run.summary.causes?.map(confirm);
   return causes === undefined ? run : { ...run, summary: { ...run.summary, causes } };
 }
 

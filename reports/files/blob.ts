@@ -15,7 +15,7 @@ import { type Coverage, mergeCoverage } from "../explain/campaign/coverage.ts";
 import type { RunTotals } from "../explain/campaign/totals.ts";
 import type { ExplainedSummary } from "../explain/explanation.ts";
 import { replaceTextFile, requireOutputFile, writingTo } from "./output.ts";
-import { runNameOf } from "./run-directory.ts";
+import { nameWithoutTarget, runNameOf } from "./run-path.ts";
 import { isShard, shardsMax } from "./shard-number.ts";
 import { readJsonFile } from "./text-file.ts";
 
@@ -169,8 +169,10 @@ export function mergeBlobs(blobs: readonly { readonly path: string; readonly blo
 function runBeside(path: string, summary: ExplainedSummary): ListedRun {
   // A drill without `directoryName` was not kept.
   if (summary.world === "real" && summary.directoryName === undefined) return { summary, directory: undefined };
-  const directory = join(dirname(path), summary.directoryName ?? runNameOf(summary));
-  if (summary.verdict === "holds" || !existsSync(directory)) return { summary, directory: undefined };
+  const names =
+    summary.directoryName === undefined ? [runNameOf(summary), nameWithoutTarget(summary)] : [summary.directoryName];
+  const directory = names.map((name) => join(dirname(path), name)).find(existsSync);
+  if (summary.verdict === "holds" || directory === undefined) return { summary, directory: undefined };
   // The commands of the shard have the paths of its own machine.
   const { repeat, explanation } = summary;
   const commands = {

@@ -1,5 +1,6 @@
 /*
- * The directory of known failures (`--known`, `--excuse`): one subdirectory for each failure, whose plan.json is its smallest plan.
+ * The directory of known failures (`--known`, `--excuse`, `--accepted`): one subdirectory for each failure, whose
+ * plan.json is its smallest plan.
  *
  * Shards only add files, found-HASH.json, which are named after their contents. So they can share the directory without
  * locks, and copies of it can be unpacked over each other. `settle` runs after all shards and keeps the smallest plan.
@@ -25,12 +26,18 @@ export class KnownFailures {
   readonly #path: string;
   /** The flag that named the directory, for errors. */
   readonly flag: string;
+  /** Only a user changes the directory. A missing one is empty, because Git stores no empty directories. */
+  readonly isReadOnly: boolean;
 
-  /** Creates the directory if necessary. @throws UsageError when it cannot be written, or has runs or damaged plans */
+  /** Creates a writable directory if necessary. @throws UsageError when it is unusable, or has runs or damaged plans */
   constructor(path: string, flag = "--known") {
     this.flag = flag;
     this.#path = path;
-    requireWritableDirectory(flag, path);
+    this.isReadOnly = flag === "--accepted";
+    if (!this.isReadOnly) requireWritableDirectory(flag, path);
+    else if (existsSync(path) && !statSync(path).isDirectory()) {
+      throw new UsageError(`${flag} ${path} is a file; give the directory that contains the accepted causes`);
+    }
     // `settle` would replace the plan of a run by its shrunk.json.
     const run = this.names().find((name) =>
       ["history.jsonl", "explanation.json"].some((file) => existsSync(join(path, name, file))),
@@ -45,6 +52,7 @@ export class KnownFailures {
 
   /** Names of the failures that have a plan, sorted. */
   names(): string[] {
+    if (!existsSync(this.#path)) return [];
     return readdirSync(this.#path, { withFileTypes: true })
       .filter((entry) => entry.isDirectory() && this.#filesOf(entry.name).length > 0)
       .map(({ name }) => name)
@@ -73,6 +81,7 @@ export class KnownFailures {
 
   /** Makes the smallest plan of each failure its plan.json, and deletes the others. */
   settle(): SettledFailure[] {
+    if (this.isReadOnly) return [];
     return this.names().map((name) => {
       const directory = this.directoryOf(name);
       const kept = join(directory, "plan.json");
@@ -95,11 +104,13 @@ export class KnownFailures {
   }
 }
 
-/** The directory of whichever flag is given. @throws UsageError */
+/** The directory of the first of `--accepted`, `--excuse` and `--known` that is given. @throws UsageError */
 export function openKnownFailures(flags: {
   readonly known?: string | undefined;
   readonly excuse?: string | undefined;
+  readonly accepted?: string | undefined;
 }): KnownFailures | undefined {
+  if (flags.accepted !== undefined) return new KnownFailures(flags.accepted, "--accepted");
   if (flags.excuse !== undefined) return new KnownFailures(flags.excuse, "--excuse");
   return flags.known === undefined ? undefined : new KnownFailures(flags.known);
 }

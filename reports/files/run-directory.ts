@@ -197,12 +197,3 @@ export function readShrunk(path: string): RunResult<AnyPlan> | undefined {
 /** The name of a member or run as a file name: characters other than letters, digits, dot and dash become a dash. */
 export const fileNameOf = (name: string): string =>
   name.replace(/[^A-Za-z0-9.-]+/g, "-").replace(/^\.+/, "") || "unnamed";
-
-/** The name of the directory of a simulated run. */
-export const runNameOf = ({
-  scenario,
-  seed,
-  known,
-  varied,
-}: Pick<RunResult, "scenario" | "seed" | "known" | "varied">): string =>
-  fileNameOf(known === undefined ? `${scenario}-${seed}${varied ? "-varied" : ""}` : `known-${known}`);

@@ -48,6 +48,7 @@ export interface CampaignFlags {
   readonly from?: readonly string[];
   readonly known?: string;
   readonly excuse?: string;
+  readonly accepted?: string;
   readonly shrinkS?: number;
   /** False with --no-shrink. */
   readonly shrink?: boolean;
@@ -75,9 +76,10 @@ export interface Campaign {
   readonly jobs: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
   readonly shard: (Shard & { readonly config: string; readonly blob: string }) | undefined;
-  /** The directory of known failures, or that of excused causes. At most one is given. */
+  /** The directory of known failures, and those of excused causes. `excuse` excludes the other two. */
   readonly known: string | undefined;
   readonly excuse: string | undefined;
+  readonly accepted: string | undefined;
   readonly shrinking: ShrinkLimits;
   /** Undefined: failed runs go to the default directory, and no overview is written. */
   readonly out: string | undefined;
@@ -142,6 +144,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     shard: shard && { ...shard, config: configOf(selection, flags), blob: blobPathOf(flags, shard) },
     known: flags.known,
     excuse: flags.excuse,
+    accepted: flags.accepted,
     shrinking: shrinkLimitsOf(flags, isOfEtcd ? etcdShrinkSDefault : shrinkSDefault),
     out: flags.out,
     json: flags.json === true,
@@ -168,6 +171,9 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   const [name, directory] = flags.excuse === undefined ? ["--known", flags.known] : ["--excuse", flags.excuse];
   if (directory !== undefined && resolve(directory) === resolve(flags.out ?? defaultOut)) {
     throw new UsageError(`${name} ${directory} is also the directory of --out: give another one`);
+  }
+  if (flags.known !== undefined && flags.accepted !== undefined && resolve(flags.known) === resolve(flags.accepted)) {
+    throw new UsageError(`--accepted ${flags.accepted} is also the directory of --known: give another one`);
   }
 }
 

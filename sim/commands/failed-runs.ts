@@ -10,7 +10,8 @@ import { explanationOf } from "../../reports/explain/explanation.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import type { KnownCauses } from "../../reports/files/known-causes.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
-import { readShrunk, runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
+import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { findingsOf, focusedOn } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
@@ -87,6 +88,7 @@ export class FailedRuns {
     const count = this.#count(run);
     const isKept = needsFile || count <= directoriesPerCauseMax;
     const position = this.runs.push({ summary: summaryOf(run), directory: undefined }) - 1;
+    if (isKept) moveFailureAside(path, run);
     const listed = isKept
       ? { summary: writeRun(path, run), directory: path }
       : { summary: summaryOf(run), directory: undefined };
@@ -136,6 +138,7 @@ export class FailedRuns {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
         const shrinkMs = Math.min(causeMs, (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs));
         const directory = join(out, runNameOf(next.run));
+        moveFailureAside(directory, next.run);
         const summary = await explainRun(directory, next.run, { mode, shrinkMs, progress, signal, pool });
         this.runs[next.position] = { summary, directory };
         const shrunk = excused && readShrunk(directory);

@@ -9,7 +9,7 @@ import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cl
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { isWithin } from "../../reports/files/output.ts";
-import { runNameOf } from "../../reports/files/run-directory.ts";
+import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { withPresentBuilds } from "../campaign/etcd-builds.ts";
@@ -87,6 +87,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
   // The report of this replay must not replace the files that it has read.
   const directory = isWithin(path, usual) ? `${usual}-2` : usual;
   const kept = result.verdict === "holds" ? undefined : directory;
+  if (kept !== undefined) moveFailureAside(kept, result);
   const summary =
     kept === undefined
       ? {}

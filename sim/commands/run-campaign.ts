@@ -48,17 +48,19 @@ class CampaignRunner {
   readonly #campaign: Campaign;
   readonly #signal: AbortSignal;
   readonly #known: KnownFailures | undefined;
+  readonly #excused: KnownCauses | undefined;
   readonly #exchange: FailureExchange | undefined;
   readonly #counter: CoverageCounter;
   readonly #tally: Tally;
 
   constructor(campaign: Campaign, signal: AbortSignal) {
-    const { seeds, scenarios, mode, jobs, shard, known, excuse, json, builds, out = defaultOut } = campaign;
+    const { seeds, scenarios, mode, jobs, shard, known, excuse, accepted, json, builds, out = defaultOut } = campaign;
     this.#campaign = campaign;
     this.#signal = signal;
     this.#known = openKnownFailures({ known, excuse });
     const failures = known === undefined ? undefined : this.#known;
-    const excused = excuse === undefined ? undefined : this.#known && new KnownCauses(this.#known);
+    const causes = openKnownFailures({ excuse, accepted });
+    this.#excused = causes && new KnownCauses(causes, out);
     this.#exchange = failures && new FailureExchange(failures, mode, builds && targetNameOf({ builds }));
     this.#counter = new CoverageCounter(scenarios, builds === undefined);
     const planned = seeds.count + (this.#exchange?.knownNames.length ?? 0);
@@ -69,7 +71,7 @@ class CampaignRunner {
       json,
       mode,
       jobs,
-      excused,
+      excused: this.#excused,
       searchesOn: campaign.search !== undefined && builds !== undefined,
     });
   }
@@ -99,7 +101,8 @@ class CampaignRunner {
     this.#writeResults(judged, coverage, isComplete);
     await this.#shrinkKnown(shrinkEndMs - performance.now());
     // Other shards may still be writing, so `faultline merge` settles their directory.
-    if (shard === undefined) print(this.#known?.settle().map(lineOfFailure) ?? []);
+    if (shard === undefined)
+      print([...(this.#known?.settle().map(lineOfFailure) ?? []), ...(this.#excused?.settleProposals() ?? [])]);
     // A shard without any seed has done all that it was asked to do.
     const isIdle = planned === 0 && isComplete;
     print(
@@ -218,7 +221,7 @@ class CampaignRunner {
   #add(finished: FinishedTask, origin: RunOrigin): boolean {
     this.#counter.add(finished);
     const fails = this.#tally.add(finished.result, origin);
-    this.#exchange?.add(finished.result);
+    if (fails) this.#exchange?.add(finished.result);
     return fails;
   }
 

@@ -53,6 +53,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .option("--blob <file>", "write the shard's results here, for faultline merge (default: <dir>/shard-i-of-n.json)")
     .addOption(flag("--known", "they run first, and new ones are added"))
     .addOption(flag("--excuse", "a new cause fails it, and is added").conflicts("known"))
+    .addOption(flag("--accepted"))
     .addOption(
       flag(
         "--shrink-s",

@@ -7,7 +7,8 @@ import { Progress } from "../../reports/cli/command.ts";
 import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../../reports/explain/campaign/totals.ts";
 import { jsonOfRun, linesOfRun, linesOfTested } from "../../reports/explain/verdict.ts";
-import { runNameOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
+import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -106,6 +107,8 @@ export class Tally {
   #addPassed(run: RunResult<AnyPlan | undefined>): ListedRun {
     const { plan } = run;
     const directory = plan && join(this.#options.out, runNameOf(run));
+    const aside = directory && moveFailureAside(directory, run);
+    if (aside !== undefined) this.#progress.print([`moved    the earlier failed run to ${aside}`]);
     if (plan !== undefined && directory !== undefined) writeRun(directory, { ...run, plan });
     if (this.planned === 1 && !this.#options.json) this.#progress.print(linesOfRun(run, directory));
     const listed = { summary: summaryOf(run), directory };

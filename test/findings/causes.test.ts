@@ -186,7 +186,7 @@ test("two nil pointers in different functions of a Go program have different cau
 
 describe("known causes", () => {
   const plan = quietPlan([]);
-  const open = (path: string) => new KnownCauses(new KnownFailures(path));
+  const open = (path: string) => new KnownCauses(new KnownFailures(path), join(path, "..", "out"));
   const areKnown = (path: string, findings: readonly Finding[]) =>
     findings.map((it) => open(path).nameOf(it) !== undefined);
 

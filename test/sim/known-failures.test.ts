@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { execSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { UsageError } from "../../reports/exit-code.ts";
@@ -132,4 +133,56 @@ test.each(["--known", "--excuse"])("a violation is told although %s is on a full
   const { code, stderr } = await sim(flag, causes);
   expect(stderr).toMatch(/violated mine seed 1.*repeat .*no space left on device/s);
   expect(code).toBe(2);
+});
+
+/** Runs the commands that a failed command has printed for its new causes. */
+function accept(stderr: string): void {
+  const commands = stderr.match(/(?<=^accept +)\S.*/gm) ?? [];
+  expect(commands).not.toEqual([]);
+  execSync(commands.join(" && "));
+}
+
+test("a new cause fails every attempt with --accepted, until a user runs the printed command", async () => {
+  const { causes, sim } = excusing();
+  expect((await sim("--accepted", causes)).code).toBe(1);
+  const retry = await sim("--accepted", causes);
+  expect([retry.code, existsSync(causes)]).toEqual([1, false]);
+  accept(retry.stderr);
+  const files = readdirSync(causes, { recursive: true });
+  expect(files).toContainEqual(expect.stringMatching(/\/plan\.json$/));
+  expect((await sim("--accepted", causes)).code).toBe(0);
+  expect(readdirSync(causes, { recursive: true })).toEqual(files);
+});
+
+test("merge --accepted prints how to accept the causes of its shards, and trusts no other directory", async () => {
+  const { causes, out, sim } = excusing();
+  const merge = (accepted: string) => printedBy(() => run(["merge", out, "--accepted", accepted, "--out", out]));
+  await sim("--accepted", causes, "--shard", "1/1");
+  const first = await merge(causes);
+  expect([first.code, existsSync(causes)]).toEqual([1, false]);
+  accept(first.stderr);
+  await sim("--accepted", causes, "--shard", "1/1");
+  expect([(await merge(causes)).code, (await merge(`${causes} of another project`)).code]).toEqual([0, 1]);
+});
+
+test("an accepted cause does not become a known failure", async () => {
+  const { causes, out, sim } = excusing();
+  accept((await sim("--accepted", causes)).stderr);
+  expect((await sim("--accepted", causes, "--known", `${out}-known`)).code).toBe(0);
+  expect(readdirSync(`${out}-known`)).toEqual([]);
+});
+
+test("--accepted refuses a directory that the command writes, and a file", async () => {
+  const { causes, out, sim } = excusing();
+  writeFileSync(causes, "");
+  const refusals = [
+    [[out], "is also the directory of --out"],
+    [[join(out, "new-causes")], "gets the new causes of this command"],
+    [[`${out}-known`, "--known", `${out}-known`], "is also the directory of --known"],
+    [[causes], "is a file"],
+    [[causes, "--excuse", causes], "cannot be used with"],
+  ] as const;
+  for (const [flags, text] of refusals) {
+    expect(await sim("--accepted", ...flags)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
+  }
 });

@@ -1,17 +1,15 @@
 /*
- * The files through which a drill takes part in a campaign: the causes of `--excuse`, and the result of a shard.
+ * The files through which a drill takes part in a campaign: the excused causes, and the result of a shard.
  */
 import { rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { commitOf } from "../../../reports/cli/commit.ts";
 import type { Shard } from "../../../reports/cli/shard.ts";
-import { UsageError } from "../../../reports/exit-code.ts";
 import type { JudgedCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import { blobVersion, writeBlob } from "../../../reports/files/blob.ts";
 import { tellCi } from "../../../reports/files/ci.ts";
 import { KnownCauses } from "../../../reports/files/known-causes.ts";
 import type { KnownFailures } from "../../../reports/files/known-failures.ts";
-import { isSameFile } from "../../../reports/files/output.ts";
 import { toolVersion } from "../../../reports/files/run-directory.ts";
 
 export interface CampaignParts {
@@ -28,10 +26,7 @@ export class CampaignFiles {
   constructor({ known, shard }: CampaignParts, out: string) {
     this.#parts = { known, shard };
     this.#out = out;
-    if (known !== undefined && isSameFile(known.directoryOf("."), out)) {
-      throw new UsageError(`${known.flag} ${out} is also the directory of --out: give another one`);
-    }
-    this.excused = known && new KnownCauses(known);
+    this.excused = known && new KnownCauses(known, out);
     // An interrupted shard writes no new file. The file of an earlier campaign would then be merged as its result.
     if (shard !== undefined) rmSync(this.#fileOf(shard), { force: true });
   }
@@ -58,6 +53,7 @@ export class CampaignFiles {
   finish(campaign: JudgedCampaign): void {
     if (this.#parts.shard !== undefined) return;
     this.#parts.known?.settle();
+    for (const line of this.excused?.settleProposals() ?? []) process.stderr.write(`${line}\n`);
     tellCi(this.#out, campaign);
   }
 

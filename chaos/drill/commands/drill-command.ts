@@ -72,6 +72,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--from"))
     .addOption(flag("--search-s", "the findings are grouped by cause"))
     .addOption(flag("--excuse", "a new cause fails it, and is added"))
+    .addOption(flag("--accepted").conflicts("known"))
     .addOption(new Option("--known <dir>", "with --search-s: the earlier name of --excuse").conflicts("excuse"))
     .addOption(flag("--shrink-s", `with --search-s, for all new causes (default: ${shrinkSDefault})`))
     .addOption(flag("--no-shrink"))
@@ -108,7 +109,7 @@ Search:
   rare situation. chaos/drill/search/README.md lists them.
 
 Examples:
-  faultline drill --search-s 600 --target etcd --excuse known-causes
+  faultline drill --search-s 600 --target etcd --accepted known-causes
   faultline drill leader-killed --target etcd --seed 7
   faultline drill leader-killed paused-leader --seeds 10
   faultline drill --seeds 100 --jobs 2 --shard 1/4

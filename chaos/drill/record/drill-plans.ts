@@ -2,7 +2,7 @@
  * Runs plans on real processes. Each gets a run directory and a verdict from the same checks as in the simulator.
  */
 
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
 import { Progress } from "../../../reports/cli/command.ts";
@@ -11,6 +11,7 @@ import { exitCodes } from "../../../reports/exit-code.ts";
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
+import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { lackingResult, runCompleteCheck } from "../../../scenarios/check/verdict.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
@@ -128,7 +129,7 @@ export async function drillOne(
   const { target, machine, out, signal } = options;
   const name = fileNameOf(`${plan.scenario}-${plan.seed}-${target.shortName ?? target.name}${networkSuffix(machine)}`);
   const { directory, history } = writing(out, () => {
-    const made = RunDirectory.create(pathBesideFailures(join(out, name)), plan);
+    const made = RunDirectory.create(pathBesideFailures(join(out, name), target.name), plan);
     return { directory: made, history: made.openHistory() };
   });
   const failing = new AbortController();
@@ -189,19 +190,6 @@ async function explained(run: RunResult, directory: string | undefined): Promise
   const { history, ...rest } = run;
   // The thread returns copies of the checks, but a finding refers to its violation by identity.
   return { ...(await callWithHistory<Explain>("page-worker", [history, rest, directory])), checks: run.checks };
-}
-
-/**
- * Returns the first of `path`, `path-2`, … that is free or holds a run that passed. A drill need not fail again, so a
- * failed or unfinished run is never overwritten.
- */
-function pathBesideFailures(path: string): string {
-  for (let number = 1; ; number++) {
-    const candidate = number === 1 ? path : `${path}-${number}`;
-    if (!existsSync(join(candidate, "history.jsonl"))) return candidate;
-    const verdict = join(candidate, "verdict.json");
-    if (existsSync(verdict) && /^ {2}"verdict": "holds"/m.test(readFileSync(verdict, "utf8"))) return candidate;
-  }
 }
 
 /** Runs the plan. If the cluster does not start, the result has no history and says why. */

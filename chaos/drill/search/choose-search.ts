@@ -21,6 +21,7 @@ import { chooseScenarios } from "./choose-scenarios.ts";
 export interface SearchFlags {
   readonly searchS?: number;
   readonly excuse?: string;
+  readonly accepted?: string;
   /** The earlier name of `excuse`. */
   readonly known?: string;
   readonly seeds?: unknown;

@@ -9,6 +9,7 @@ import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../../reports/explain/verdict.ts";
 import { fileNameOf, RunDirectory } from "../../../reports/files/run-directory.ts";
+import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
@@ -84,7 +85,8 @@ async function openRun(job: Job, terminal: Terminal, signal: AbortSignal): Promi
   const random = seededRandom(String(seed));
   const complete = loadPlan(runbook, { seed, random });
   const plan = { ...complete, clients: complete.clients.map((client) => ({ ...client, calls: [] })) };
-  const report = RunDirectory.create(join(job.out, fileNameOf(`${plan.scenario}-${seed}-${target.name}`)), plan);
+  const path = join(job.out, fileNameOf(`${plan.scenario}-${seed}-${target.name}`));
+  const report = RunDirectory.create(pathBesideFailures(path, target.name), plan);
   // The steps of the runbook give the flags.
   const tested = await target.tested();
   const run = await RunbookRun.open({

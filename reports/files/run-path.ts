@@ -1,0 +1,75 @@
+/*
+ * Chooses the directory of a run. Runs of different targets never share one, and a run that passes never replaces the
+ * files of a failed one.
+ */
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import type { RunResult } from "../../scenarios/run.ts";
+import { isRecord } from "../../scenarios/shape.ts";
+import { writingTo } from "./output.ts";
+import { fileNameOf } from "./run-directory.ts";
+
+type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target">;
+
+/** The name of the directory of a simulated run. It names the target, unless that is Faultline's own core. */
+export const runNameOf = (run: NamedRun): string =>
+  run.target === "faultline" ? nameWithoutTarget(run) : `${nameWithoutTarget(run)}-${targetWordOf(run.target)}`;
+
+/** Earlier releases gave this name to the runs of all targets. */
+export const nameWithoutTarget = ({ scenario, seed, known, varied }: NamedRun): string =>
+  fileNameOf(known === undefined ? `${scenario}-${seed}${varied ? "-varied" : ""}` : `known-${known}`);
+
+const targetLengthMax = 40;
+
+/** The path of a checkout can be long, and two paths can give one file name. So it is cut, and gets a hash. */
+function targetWordOf(target: string): string {
+  if (/^etcd@\d[\w.,-]*$/.test(target) && target.length <= targetLengthMax) return fileNameOf(target);
+  const hash = createHash("sha256").update(target).digest("hex").slice(0, 6);
+  return `${fileNameOf(target.replace(/@.*\/(?=.)/, "@")).slice(0, targetLengthMax)}-${hash}`;
+}
+
+/**
+ * For real processes: the first of `path`, `path-2`, … that is free, or has a passed run of this target. Such a run need
+ * not fail again, so a failed or unfinished one is never replaced.
+ */
+export function pathBesideFailures(path: string, target: string): string {
+  for (let number = 1; ; number++) {
+    const candidate = number === 1 ? path : `${path}-${number}`;
+    if (!existsSync(join(candidate, "history.jsonl"))) return candidate;
+    const earlier = earlierRunIn(candidate);
+    if (earlier?.verdict === "holds" && earlier.target === target) return candidate;
+  }
+}
+
+/**
+ * For a simulated run, whose name scripts rely on: moves an earlier failure to the first free one of `path-failed`,
+ * `path-failed-2`, …, unless the same target fails again.
+ *
+ * @returns the new path of the earlier run; undefined if the run may replace what is there
+ */
+export function moveFailureAside(path: string, run: Pick<RunResult, "verdict" | "target">): string | undefined {
+  const earlier = earlierRunIn(path);
+  if (earlier === undefined || earlier.verdict === "holds") return undefined;
+  if (earlier.target === run.target && (run.verdict === "violated" || run.verdict === earlier.verdict))
+    return undefined;
+  for (let number = 1; ; number++) {
+    const aside = number === 1 ? `${path}-failed` : `${path}-failed-${number}`;
+    if (existsSync(aside)) continue;
+    writingTo(aside, () => renameSync(path, aside));
+    return aside;
+  }
+}
+
+/** A damaged verdict.json counts as the failure of an unknown target, so its directory is kept. */
+function earlierRunIn(path: string): { readonly verdict?: unknown; readonly target?: unknown } | undefined {
+  const file = join(path, "verdict.json");
+  if (!existsSync(file)) return undefined;
+  try {
+    const stored: unknown = JSON.parse(readFileSync(file, "utf8"));
+    return isRecord(stored) ? stored : {};
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
