@@ -10,12 +10,17 @@ export function virtualClock() {
     timers.push({ atMs: timeMs + delayMs, work });
     timers.sort((a, b) => a.atMs - b.atMs);
   };
+  /** Fires the next timer. Returns false if none is left. */
+  const step = (): boolean => {
+    const timer = timers.shift();
+    if (timer === undefined) return false;
+    timeMs = timer.atMs;
+    timer.work();
+    return true;
+  };
   /** Returns when no timer is left. */
   const run = (): void => {
-    for (let timer = timers.shift(); timer !== undefined; timer = timers.shift()) {
-      timeMs = timer.atMs;
-      timer.work();
-    }
+    while (step());
   };
-  return { nowMs: () => timeMs, later, run };
+  return { nowMs: () => timeMs, later, step, run };
 }

@@ -1,0 +1,139 @@
+/*
+ * Prepares a subject, and gives the command lines that test it in each way.
+ */
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { buildSync } from "esbuild";
+import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
+import { readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
+import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
+import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
+import { programs } from "../chaos/run/programs.ts";
+import { builtProgram } from "../kit/build.ts";
+import type { StoreSubject, Subject } from "./subjects.ts";
+
+/** The arguments of Node. */
+export interface Commands {
+  readonly alone: readonly string[];
+  /** `faultline run` has seeds instead of a search, and no shards. */
+  readonly search: (length: "short" | "endless") => readonly string[];
+  readonly hasShards: boolean;
+  readonly excused: readonly string[];
+  /** Standard output or error has this when the first run has ended. */
+  readonly afterFirstRun: RegExp;
+}
+
+/** @param folder the working directory of the commands */
+export async function withCommands<Result>(
+  subject: Subject,
+  folder: string,
+  use: (commands: Commands) => Promise<Result>,
+): Promise<Result> {
+  mkdirSync(join(folder, "excused", "other"), { recursive: true });
+  const cause = { format: "faultline-cause", version: 2, cause: "leases: lease-expired-early" };
+  writeFileSync(join(folder, "excused", "other", "cause.json"), JSON.stringify(cause));
+  switch (subject.kind) {
+    case "store":
+      return use(commandsOfStore(subject, folder));
+    case "core": {
+      const { changes = [], scenario } = subject;
+      const [bug] = readBugs();
+      if (bug === undefined || changes.length === 0) return use(commandsOfSim([builtProgram, "sim"], folder, scenario));
+      const planted = { ...bug, change: { ...bug.change, replacements: changes } };
+      return PlantedCopy.using(planted, "sim/commands/sim-command.ts", ({ main }) =>
+        use(commandsOfSim([main], folder, scenario)),
+      );
+    }
+    case "etcd": {
+      const target = `etcd@${checkOutEtcd(subject.changes, folder)}`;
+      await buildsOfTarget(target);
+      return use(commandsOfSim([builtProgram, "sim", "--target", target], folder));
+    }
+    case "program": {
+      for (const [name, text] of Object.entries(programs)) writeFileSync(join(folder, name), text);
+      const run = (...more: string[]) => [
+        builtProgram,
+        "run",
+        ...subject.options,
+        "--wait-s",
+        "200",
+        "--shrink-s",
+        "0",
+        ...more,
+        "--",
+        ...subject.command,
+      ];
+      return use({
+        alone: run("--seed", "1"),
+        search: (length) => run("--seeds", length === "short" ? "2" : "1000"),
+        hasShards: false,
+        excused: run("--seed", "1", "--ignore", "endless-retry"),
+        afterFirstRun: /^(?:holds|unknown|violated) /m,
+      });
+    }
+  }
+}
+
+function writeScenario(folder: string, fields: string): string[] {
+  const text = `import { at, workload } from "faultline";\nexport default { name: "outage", ${fields} };`;
+  writeFileSync(join(folder, "outage.ts"), text);
+  return ["--from", "outage.ts"];
+}
+
+function commandsOf(start: readonly string[], afterFirstRun: RegExp): Commands {
+  const common = [...start, "--jobs", "1", "--shrink-s", "0"];
+  const alone = [...common, "--seed", "1"];
+  return {
+    alone,
+    search: (length) => [...alone, "--search-s", length === "short" ? "1" : "600"],
+    hasShards: true,
+    excused: [...alone, "--accepted", "excused"],
+    afterFirstRun,
+  };
+}
+
+function commandsOfStore(subject: StoreSubject, folder: string): Commands {
+  const server = join(folder, "server.mjs");
+  const entryPoints = [join(import.meta.dirname, "store-server.ts")];
+  buildSync({ entryPoints, outfile: server, bundle: true, platform: "node", format: "esm" });
+  const lines = [
+    `import { storeOf } from ${JSON.stringify(join(import.meta.dirname, "store-file.ts"))};`,
+    `export default storeOf(${JSON.stringify(subject)}, ${JSON.stringify(server)});`,
+  ];
+  writeFileSync(join(folder, "store.ts"), lines.join("\n"));
+  const faults = 'at(500).pause("n1"), at(800).resume("n1"), at(1500).powerLoss("n1"), at(1800).restart("n1")';
+  const from = writeScenario(
+    folder,
+    `cluster: { voters: 1 }, faults: [${faults}], durationMs: 3500, awaitsRestarts: true`,
+  );
+  return commandsOf([builtProgram, "drill", "--target", "./store.ts", ...from], /^ +\d+ s {2}\w+ /m);
+}
+
+function commandsOfSim(start: readonly string[], folder: string, fields = ""): Commands {
+  const defaults = 'durationMs: 2000, faults: [at(500).kill("leader"), at(1000).restart("all")]';
+  const from = writeScenario(folder, `...{ ${defaults} }, ${fields}`);
+  return commandsOf([...start, ...from, "--json"], /"verdict"|\d+ runs, /);
+}
+
+/** Returns a checkout of the module `server` of etcd 3.7.5 with these changes. */
+function checkOutEtcd(changes: readonly Replacement[], folder: string): string {
+  const module = "go.etcd.io/etcd/server/v3@v3.7.5";
+  const { Dir } = JSON.parse(
+    execFileSync("go", ["mod", "download", "-json", module], { cwd: folder, encoding: "utf8" }),
+  );
+  const server = join(folder, "etcd", "server");
+  cpSync(Dir, server, { recursive: true });
+  execFileSync("chmod", ["-R", "u+w", server]);
+  const edit = (path: string, change: (text: string) => string): void => {
+    const text = readFileSync(join(server, path), "utf8");
+    if (change(text) === text) throw new Error(`the change does not fit ${path} of ${module}`);
+    writeFileSync(join(server, path), change(text));
+  };
+  // The other modules of the repository come from their releases.
+  edit("go.mod", (text) => text.replace(/^.*=> \.\.?\/.*$/gm, ""));
+  for (const { path, find, replacement } of changes) edit(path, (text) => text.replace(find, replacement));
+  mkdirSync(join(folder, "etcd", "api", "version"), { recursive: true });
+  writeFileSync(join(folder, "etcd", "api", "version", "version.go"), 'package version\nvar Version = "3.7.5"\n');
+  return join(folder, "etcd");
+}

@@ -1,0 +1,89 @@
+/*
+ * A store of one node and its client, each with flaws that can be switched on. It has no I/O of its own, so the same code
+ * runs in virtual time (virtual-drill.ts) and in real processes (store-file.ts, store-server.ts).
+ */
+
+/** Most flaws begin after a restart, so that the trial without faults does not find them. */
+export type Flaw =
+  | "keepsNoLog"
+  | "neverSyncs"
+  | "logIsElsewhere"
+  | "dropsWrites"
+  | "refusesWrites"
+  | "inventsValues"
+  | "ignoresExpectedValue"
+  | "readsFirstValues"
+  | "clientNeverWrites"
+  | "clientNeverReads"
+  | "clientCaches"
+  | "clientWaitsForRestart";
+
+export type Entry = readonly [key: string, value: string];
+
+export interface Log {
+  /** What the log had when the node started. */
+  readonly entries: readonly Entry[];
+  append(entry: Entry): void;
+  sync(): void;
+}
+
+/** With `value` a write; with `expected` too a compare-and-set, for which "" stands for a missing key. */
+export interface Call {
+  readonly key: string;
+  readonly value?: string;
+  readonly expected?: string;
+}
+
+export type Answer = string | boolean | null;
+
+const staleReadsMax = 12;
+
+/** Returns the function that answers the calls of one incarnation of the node. It throws to refuse a call. */
+export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean): (call: Call) => Answer {
+  const has = (flaw: Flaw): boolean => isRestart && flaws.includes(flaw);
+  const values = new Map(log.entries);
+  const firstValues = new Map(log.entries.toReversed());
+  let staleReads = has("readsFirstValues") ? staleReadsMax : 0;
+  return ({ key, value, expected }) => {
+    if (value === undefined) {
+      const found = (staleReads-- > 0 ? firstValues : values).get(key) ?? null;
+      return found !== null && has("inventsValues") ? `${found}?` : found;
+    }
+    if (has("refusesWrites")) throw new Error("the store is read-only");
+    if (expected !== undefined && expected !== (values.get(key) ?? "") && !has("ignoresExpectedValue")) return false;
+    if (has("dropsWrites")) return true;
+    if (!flaws.includes("keepsNoLog")) log.append([key, value]);
+    if (!flaws.includes("neverSyncs")) log.sync();
+    values.set(key, value);
+    return true;
+  };
+}
+
+export interface Connection {
+  /** Rejects with the code ECONNREFUSED if the node is down. */
+  send(call: Call): Promise<Answer>;
+  pause(): Promise<void>;
+}
+
+/** A call waits at most this many pauses for the node. */
+const attemptsMax = 20;
+
+/** Returns the function through which all clients of one run call the node. */
+export function clientOf(flaws: readonly Flaw[]): (connection: Connection, call: Call) => Promise<Answer> {
+  const cache = startNode([], { entries: [], append: () => undefined, sync: () => undefined }, false);
+  return async (connection, call) => {
+    const isRead = call.value === undefined;
+    if (flaws.includes("clientCaches")) return cache(call);
+    if (flaws.includes("clientNeverWrites") && !isRead) return connection.send({ key: call.key }).then(() => true);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const answer = await connection.send(call);
+        return isRead && flaws.includes("clientNeverReads") ? null : answer;
+      } catch (error) {
+        const isDown = error instanceof Error && "code" in error && error.code === "ECONNREFUSED";
+        if (!isDown || !flaws.includes("clientWaitsForRestart") || attempt === attemptsMax) throw error;
+        await connection.pause();
+      }
+    }
+  };
+}

@@ -1,0 +1,11 @@
+/*
+ * What the store file of a subject says about it.
+ */
+import type { StoreFacts } from "../../chaos/drill/targets/store/host/load.ts";
+import type { StoreSubject } from "./subjects.ts";
+
+export const factsOfSubject = ({
+  promises = ["linearizable-writes", "linearizable-reads", "durable"],
+  calls = ["read", "write", "compareAndSet"],
+  exceptFaults = [],
+}: StoreSubject): StoreFacts => ({ nodes: 1, ports: ["client"], failoverMs: 300, promises, exceptFaults, has: calls });

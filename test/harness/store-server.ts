@@ -1,0 +1,33 @@
+/*
+ * The node of flawed-store.ts as a process: `node server.mjs HOST PORT DIRECTORY FLAW…`.
+ */
+import { appendFileSync, existsSync, fsyncSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { json } from "node:stream/consumers";
+import { type Call, type Entry, type Flaw, type Log, startNode } from "./flawed-store.ts";
+
+const [host, port, directory = "", ...words] = process.argv.slice(2);
+const flaws = words as Flaw[];
+/** No fault reaches this folder. */
+const elsewhere = join(import.meta.dirname, "elsewhere", directory);
+const isRestart = existsSync(elsewhere);
+mkdirSync(elsewhere, { recursive: true });
+
+function openLog(folder: string): Log {
+  const path = join(folder, "log");
+  const file = openSync(path, "a");
+  fsyncSync(openSync(folder, "r"));
+  // A power loss can leave a part of the last entry.
+  const entries = [...readFileSync(path, "utf8").matchAll(/<(\w+) (\w+)>/g)].map(
+    ([, key = "", value = ""]): Entry => [key, value],
+  );
+  return { entries, append: ([key, value]) => appendFileSync(file, `<${key} ${value}>`), sync: () => fsyncSync(file) };
+}
+
+const answer = startNode(flaws, openLog(flaws.includes("logIsElsewhere") ? elsewhere : directory), isRestart);
+createServer((request, response) => {
+  json(request)
+    .then((call) => response.end(JSON.stringify(answer(call as Call))))
+    .catch(({ message }: Error) => response.writeHead(500).end(JSON.stringify(message)));
+}).listen(Number(port), host);

@@ -1,0 +1,129 @@
+/*
+ * The stores of both tables in virtual time, through the same checks, causes, shards and verdicts as a drill.
+ */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { fitPlan } from "../../chaos/drill/commands/fit-plan.ts";
+import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
+import { planOnStore } from "../../chaos/drill/targets/store/store-plan.ts";
+import { storeScenario } from "../../chaos/drill/targets/store/store-scenario.ts";
+import { type CampaignRuns, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
+import { blobVersion, mergeBlobs, readBlob, writeBlob } from "../../reports/files/blob.ts";
+import { KnownCauses } from "../../reports/files/known-causes.ts";
+import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
+import { junitOfCampaign } from "../../reports/page/junit.ts";
+import { scenario } from "../../scenarios/authoring/define-scenario.ts";
+import { findingsOf, focusedOn } from "../../scenarios/findings/causes.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { profiles } from "../../scenarios/plan/profile.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { factsOfSubject } from "./store-facts.ts";
+import { brokenRows, correctRows, type StoreSubject } from "./subjects.ts";
+import { drillInVirtualTime } from "./virtual-drill.ts";
+
+const outage = scenario({
+  name: "outage",
+  cluster: { voters: 1 },
+  faults: [at(500).pause("n1"), at(800).resume("n1"), at(1_500).powerLoss("n1"), at(1_800).restart("n1")],
+  durationMs: 3_500,
+});
+
+function drill(subject: StoreSubject, plan: Plan): Promise<RunResult> {
+  const facts = factsOfSubject(subject);
+  const fitted = fitPlan(plan, { name: "flawed", fit: (given) => planOnStore(given, facts) });
+  if ("problem" in fitted) throw new Error(fitted.problem);
+  return drillInVirtualTime(fitted, facts, subject.flaws ?? []);
+}
+
+const alone = (subject: StoreSubject): Promise<RunResult> => drill(subject, generateDrill(outage, 1));
+
+/** The first runs of the store's own search. */
+function search(subject: StoreSubject): Promise<RunResult[]> {
+  const profile = { ...profiles.real, abilities: new Set(["processes", "powerLoss"] as const) };
+  const searched = storeScenario(factsOfSubject(subject));
+  return Promise.all([1, 2].map((seed) => drill(subject, generateDrill(searched, seed, profile))));
+}
+
+const campaignOf = (runs: readonly RunResult[], more: Omit<CampaignRuns, "runs"> = {}) =>
+  judgeCampaign({ ...more, runs: runs.map((run) => ({ summary: summaryOf(run), directory: undefined })) });
+
+function merged(runs: readonly RunResult[]) {
+  const folder = temporaryFolder();
+  const blobs = runs.map((run, position) => {
+    const path = join(folder, `${position}.json`);
+    const shard = { index: position + 1, count: runs.length };
+    const origin = { format: "faultline-shard", version: blobVersion, tool: "", commit: "", config: "" } as const;
+    writeBlob(path, { ...origin, shard, runs: [summaryOf(run)], isSearch: true });
+    return { path, blob: readBlob(path) };
+  });
+  return judgeCampaign(mergeBlobs(blobs));
+}
+
+const stale = await alone({ kind: "store", flaws: ["readsFirstValues"] });
+
+/** Excuses the causes of a store that has only stale reads after a restart. */
+function besideExcuse(run: RunResult) {
+  const [directory, out] = [temporaryFolder(), temporaryFolder()];
+  const open = (): KnownCauses => new KnownCauses(new KnownFailures(directory), out);
+  for (const finding of findingsOf(stale)) open().offer(finding, stale.plan);
+  const known = open();
+  return campaignOf([
+    focusedOn(
+      run,
+      () => 0,
+      (finding) => known.nameOf(finding),
+    ) ?? run,
+  ]);
+}
+
+async function campaignsOf(subject: StoreSubject, excused: StoreSubject) {
+  const [run, runs] = [await alone(subject), await search(subject)];
+  return {
+    ended: {
+      alone: campaignOf([run]),
+      "in a search": campaignOf(runs, { isSearch: true }),
+      "in shards with a merge": merged(runs),
+      "beside an excuse for something else": besideExcuse(subject === excused ? run : await alone(excused)),
+    },
+    interrupted: campaignOf(runs.slice(0, 1), { isSearch: true, wasInterrupted: true }),
+  };
+}
+
+test("the excuse of these tests excuses its own bug", () => {
+  expect([stale.verdict, besideExcuse(stale).judgement.verdict]).toEqual(["violated", "holds"]);
+});
+
+describe("a broken store never holds", () => {
+  test.each(brokenRows.filter((row) => row.kind === "store"))("if it $name", async (row) => {
+    const { ended, interrupted } = await campaignsOf(row, {
+      ...row,
+      flaws: [...(row.flaws ?? []), "readsFirstValues"],
+    });
+    for (const [mode, campaign] of Object.entries(ended)) {
+      expect.soft(campaign.judgement.verdict, mode).not.toBe("holds");
+      expect
+        .soft(
+          junitOfCampaign(campaign)
+            .match(/<(?:failure|error) [^<]*/g)
+            ?.join(),
+          mode,
+        )
+        .toMatch(row.shows);
+    }
+    expect(interrupted.judgement.verdict).not.toBe("holds");
+  });
+});
+
+describe("a correct store holds, unless the command is interrupted,", () => {
+  test.each(correctRows.filter((row) => row.kind === "store"))("if it $name", async (row) => {
+    const { ended, interrupted } = await campaignsOf(row, row);
+    for (const [mode, { judgement }] of Object.entries(ended)) {
+      const objections = judgement.failed.flatMap(({ checks }) => checks.filter(({ verdict }) => verdict !== "holds"));
+      expect.soft([judgement.verdict, ...objections], mode).toEqual(["holds"]);
+    }
+    expect(interrupted.judgement.verdict).toBe("unknown");
+  });
+});

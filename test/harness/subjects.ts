@@ -1,0 +1,181 @@
+/*
+ * The subjects with which the harness is tested as a whole. No broken one may hold, and no correct one may be violated.
+ * A new target or check joins these tests by one row.
+ */
+import type { Store } from "../../chaos/drill/targets/store/store.ts";
+import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
+import type { Flaw } from "./flawed-store.ts";
+
+/** A store file for flawed-store.ts. */
+export interface StoreSubject extends Pick<Store, "exceptFaults"> {
+  readonly kind: "store";
+  readonly flaws?: readonly Flaw[];
+  /** Default: all. */
+  readonly promises?: Store["promises"];
+  readonly calls?: readonly ("read" | "write" | "compareAndSet")[];
+}
+
+export type Subject =
+  | StoreSubject
+  /** A scenario file with these fields, on Faultline's core in a checkout with these changes. */
+  | { readonly kind: "core"; readonly scenario?: string; readonly changes?: readonly Replacement[] }
+  /** A checkout of etcd in the simulator. The paths begin in its module `server`. */
+  | { readonly kind: "etcd"; readonly changes: readonly Replacement[] }
+  /** The arguments of `faultline run`, in a folder with the programs of ../chaos/run/programs.ts. */
+  | { readonly kind: "program"; readonly options: readonly string[]; readonly command: readonly string[] };
+
+export type Row = Subject & { readonly name: string };
+
+/** `shows` matches the reason that the reports give, so that no row passes by a mistake in its set-up. */
+export type BrokenRow = Row & { readonly shows: RegExp };
+
+const node = process.execPath;
+const onlyWrites = { promises: ["linearizable-writes"], calls: ["read", "write"] } as const;
+const put = "workload: workload({ operations: { put: 1, get: 1 } })";
+const noFaults = ["--members", "1", "--faults", "none"];
+const service = ["--members", "1", "--server", "--faults", "none", "--faults-s", "1", "--recover-s", "1"];
+
+export const brokenRows: readonly BrokenRow[] = [
+  { kind: "store", name: "keeps nothing on its disk", flaws: ["keepsNoLog"], shows: /lost|no member wrote/ },
+  { kind: "store", name: "never syncs", flaws: ["neverSyncs"], shows: /lost/ },
+  {
+    kind: "store",
+    name: "never syncs a log that lies outside its directory",
+    flaws: ["neverSyncs", "logIsElsewhere"],
+    shows: /no member wrote to its directory/,
+  },
+  { kind: "store", name: "acknowledges writes and drops them", flaws: ["dropsWrites"], shows: /lost/ },
+  { kind: "store", name: "refuses writes after a restart", flaws: ["refusesWrites"], shows: /no-progress|no progress/ },
+  {
+    kind: "store",
+    name: "invents values, and promises no linearizable reads",
+    flaws: ["inventsValues"],
+    promises: ["linearizable-writes"],
+    shows: /no earlier call can have written/,
+  },
+  {
+    kind: "store",
+    name: "ignores the expected value of a compare-and-set",
+    flaws: ["ignoresExpectedValue"],
+    shows: /linearizable/,
+  },
+  { kind: "store", name: "has a write that does nothing", flaws: ["clientNeverWrites"], ...onlyWrites, shows: /read/ },
+  { kind: "store", name: "has a read that finds nothing", flaws: ["clientNeverReads"], ...onlyWrites, shows: /read/ },
+  { kind: "store", name: "answers from its client's cache", flaws: ["clientCaches"], shows: /no member (?:ran|wrote)/ },
+  {
+    kind: "store",
+    name: "promises an order that none of its calls can show",
+    promises: ["linearizable-writes"],
+    calls: ["write"],
+    shows: /compare-?and-?set/i,
+  },
+  {
+    kind: "core",
+    name: "counts the keys of a range twice",
+    changes: [
+      {
+        path: "core/mvcc/range.ts",
+        find: "count: number): RangeAnswer {",
+        replacement: "count: number): RangeAnswer { count *= 2;",
+      },
+    ],
+    shows: /wrong-answer/,
+  },
+  {
+    kind: "core",
+    name: "sends no event of a put",
+    changes: [
+      {
+        path: "core/watch/watcher.ts",
+        find: "this.wantsPuts = !request.noPut;",
+        replacement: "this.wantsPuts = false;",
+      },
+    ],
+    shows: /watch-/,
+  },
+  {
+    kind: "core",
+    name: "is asked for the check of leases, and grants none",
+    scenario: `${put}, checks: ["linearizable", "leases"]`,
+    shows: /no lease was granted/,
+  },
+  {
+    kind: "core",
+    name: "has only a fault that the simulator cannot make",
+    scenario: 'faults: [at(100).stall("n1", { byMs: 4, restMs: 100 })]',
+    shows: /all 1 faults of the plan were skipped/,
+  },
+  {
+    kind: "etcd",
+    name: "acknowledges each put with the next revision",
+    changes: [
+      {
+        path: "etcdserver/api/v3rpc/key.go",
+        find: "resp, err := s.kv.Put(ctx, r)",
+        replacement: "resp, err := s.kv.Put(ctx, r)\n\tif err == nil {\n\t\tresp.Header.Revision++\n\t}",
+      },
+    ],
+    shows: /linearizable/,
+  },
+  {
+    kind: "program",
+    name: "never calls the store",
+    options: noFaults,
+    command: ["true"],
+    shows: /no call|without a call/,
+  },
+  {
+    kind: "program",
+    name: "loses an update",
+    options: [...noFaults, "--instances", "2", "--then", `'${node}' expect-two.mjs`],
+    command: [node, "lose.mjs", "{dir}", "{instance}"],
+    shows: /the counter is 1/,
+  },
+  {
+    kind: "program",
+    name: "forgets its registration",
+    options: [...service, "--checks", "leased-key-lost"],
+    command: [node, "register.mjs"],
+    shows: /leased-key-lost: instance 1 lost/,
+  },
+  {
+    kind: "program",
+    name: "is asked for a rule about watches, and has none",
+    options: [...noFaults, "--checks", "watch-skips-changes"],
+    command: [node, "once.mjs"],
+    shows: /watch-skips-changes/,
+  },
+];
+
+export const correctRows: readonly Row[] = [
+  { kind: "store", name: "keeps all its promises" },
+  { kind: "store", name: "writes only by compare-and-set", calls: ["read", "compareAndSet"] },
+  { kind: "store", name: "has no read", promises: ["linearizable-writes"], calls: ["write", "compareAndSet"] },
+  {
+    kind: "store",
+    name: "has stale reads, and does not promise others",
+    flaws: ["readsFirstValues"],
+    promises: ["linearizable-writes", "durable"],
+  },
+  {
+    kind: "store",
+    name: "is a cache that need not survive a kill",
+    flaws: ["keepsNoLog"],
+    promises: ["linearizable-writes", "linearizable-reads"],
+    exceptFaults: ["kill", "slowDisk", "failingDisk"],
+  },
+  {
+    kind: "store",
+    name: "never syncs, and need not survive a power loss",
+    flaws: ["neverSyncs"],
+    exceptFaults: ["powerLoss"],
+  },
+  { kind: "store", name: "has a client that waits for the restart", flaws: ["clientWaitsForRestart"] },
+  { kind: "core", name: "is a sole member without faults", scenario: `${put}, cluster: { voters: 1 }, faults: []` },
+  {
+    kind: "core",
+    name: "is asked for the check of leases, and grants some",
+    scenario: 'workload: workload({ operations: { put: 1, lease: 1 } }), checks: ["leases"]',
+  },
+  { kind: "program", name: "makes a single call", options: noFaults, command: [node, "once.mjs"] },
+];
