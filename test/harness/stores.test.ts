@@ -122,7 +122,7 @@ describe("a correct store holds, unless the command is interrupted,", () => {
     const { ended, interrupted } = await campaignsOf(row, row);
     for (const [mode, { judgement }] of Object.entries(ended)) {
       const objections = judgement.failed.flatMap(({ checks }) => checks.filter(({ verdict }) => verdict !== "holds"));
-      expect.soft([judgement.verdict, ...objections], mode).toEqual(["holds"]);
+      expect.soft([judgement.verdict, ...objections.map(({ detail }) => detail)], mode).toEqual(["holds"]);
     }
     expect(interrupted.judgement.verdict).toBe("unknown");
   });

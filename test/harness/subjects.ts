@@ -33,7 +33,17 @@ const node = process.execPath;
 const onlyWrites = { promises: ["linearizable-writes"], calls: ["read", "write"] } as const;
 const put = "workload: workload({ operations: { put: 1, get: 1 } })";
 const noFaults = ["--members", "1", "--faults", "none"];
-const service = ["--members", "1", "--server", "--faults", "none", "--faults-s", "1", "--recover-s", "1"];
+// A calm run of one second could end before the key is written.
+const service = [
+  ...noFaults,
+  "--server",
+  "--faults-s",
+  "1",
+  "--recover-s",
+  "1",
+  "--ready",
+  "grep -q registered {dir}/instance-1.out",
+];
 
 export const brokenRows: readonly BrokenRow[] = [
   { kind: "store", name: "keeps nothing on its disk", flaws: ["keepsNoLog"], shows: /lost|no member wrote/ },

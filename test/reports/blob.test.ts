@@ -75,7 +75,7 @@ test("the result of a shard is read as it was written, and other files are refus
     expect(readBlob(path)).toEqual(blob);
     writeBlob(path, { ...blob, shard: { index: 1, count: 2_000_000_000 } });
     expect(() => readBlob(path)).toThrow(/shard 1 of 2000000000.*at most 1000000/);
-    writeBlob(path, { ...blob, config: "drill watch-edges on etcd for 10000 ms" });
+    writeBlob(path, { ...blob, version: 1, config: "drill watch-edges on etcd for 10000 ms" });
     expect(readBlob(path).isSearch, "version 1 has no field for a search").toBe(true);
     writeFileSync(path, "{}");
     expect(() => readBlob(path)).toThrow(/not the result of a shard/);

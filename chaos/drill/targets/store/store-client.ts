@@ -22,6 +22,8 @@ import type { StoreProcess } from "./store-process.ts";
 const revision = revisionOf(unreported);
 const header = { clusterId: clusterIdOf(0n), memberId: memberIdOf(0n), revision, raftTerm: termOf(0) };
 const putAnswer = { type: "put", prevKv: undefined } as const;
+/** Stands for the empty value of a client that has seen none, which many stores would take for a missing key. */
+const neverWritten = "none";
 
 /** @param keyOf returns the store's key for a key of the plan */
 export function storeClient(host: StoreProcess, node: number, keyOf: (key: string) => string): PlanClient {
@@ -36,7 +38,7 @@ export function storeClient(host: StoreProcess, node: number, keyOf: (key: strin
     const [key, value] = [keyOf(textOfBytes(put.key)), textOfBytes(put.value)];
     if (request.type !== "txn") return answering(host, host.send("write", node, key, value), () => putAnswer);
     const operand = request.compares[0]?.operand;
-    const expected = operand?.target === "value" ? textOfBytes(operand.value) : undefined;
+    const expected = operand?.target === "value" ? textOfBytes(operand.value) || neverWritten : undefined;
     return answering(host, host.send("compareAndSet", node, key, expected, value), (succeeded) => ({
       type: "txn",
       succeeded,
