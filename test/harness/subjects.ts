@@ -67,7 +67,7 @@ export const brokenRows: readonly BrokenRow[] = [
     kind: "store",
     name: "ignores the expected value of a compare-and-set",
     flaws: ["ignoresExpectedValue"],
-    shows: /linearizable/,
+    shows: /no order of the operations/,
   },
   { kind: "store", name: "has a write that does nothing", flaws: ["clientNeverWrites"], ...onlyWrites, shows: /read/ },
   { kind: "store", name: "has a read that finds nothing", flaws: ["clientNeverReads"], ...onlyWrites, shows: /read/ },
