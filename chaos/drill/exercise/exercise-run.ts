@@ -55,6 +55,8 @@ const attemptsMax = 3;
 /** The newest facts are the most likely to be lost. */
 const factsVerifiedMax = 24;
 const disturbanceGapMs = 600;
+/** A call may take this long, or a quarter of the time that the plan allows for progress if that is longer. */
+const answerMsMin = 5_000;
 
 /** What all stories of one phase share. */
 type Phase = Omit<Stage, "members">;
@@ -252,7 +254,8 @@ export class ExerciseRun {
   #votersOf(random: Random): Stage["members"] {
     const { cluster, plan, onRequest } = this.#options;
     const { certificates, isOwn } = cluster;
-    const options = { certificates, isOwn, gatewayPercent: plan.exercises.gatewayPercent, onRequest };
+    const answerMs = Math.max(answerMsMin, plan.phases.progressBoundMs / 4);
+    const options = { certificates, isOwn, answerMs, gatewayPercent: plan.exercises.gatewayPercent, onRequest };
     const apis = this.#sessions.map((each) => new MemberApi(each, { ...options, random: random.fork(each.name) }));
     return () => {
       const running = cluster.running();

@@ -34,7 +34,7 @@ export interface CallOptions {
   readonly token?: string;
   /** Cancels the call. */
   readonly signal?: AbortSignal;
-  /** Absent: {@link answerMs}. The member learns it too. */
+  /** Absent: that of the API. The member learns it too. */
   readonly timeoutMs?: number;
   /** Never through the gateway. */
   readonly isGrpc?: boolean;
@@ -49,14 +49,14 @@ export interface HttpOptions extends CallOptions {
 export interface ApiOptions {
   readonly certificates: Certificates | undefined;
   readonly gatewayPercent: number;
+  /** Time limit of a call that names none. */
+  readonly answerMs: number;
   /** The member is Faultline's. */
   readonly isOwn: boolean;
   readonly random: Random;
   /** Learns each request: its gRPC path or HTTP route, and its message. */
   readonly onRequest?: ((route: string, message?: Message) => void) | undefined;
 }
-
-export const answerMs = 5_000;
 
 /** The connections to one member, and its token. All stories share them. */
 export class MemberSession {
@@ -120,7 +120,7 @@ export class MemberApi {
     inits: readonly MessageInitShape<In>[],
     given: CallOptions = {},
   ): AsyncGenerator<MessageShape<Out>> {
-    const options = { token: this.session.token, timeoutMs: answerMs, ...given };
+    const options = { token: this.session.token, timeoutMs: this.#options.answerMs, ...given };
     const messages = inits.map((init) => create(method.input, init));
     const path = `/${method.parent.typeName}/${method.name}`;
     for (const message of messages) this.#options.onRequest?.(path, message);
@@ -217,7 +217,7 @@ export class MemberApi {
     options: HttpOptions,
     others: readonly [Protocol, ...Protocol[]],
   ): AsyncGenerator<Piece> {
-    const { token = this.session.token, timeoutMs = answerMs, body = "" } = options;
+    const { token = this.session.token, timeoutMs = this.#options.answerMs, body = "" } = options;
     const { random, isOwn, certificates, onRequest } = this.#options;
     onRequest?.(path.split("?")[0] ?? path);
     const hasOthers = isOwn && certificates === undefined;

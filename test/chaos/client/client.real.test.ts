@@ -1,7 +1,11 @@
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { once } from "node:events";
+import { createServer } from "node:http2";
+import type { AddressInfo } from "node:net";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { EtcdClient, type WatchStream } from "../../../chaos/client/client.ts";
 import { plainRange } from "../../../chaos/client/plain-range.ts";
 import { bytesOfText, leaseIdOf, noLease, textOfBytes, type WatchReply } from "../../../core/index.ts";
+import { streamCalls } from "../../../core/wire/calls.ts";
 import { type Cluster, startCluster } from "../../../index.ts";
 import { watchFrom } from "../../kit/requests.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
@@ -11,6 +15,37 @@ test("a call to a closed port reports that the request was not sent", async () =
   const client = new EtcdClient({ endpoint: "127.0.0.1:1" });
   expect(await client.call({ type: "status" }, { timeoutMs: waitMsMax }).result).toEqual({ type: "connectionRefused" });
   client.close();
+});
+
+test("the client pings no more often than a server allows, whatever interval is requested", async () => {
+  let pings = 0;
+  const server = createServer().listen(0, "127.0.0.1");
+  server.on("session", (session) => session.on("ping", () => pings++));
+  server.on("stream", (stream, headers) => {
+    // The client cancels its watch at the end.
+    stream.on("error", () => undefined);
+    if (headers[":path"] !== streamCalls.watch.path) stream.respond({ "grpc-status": "12" }, { endStream: true });
+  });
+  await once(server, "listening");
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const eager = new EtcdClient({ endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`, keepaliveMs: 50 });
+  // Only a connection with an open call sends pings.
+  const watch = eager.watch({ reply: () => undefined, ended: () => undefined });
+  onTestFinished(() => {
+    watch.close();
+    eager.close();
+    server.close();
+    vi.useRealTimers();
+  });
+  watch.request(watchFrom("eager"));
+  await once(server, "stream");
+  /** The call follows every earlier ping on the connection. */
+  const pingsAfter = async (ms: number): Promise<number> => {
+    vi.advanceTimersByTime(ms);
+    await eager.call({ type: "status" }).result;
+    return pings;
+  };
+  expect([await pingsAfter(9_999), await pingsAfter(1)]).toEqual([0, 1]);
 });
 
 describe.skipIf(whyNoStockEtcd !== undefined)(`against a stock etcd ${whyNoStockEtcd ?? ""}`, () => {
@@ -68,29 +103,6 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`against a stock etcd ${whyNoStock
     expect(alive.type === "reply" && alive.reply.ttlSeconds).toBe(60);
     const unknown = await client.keepAlive(leaseIdOf(78n)).result;
     expect(unknown.type === "reply" && unknown.reply.ttlSeconds).toBe(0);
-  });
-
-  test("the client pings no more often than a server allows, whatever interval is requested", async () => {
-    const eager = new EtcdClient({
-      endpoint: new URL(cluster.member("m1").endpoint).host,
-      keepaliveMs: 50,
-      keepaliveTimeoutMs: 5_000,
-    });
-    let ended: string | undefined;
-    const created = new Promise<void>((resolve) => {
-      const stream = eager.watch({
-        reply: () => resolve(),
-        ended: (reason) => {
-          ended = reason;
-        },
-      });
-      stream.request(watchFrom("eager"));
-    });
-    await created;
-    // At the requested interval of 50 ms, a stock etcd would close the connection within this time.
-    await new Promise((resolve) => setTimeout(resolve, 2_000));
-    expect(ended).toBeUndefined();
-    eager.close();
   });
 
   test("a watch delivers the next reply only after the last one was taken", async () => {

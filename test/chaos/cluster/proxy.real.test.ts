@@ -1,5 +1,4 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, describe, expect, test } from "vitest";
 import { connectionOwner, hasSocketTable } from "../../../chaos/cluster/link/connection-owner.ts";
 import { type LinkFaults, linkName, noLinkFaults } from "../../../chaos/cluster/link/links.ts";
@@ -69,12 +68,16 @@ const startProxy = (links: LinkProxy, port: number): Promise<number> =>
   links.addMember("b", { at: "127.0.0.1", to: { host: "127.0.0.1", port } });
 
 /**
- * Writes and waits until the proxy has read it. On loopback the bytes are readable as soon as the write returns, and the
- * proxy runs in this process, so a few turns of the event loop are enough on any machine.
+ * Returns when the proxy and both ends have read all that was written. On loopback, bytes are readable as soon as their
+ * write returns, and all three run in this process. So a few turns of the event loop are enough on any machine.
  */
+async function passedOn(): Promise<void> {
+  for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
+}
+
 async function write(socket: Socket, text: string): Promise<void> {
   await new Promise<void>((resolve) => socket.write(text, () => resolve()));
-  for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
+  await passedOn();
 }
 
 async function network(): Promise<{
@@ -112,10 +115,10 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     a.socket.write("before");
     await waitUntil(() => a.received.length === 1, "the first echo");
     links.apply(cut("a", "b"));
-    a.socket.write("lost");
+    await write(a.socket, "lost");
     echo.say("still heard");
     await waitUntil(() => a.received.includes("still heard"), "the other way");
-    await pause(50);
+    await passedOn();
     expect(echo.received).toEqual(["before"]);
   });
 
@@ -125,7 +128,7 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     links.apply(cut("b", "a"));
     a.socket.write("request");
     await waitUntil(() => echo.received.includes("request"), "the request");
-    await pause(50);
+    await passedOn();
     expect(a.received).toEqual([]);
   });
 
@@ -168,7 +171,7 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     links.apply({ ...noLinkFaults(), clogged: new Set(["b"]) });
     socket.write("held ");
     echo.say("said ");
-    await pause(100);
+    await passedOn();
     expect(echo.received.join("")).toBe("before ");
     expect(received.join("")).toBe("echo before ");
     links.apply(noLinkFaults());
@@ -183,8 +186,7 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     const a = await dial(port);
     a.socket.setNoDelay(true);
     for (let number = 0; number < 30; number++) {
-      a.socket.write(`${number},`);
-      await pause(1);
+      await write(a.socket, `${number},`);
     }
     await waitUntil(() => echo.received.join("").split(",").length === 31, "all pieces");
     expect(echo.received.join("")).toBe(`${Array.from({ length: 30 }, (_, number) => number).join(",")},`);

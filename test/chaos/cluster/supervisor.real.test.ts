@@ -4,11 +4,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { connectionOwner } from "../../../chaos/cluster/link/connection-owner.ts";
 import { runProgram } from "../../../chaos/cluster/process/run-program.ts";
 import { type ProcessEnd, type ProcessStart, Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
+import { compiledFile } from "../../../chaos/cluster/programs.ts";
 import { shellWord } from "../../../core/text.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { isAlive } from "./is-alive.ts";
@@ -56,7 +56,8 @@ test("a paused process does nothing until it is resumed", async () => {
   const pid = supervisor.pidOf("a");
   await waitUntil(() => readFileSync(`/proc/${pid}/stat`, "utf8").includes(") T "), "the process is stopped");
   const before = ticksOf("a");
-  await pause(100);
+  await supervisor.start(program("b", counter));
+  await waitUntil(() => ticksOf("b") > 5, "ticks of a process that runs");
   expect(ticksOf("a")).toBe(before);
   expect(supervisor.resume("a")).toBe(true);
   await waitUntil(() => ticksOf("a") > before, "ticks after the pause");
@@ -177,19 +178,19 @@ test("close also ends a process that is just starting", async () => {
 test("the processes end when the drill ends with an uncaught error", async () => {
   const logFile = join(directory, "child.log");
   const source = `
-    import { Supervisor } from ${JSON.stringify(new URL("../../../chaos/cluster/process/supervisor.ts", import.meta.url).pathname)};
+    import { Supervisor } from ${JSON.stringify(compiledFile("chaos/cluster/process/supervisor.js"))};
     const supervisor = new Supervisor({ onEnd: () => {} });
     supervisor.start({ name: "a", command: process.execPath, args: ["-e", ${JSON.stringify(counter)}], env: {}, logFile: ${JSON.stringify(logFile)} })
       .then(() => { console.log(supervisor.pidOf("a")); setTimeout(() => { throw new Error("broken"); }, 100); });
   `;
-  const drill = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", source], {
+  const drill = spawn(process.execPath, ["--input-type=module", "-e", source], {
     stdio: ["ignore", "pipe", "ignore"],
   });
   let output = "";
   drill.stdout.on("data", (bytes) => {
     output += bytes;
   });
-  await new Promise((resolve) => drill.once("exit", resolve));
+  await Promise.all([once(drill, "exit"), waitUntil(() => output.endsWith("\n"), "the id of the process")]);
   const pid = Number(output.trim());
   expect(pid).toBeGreaterThan(0);
   await waitUntil(() => !isAlive(pid), "the end of the drill's process");

@@ -124,12 +124,13 @@ describe("on a member", () => {
   const flags = { load: "s", prefix: "/check/", autoCompact: true, autoDefrag: true };
 
   test("check perf prints a verdict and deletes its keys", async () => {
-    const { text } = await said(() => checkPerf(session, flags, { writesPerSecond: 50, clients: 5 }, 1));
+    // No machine reaches this rate.
+    const { code, text } = await said(() => checkPerf(session, flags, { writesPerSecond: 1e9, clients: 5 }, 1));
     expect(text).toMatch(
-      /^Compacting with revision (\d+)\nCompacted with revision \1\nDefragmenting ".*"\nDefragmented ".*"\n(PASS|FAIL): Throughput /,
+      /^Compacting with revision (\d+)\nCompacted with revision \1\nDefragmenting ".*"\nDefragmented ".*"\nFAIL: Throughput too low: /,
     );
     expect(text).not.toContain("too many errors");
-    expect(text).toMatch(/\n(PASS|FAIL)\n$/);
+    expect([code, text]).toEqual([1, expect.stringMatching(/\nFAIL\n$/)]);
     expect(await keysThere()).toEqual([]);
   });
 

@@ -1,14 +1,17 @@
 /*
  * `faultline etcdctl` over TLS: certificate files, flags, and the error for a wrong certificate.
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
+import { Transport } from "../../../chaos/client/transport.ts";
 import { run } from "../../../chaos/ctl/etcdctl.ts";
 import { Authority, type Pair } from "../../kit/certificates.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -94,9 +97,13 @@ describe("a member that requires client certificates", () => {
       [[...flags, "--cert", foreign.certFile, "--key", foreign.keyFile], "the server rejects the client certificate"],
       [["--endpoints", `https://127.0.0.1:${cluster.peerPorts[0]}`], "the server does not speak TLS: use http://"],
     ];
+    const { get } = Transport.prototype;
     for (const [args, cause] of cases) {
-      // On a busy machine the diagnosis can time out.
-      await expect.poll(async () => (await ctl(...args, "get", "a")).stderr).toContain(cause);
+      // The diagnosis would give up after two seconds.
+      vi.spyOn(Transport.prototype, "get").mockImplementation(function (this: Transport, endpoint, path) {
+        return get.call(this, endpoint, path, waitMsMax);
+      });
+      expect((await ctl(...args, "get", "a")).stderr).toContain(cause);
     }
   });
 

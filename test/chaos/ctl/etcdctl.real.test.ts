@@ -174,8 +174,8 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
   });
 
   test("lease keep-alive ends after one renewal, at an unknown lease and at a format that it lacks", async () => {
-    const id = (await ctl("lease", "grant", "600")).stdout.split(" ")[1] ?? "";
-    const keepAlive = (...args: string[]) => ctl("lease", "keep-alive", ...args);
+    const id = (await patient("lease", "grant", "600")).stdout.split(" ")[1] ?? "";
+    const keepAlive = (...args: string[]) => patient("lease", "keep-alive", ...args);
     expect(await keepAlive(id, "--once")).toEqual({
       code: 0,
       stdout: `lease ${id} keepalived with TTL(600)\n`,
@@ -186,7 +186,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`on a stock etcd ${whyNoStockEtcd 
       code: 4,
       stderr: expect.stringContaining("table not supported as output format"),
     });
-    await ctl("lease", "revoke", id);
+    await patient("lease", "revoke", id);
   });
 
   test("a refusal of the server prints its text with exit code 1", async () => {

@@ -1,56 +1,38 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { ownProgram } from "../../../chaos/cluster/own-program.ts";
-import { Supervisor } from "../../../chaos/cluster/process/supervisor.ts";
 import { programTarget } from "../../../chaos/drill/targets/program.ts";
-import { probeMachine } from "../../../chaos/drill/targets/target.ts";
-import { runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import { bugsFolder, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { withPlantedMember } from "../../../sim/commands/planted-member.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
-import { drillPlanOf, etcdTarget, ownTarget } from "./drill-plan.ts";
+import { etcdTarget, leadersOf, ownTarget } from "./drill-plan.ts";
+import { type PatientOptions, patientPlanOf } from "./patient-plan.ts";
+import { drill, now, type Stage, scriptedDrill } from "./scripted-drill.ts";
 
-const files = new Supervisor();
-afterAll(() => files.close());
-
-/** Returns the check `exercises` of a run without faults. Its members accept larger requests than by default. */
-async function exercised(
-  planned: Partial<PlannedExercises>,
-  members = 1,
-  changes: Partial<Plan> = {},
-  target = ownTarget,
-) {
-  const logs = files.temporaryDirectory("faultline-exercises-");
-  const plan = drillPlanOf([], 100, members);
-  const { checks } = await runDrill({
-    plan: {
-      ...plan,
-      members: plan.members.map((member) => ({
-        ...member,
-        config: { requestBytesMax: 2_500_000 },
-        flags: ["--bcrypt-cost=4"],
-      })),
-      ...changes,
-      exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned },
-    },
-    target,
-    ...(await probeMachine(target, "proxy")),
-    random: seededRandom("exercises"),
-    sink: () => undefined,
-    logFileOf: (member) => join(logs, `${member}.log`),
-    signal: new AbortController().signal,
+/** Its members accept larger requests than by default. */
+function planOf(planned: Partial<PlannedExercises>, options: PatientOptions = {}): Plan {
+  const plan = patientPlanOf({
+    ...{ voters: 1, safetyMs: 100, config: { requestBytesMax: 2_500_000 }, flags: ["--bcrypt-cost=4"] },
+    ...options,
   });
-  return checks.find(({ name }) => name === "exercises");
+  return { ...plan, exercises: { during: [], after: [], pauseMs: 10, gatewayPercent: 0, procedures: [], ...planned } };
 }
 
+const random = () => seededRandom("exercises");
+const checkOf = ({ checks }: RunResult) => checks.find(({ name }) => name === "exercises");
+
+/** Returns the check `exercises` of a run without faults. */
+const exercised = async (plan: Plan, target = ownTarget) => checkOf(await drill(plan, target, { random: random() }));
+
 test("a correct member keeps its state through every procedure", async () => {
-  const check = await exercised({ after: ["records", "keys"], procedures: procedureNames });
+  const check = await exercised(planOf({ after: ["records", "keys"], procedures: procedureNames }));
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
@@ -63,28 +45,29 @@ test("exercises act as root in a run whose users have enabled authentication", a
     { op: "put", key: "k", value: "v" },
   ] as const;
   const calls = operations.map((operation, position) => ({ id: position + 1, atMs: 200, operation }));
-  const root = { client: 1, home: 0, timeoutMs: 5_000, failover: true, user: "root", calls };
-  const check = await exercised({ after: ["records", "leases"] }, 1, { clients: [root], watches: [] });
+  const root = { client: 1, home: 0, timeoutMs: waitMsMax, failover: true, user: "root", calls };
+  const check = await exercised({ ...planOf({ after: ["records", "leases"] }), clients: [root], watches: [] });
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
 test("exercises include a learner that was promoted automatically, and now leads", async () => {
-  const config = { promoteLearners: true, strictReconfig: false };
-  const members = drillPlanOf([], 0, 2).members.map((member, slot) =>
-    slot === 1 ? { ...member, config, joins: true as const } : { ...member, config },
-  );
-  const faults = [
-    { atMs: 100, fault: { fault: "addMember", target: "n2", learner: true } },
-    { atMs: 4_000, fault: { fault: "transferLeader", target: "n2" } },
-  ] as const;
-  const phases = { safetyMs: 7_000, progressBoundMs: 15_000, settleMs: 0 };
-  const check = await exercised({ after: ["administration", "administration"] }, 1, { members, faults, phases });
-  expect(check).toMatchObject({ verdict: "holds" });
+  const options = { spares: 1, config: { promoteLearners: true }, safetyMs: waitMsMax };
+  const script = async (stage: Stage): Promise<void> => {
+    await stage.make(now.addLearner("n2"));
+    // A learner refuses linearizable reads.
+    await stage.until(() => stage.cluster.serves(1, waitMsMax), "the promotion");
+    await stage.make(now.transferLeader("n2"));
+    await stage.until(() => leadersOf(stage).includes("n2"), "the leader n2");
+  };
+  const plan = planOf({ after: ["administration", "administration"] }, options);
+  expect(checkOf(await scriptedDrill(plan, ownTarget, script, { random: random() }))).toMatchObject({
+    verdict: "holds",
+  });
 });
 
 test("the metrics of a member are right if the user has enabled API v2", async () => {
-  const members = drillPlanOf([], 0, 1).members.map((member) => ({ ...member, flags: ["--enable-v2=true"] }));
-  expect(await exercised({ after: ["monitoring"] }, 1, { members })).toMatchObject({ verdict: "holds" });
+  const plan = planOf({ after: ["monitoring"] }, { flags: ["--enable-v2=true"] });
+  expect(await exercised(plan)).toMatchObject({ verdict: "holds" });
 });
 
 test("exercises hold over TLS, and ignore the proxy of the environment", async () => {
@@ -96,23 +79,16 @@ test("exercises hold over TLS, and ignore the proxy of the environment", async (
   });
   vi.stubEnv("grpc_proxy", `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
   vi.stubEnv("no_grpc_proxy", "other.invalid");
-  const check = await exercised({ after: ["rights"] }, 1, {}, programTarget(ownProgram, { tls: true }));
+  const check = await exercised(planOf({ after: ["rights"] }), programTarget(ownProgram, { tls: true }));
   expect(check).toMatchObject({ verdict: "holds" });
 });
-
-const isLate = (check: CheckResult | undefined): boolean =>
-  check?.violations.some(({ rule }) => rule.endsWith("-when-healed")) === true;
 
 test.skipIf(whyNoStockEtcd !== undefined)(
   `etcd before 3.7 applies a refused transaction at the other members, which has one cause ${whyNoStockEtcd ?? ""}`,
   async () => {
     // No story of `during` ends within this phase, so only the last story runs.
-    const phases = { safetyMs: 0, progressBoundMs: 15_000, settleMs: 0 };
-    const run = () => exercised({ during: ["keys"] }, 3, { clients: [], watches: [], phases }, etcdTarget());
-    let check = await run();
-    // A slow machine can miss the time limit of an earlier story, which ends the exercises.
-    for (let repeats = 0; repeats < 2 && (check?.verdict === "unknown" || isLate(check)); repeats++)
-      check = await run();
+    const plan = planOf({ during: ["keys"] }, { voters: 3, safetyMs: 0 });
+    const check = await exercised({ ...plan, watches: [] }, etcdTarget());
     const expected = /^etcd 3\.[0-6]\./.test(await stockEtcd.title()) ? ["refused-write-applied at keys"] : [];
     expect(check?.violations.map(({ rule, place }) => `${rule} at ${place}`)).toEqual(expected);
   },
@@ -139,7 +115,9 @@ test.each<[string, Partial<PlannedExercises>, string]>([
   onTestFinished(() => void vi.unstubAllEnvs());
   const check = await withPlantedMember(bug, (member) => {
     vi.stubEnv("FAULTLINE_MEMBER", member);
-    return exercised(planned);
+    // Some of these bugs show only when a call reaches its time limit.
+    const plan = planOf(planned);
+    return exercised({ ...plan, phases: { ...plan.phases, progressBoundMs: 20_000 } });
   });
   expect(new Set(check?.violations.map((violation) => violation.rule))).toEqual(new Set([rule]));
 });

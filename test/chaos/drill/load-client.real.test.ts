@@ -1,6 +1,7 @@
 /*
  * The lean client of drills, against our member and a stock etcd.
  */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { LoadClient } from "../../../chaos/drill/load/load-client.ts";
@@ -8,7 +9,7 @@ import { type WatchReply, watchIdOf } from "../../../core/index.ts";
 import { startCluster } from "../../../index.ts";
 import { valueOfBytes, valueOfSize } from "../../../scenarios/history/large-values.ts";
 import { keyRangeOf, requestOf } from "../../../scenarios/session/convert.ts";
-import { waitUntil } from "../../kit/wait-until.ts";
+import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
 import { whyNoStockEtcd } from "../stock-etcd.ts";
 
 /** SIGSTOP reaches one thread first. Until that thread gets a processor, the others can still answer calls. */
@@ -23,7 +24,7 @@ describe.each([
   test.skipIf(target === "etcd" && whyNoStockEtcd !== undefined)(
     "large values, refusals, a watcher that does not read, and a member that ends give the right results",
     async () => {
-      const cluster = await startCluster({ members: 1, target, tls });
+      const cluster = await startCluster({ members: 1, target, tls, timeoutMs: waitMsMax });
       onTestFinished(() => cluster.close());
       const member = cluster.member("m1");
       const client = new LoadClient(member.endpoint, cluster.certificates);

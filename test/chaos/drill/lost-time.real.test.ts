@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test } from "vitest";
 import { excuseMissedLimits, mostLostMs, whyTooBusy } from "../../../chaos/drill/observe/busy-machine.ts";
 import { type LostSample, LostTime } from "../../../chaos/drill/observe/lost-time.ts";
 import { type CheckResult, resultOf, unknownResult, type Violation } from "../../../scenarios/check/verdict.ts";
@@ -110,8 +110,9 @@ test.skipIf(probe.samples.at(-1)?.lostMs === undefined)(
     children.push(script);
     const lostTime = new LostTime();
     lostTime.observe(() => [script.pid ?? 0]);
-    await pause(600);
-    lostTime.close();
-    expect(mostLostMs(lostTime.samples, 60_000)).toBeGreaterThan(300);
+    onTestFinished(() => lostTime.close());
+    // The late timers of this process do not count here.
+    const waitedMs = ({ lostMs = 0, lateMs }: LostSample) => lateMs.reduce((left, ms) => left - ms, lostMs);
+    await expect.poll(() => lostTime.samples.reduce((sum, sample) => sum + waitedMs(sample), 0)).toBeGreaterThan(300);
   },
 );

@@ -19,6 +19,12 @@ test("an HTTP request without an answer ends at its time limit, also after a gar
     session.close();
     server.close();
   });
-  const options = { certificates: undefined, gatewayPercent: 0, isOwn: false, random: seededRandom("api") };
-  await expect(new MemberApi(session, options).http("GET", "/health", { timeoutMs: 500 })).rejects.toThrow(CallFailed);
+  const options = {
+    certificates: undefined,
+    gatewayPercent: 0,
+    answerMs: 500,
+    isOwn: false,
+    random: seededRandom("api"),
+  };
+  await expect(new MemberApi(session, options).http("GET", "/health")).rejects.toThrow(CallFailed);
 });

@@ -5,11 +5,9 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { filterChange } from "../../../chaos/drill/link/packet-rules.ts";
 import { unshared, whyNoNamespaces } from "./namespaces/why.ts";
-
-vi.setConfig({ testTimeout: 180_000 });
 
 test("a filter change first removes all old rules, in the same transaction", () => {
   const nothing = filterChange({ dropFrom: [], dropDataFrom: [], lossPpm: 0, redirects: [] });

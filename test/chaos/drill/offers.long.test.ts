@@ -2,6 +2,7 @@
  * The search must use everything that a member offers: each call, request field, HTTP route and flag. The lists come from
  * the member's own tables, so a new row fails here until the search uses it, or until it has a reason below.
  */
+
 import { type DescMessage, fromBinary, isFieldSet, type Message } from "@bufbuild/protobuf";
 import { reflect } from "@bufbuild/protobuf/reflect";
 import { beforeAll, expect, test } from "vitest";
@@ -22,6 +23,7 @@ import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
 import { SimRandom } from "../../../sim/random.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 import { sourceFiles } from "../../tidy/sources.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 
@@ -177,7 +179,7 @@ beforeAll(async () => {
       procedures: [],
     };
     const run = new ExerciseRun({
-      plan: { members: [], clients: [], phases: { safetyMs: 0, progressBoundMs: 0, settleMs: 0 }, exercises },
+      plan: { members: [], clients: [], phases: { safetyMs: 0, progressBoundMs: waitMsMax, settleMs: 0 }, exercises },
       cluster: exercised,
       random: new SimRandom(round),
       signal: new AbortController().signal,

@@ -2,9 +2,11 @@
  * The peer network of real members, without the members: ends that connect and record what they receive, with small TCP
  * proxies between them that can cut one direction.
  */
+
 import { createServer as createHttpServer } from "node:http";
 import { connect, createServer, type Server, type Socket } from "node:net";
-import { setTimeout as pause } from "node:timers/promises";
+import { setImmediate as turn } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { silentLog } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork, type PeerNetworkOptions } from "../../../chaos/member/network.ts";
@@ -14,21 +16,29 @@ import {
   clusterIdOf,
   decodePeerMessage,
   encodePeerMessage,
+  indexOf,
   type MemberId,
   memberIdOf,
   type PeerMessage,
+  termOf,
 } from "../../../core/index.ts";
 import type { NetworkSubject } from "../../contract/network.suite.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 
 const cluster = clusterIdOf(77n);
-/** Time in milliseconds after which sent messages have arrived. */
-export const quietMs = 40;
+/** No test uses this term. */
+const markTerm = termOf(999);
 
-/** Waits in short steps. After a stall of this process, one long timer would fire before the sockets are read. */
-export async function sleep(ms: number, isOver = () => false): Promise<void> {
-  for (let leftMs = ms; leftMs > 0 && !isOver(); leftMs -= 5) await pause(Math.min(5, leftMs));
+/** One message for each channel of a link. Each arrives after all earlier messages of its channel. */
+function marksOf(from: MemberId, to: MemberId, number: number): PeerMessage[] {
+  const common = { from, to, term: markTerm, commitIndex: indexOf(number), toIncarnation: 0 };
+  return [
+    { ...common, type: "heartbeat", readRound: 0, knownMatch: undefined },
+    { ...common, type: "append", prevIndex: indexOf(number), prevTerm: markTerm, entries: [] },
+  ];
 }
+
+const isMark = (message: PeerMessage): boolean => "term" in message && message.term === markTerm;
 
 /** One member's end: a listening port and its peer network. */
 export class End {
@@ -79,12 +89,14 @@ export class End {
   async stop(): Promise<void> {
     this.#network?.stop();
     this.#port?.destroy();
-    await sleep(quietMs);
+    // The sockets close in the next turn.
+    await turn();
   }
 }
 
 /** Forwards the bytes of one link. A cut link loses them, and healing resets its connections. */
 class OneWayProxy {
+  readonly dropped: Buffer[] = [];
   #cut = false;
   readonly #target: () => number;
   readonly #sockets = new Set<Socket>();
@@ -107,8 +119,9 @@ class OneWayProxy {
           other.destroy();
         });
       }
-      from.on("data", (piece) => {
-        if (!this.#cut) to.write(piece);
+      from.on("data", (piece: Buffer) => {
+        if (this.#cut) this.dropped.push(piece);
+        else to.write(piece);
       });
       to.on("data", (piece) => from.write(piece));
     });
@@ -143,6 +156,7 @@ export class RealNetwork implements NetworkSubject {
   readonly #ends = new Map<MemberId, End>();
   readonly #proxies = new Map<string, OneWayProxy>();
   readonly #addresses = new Map<MemberId, Map<MemberId, string>>();
+  #marks = 0;
 
   async open(): Promise<this> {
     for (const member of this.members) this.#ends.set(member, new End(member));
@@ -170,16 +184,31 @@ export class RealNetwork implements NetworkSubject {
   }
   async #allConnected(): Promise<void> {
     await waitUntil(() => this.members.every((member) => this.#end(member).connected === 2), "connections");
-    await sleep(quietMs);
+    await this.settle();
   }
   send(message: PeerMessage): void {
     this.#end(message.from).send(message);
   }
   received(member: MemberId): readonly PeerMessage[] {
-    return this.#end(member).received;
+    return this.#end(member).received.filter((message) => !isMark(message));
   }
   async settle(): Promise<void> {
-    await sleep(2 * quietMs);
+    const number = ++this.#marks;
+    const links = this.members.flatMap((from) => this.members.filter((to) => to !== from).map((to) => ({ from, to })));
+    await Promise.all(links.map(({ from, to }) => this.#settleLink(from, to, number)));
+  }
+  /** Waits until both marks have arrived, or until the proxy has dropped them. A link that connects again loses some. */
+  #settleLink(from: MemberId, to: MemberId, number: number): Promise<void> {
+    const marks = marksOf(from, to, number);
+    const dropped = this.#proxies.get(`${from}→${to}`)?.dropped ?? [];
+    const isThrough = (mark: PeerMessage): boolean =>
+      this.#end(to).received.some((message) =>
+        isDeepStrictEqual(encodePeerMessage(message), encodePeerMessage(mark)),
+      ) || dropped.some((piece) => piece.includes(Buffer.from(encodePeerMessage(mark))));
+    return waitUntil(() => {
+      for (const mark of marks) this.send(mark);
+      return marks.every(isThrough);
+    }, `the marks from ${from} to ${to}`);
   }
   async cutOneWay(link: { readonly from: MemberId; readonly to: MemberId }): Promise<void> {
     this.#proxies.get(`${link.from}→${link.to}`)?.cut();

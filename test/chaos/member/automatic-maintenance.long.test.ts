@@ -9,10 +9,11 @@ import { EtcdClient } from "../../../chaos/client/client.ts";
 import { openBackend } from "../../../chaos/member/backend.ts";
 import { hexOf, leaseIdOf, memberIdOf, type Request } from "../../../core/index.ts";
 import { builtProgram } from "../../kit/build.ts";
-import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
+import { type RealCluster, RealMember, startCluster, withoutElections } from "../../kit/real-members.ts";
 import { putOf, rangeOf } from "../../kit/requests.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
 import { root } from "../../tidy/sources.ts";
+import { replyOf } from "./reply.ts";
 
 const clusters: RealCluster[] = [];
 const clients: EtcdClient[] = [];
@@ -37,7 +38,7 @@ async function outcome(client: EtcdClient, request: Request): Promise<string> {
 }
 
 test("automatic compaction removes history beyond the retention on every member", async () => {
-  const members = await start(3, ["--auto-compaction-retention=1s"]);
+  const members = await start(3, ["--auto-compaction-retention=1s", withoutElections]);
   const [first] = members;
   if (first === undefined) throw new Error("no member");
   for (let round = 0; round < 4; round++) expect(await outcome(first, putOf("k", `${round}`))).toBe("ok");
@@ -66,20 +67,14 @@ test("a lease continues from its checkpoint after a leader change and after a re
   if (any === undefined) throw new Error("no member");
   expect(await outcome(any, { type: "leaseGrant", leaseId, ttlSeconds: 1_000 })).toBe("ok");
   const left = async (): Promise<number> => {
-    for (;;) {
-      for (const member of members) {
-        const { result } = member.call({ type: "leaseTimeToLive", leaseId, keys: false }, { timeoutMs: 2_000 });
-        const found = await result;
-        if (found.type === "reply" && found.reply.answer.type === "leaseTimeToLive")
-          return found.reply.answer.ttlSeconds;
-      }
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    const running = members.find((_member, position) => cluster.members[position]?.pid !== undefined);
+    const { answer } = await replyOf(running ?? any, { type: "leaseTimeToLive", leaseId, keys: false });
+    return answer.type === "leaseTimeToLive" ? answer.ttlSeconds : Number.NaN;
   };
   // The leader's own count decides, because it misses ticks on a busy machine.
   await expect.poll(left, { interval: 200 }).toBeLessThan(994);
-  const leaderAt = cluster.members.findLastIndex((each) => /became leader at term/.test(each.log));
-  await cluster.members[leaderAt]?.end("SIGKILL");
+  const termLedBy = ({ log }: RealMember) => Number(/.*became leader at term (\d+)/s.exec(log)?.[1] ?? 0);
+  await cluster.members.toSorted((a, b) => termLedBy(b) - termLedBy(a))[0]?.end("SIGKILL");
   // The last checkpoint is up to 1 s old and rounded up, and the next leader adds an election timeout.
   expect(await left()).toBeLessThanOrEqual(994 + 4);
   for (const each of cluster.members) await each.close();
@@ -90,7 +85,7 @@ test("a lease continues from its checkpoint after a leader change and after a re
 });
 
 test("a member with a changed value stops before it serves clients, or gets the alarm CORRUPT", async () => {
-  const members = await start(3, ["--corrupt-check-time=1s"]);
+  const members = await start(3, ["--corrupt-check-time=1s", withoutElections]);
   const [first] = members;
   const [cluster] = clusters;
   const victim = cluster?.members[2];

@@ -37,7 +37,9 @@ async function responseTo(socket: Socket): Promise<string> {
 }
 
 test("a request that arrives before the port serves is answered then", async () => {
-  const bound = await BoundAddress.open(address);
+  const limit = new ConnectionLimit(reservedDescriptors + 10, silentLog);
+  const accepted = vi.spyOn(limit, "take").mock.calls;
+  const bound = await BoundAddress.open(address, limit);
   const port = new Port({ protocols: [], http: createServer((_request, response) => response.end("served")) });
   open.push(port);
   const early = await client(bound.port);
@@ -45,8 +47,8 @@ test("a request that arrives before the port serves is answered then", async () 
   const silent = await client(bound.port);
   let received = 0;
   early.on("data", () => received++);
-  await new Promise((resolve) => setTimeout(resolve, 50));
-  expect(received).toBe(0);
+  await waitUntil(() => accepted.length === 2 && accepted[0]?.[0].bytesRead === get.length, "the early request");
+  expect([received, accepted[0]?.[0].bytesWritten]).toEqual([0, 0]);
   await port.listen(address, bound);
   expect(await responseTo(early)).toContain("served");
   silent.write(get);

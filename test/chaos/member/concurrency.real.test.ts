@@ -32,7 +32,7 @@ describe("lock and election", () => {
     expect([status, answer]).toEqual([200, expect.anything()]);
     return answer;
   };
-  const grant = async (ttl = 60): Promise<string> => (await post("/v3/lease/grant", { TTL: ttl }))["ID"] as string;
+  const grant = async (ttl = 3_600): Promise<string> => (await post("/v3/lease/grant", { TTL: ttl }))["ID"] as string;
   const hex = (id: string): string => BigInt(id).toString(16);
   /** Returns the keys below the prefix in key order. */
   const keysBelow = async (prefix: string): Promise<string[]> => {
@@ -42,13 +42,11 @@ describe("lock and election", () => {
   const waitersBelow = async (prefix: string, count: number): Promise<void> => {
     while ((await keysBelow(prefix)).length !== count) await new Promise((resolve) => setTimeout(resolve, 5));
   };
-  /**
-   * Whether the promise is settled within 30 ms. Use it only to show that it is still pending: on a slow machine a
-   * settled one may take longer.
-   */
-  const settled = async (promise: Promise<unknown>): Promise<boolean> => {
-    const open = Symbol("open");
-    return (await Promise.race([promise, new Promise((resolve) => setTimeout(resolve, 30, open))])) !== open;
+  /** Whether the member has answered the call before two later writes. It grants a turn with fewer steps than these. */
+  const settled = async (call: Promise<unknown>): Promise<boolean> => {
+    const write = () => post("/v3/kv/put", { key: base64("later") });
+    const writes = write().then(write);
+    return Promise.race([call.then(() => true), writes.then(() => false)]);
   };
 
   test("the key of a lock is its name and the lease in hex; the same lease gets it again immediately", async () => {

@@ -1,6 +1,7 @@
 /*
  * Real members tell their data directory from a copy of it, and a copy waits for the member that holds the writes.
  */
+
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
@@ -10,23 +11,14 @@ import type { Request } from "../../../core/index.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 import { putOf, rangeOf } from "../../kit/requests.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
+import { replyOf } from "./reply.ts";
 
 let cluster: RealCluster | undefined;
 afterEach(() => cluster?.close());
 
-/** Repeats the call until it is answered, because elections may be in progress. */
 async function answerOf(port: number | undefined, request: Request): Promise<unknown> {
   const client = new EtcdClient({ endpoint: `127.0.0.1:${port}` });
-  try {
-    for (let attempt = 0; attempt < 20; attempt++) {
-      const result = await client.call(request, { timeoutMs: 3_000 }).result;
-      if (result.type === "reply") return result.reply.answer;
-      await new Promise((resolve) => setTimeout(resolve, 500));
-    }
-    throw new Error(`port ${port} does not answer`);
-  } finally {
-    client.close();
-  }
+  return (await replyOf(client, request).finally(() => client.close())).answer;
 }
 
 const evidenceOf = (home: string): string =>

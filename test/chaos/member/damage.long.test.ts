@@ -1,6 +1,7 @@
 /*
  * Real members with a flipped bit in the middle of the log.
  */
+
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
@@ -10,6 +11,7 @@ import { type Request, utf8Decode, utf8Encode } from "../../../core/index.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
+import { replyOf } from "./reply.ts";
 
 const clusters: RealCluster[] = [];
 const clients: EtcdClient[] = [];
@@ -28,19 +30,6 @@ async function start(
   const at = cluster.clientPorts.map((port) => new EtcdClient({ endpoint: `127.0.0.1:${port}` }));
   clients.push(...at);
   return { cluster, at };
-}
-
-/** Repeats the request until it succeeds, because the leader may just have stopped. */
-async function askSurely(client: EtcdClient | undefined, request: Request): Promise<void> {
-  for (let tries = 0; ; tries++) {
-    try {
-      await ask(client, request);
-      return;
-    } catch (error) {
-      if (tries >= 40) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 250));
-    }
-  }
 }
 
 async function ask(client: EtcdClient | undefined, request: Request) {
@@ -83,13 +72,13 @@ describe("a bit flips in the middle of the log", () => {
   test("a damaged member gets the missing entries from the others and then counts for quorums again", async () => {
     // The second member has applied each write when it answers, but only its log holds them.
     const { cluster, at } = await start(3, ["--backend-batch-interval=1h"]);
-    for (const key of keys) await askSurely(at[1], putOf(key, `first ${key}.`));
+    for (const key of keys) await replyOf(at[1], putOf(key, `first ${key}.`));
     const [, second, third] = cluster.members;
     if (second === undefined || third === undefined) throw new Error("three members");
     await second.end("SIGKILL");
     flipBitAt(join(cluster.directory, "m2"), "first key-10.");
     // The other members continue, with a new leader if necessary.
-    for (const key of keys) await askSurely(at[0], putOf(key, `second ${key}.`));
+    for (const key of keys) await replyOf(at[0], putOf(key, `second ${key}.`));
     second.start();
     await second.logged("the disk damaged it");
     await second.logged("this member has recovered its lost state and counts towards a quorum again");
@@ -98,7 +87,7 @@ describe("a bit flips in the middle of the log", () => {
     await second.logged("serving client traffic insecurely", 2);
     // The damaged member is needed for a quorum now.
     await third.end("SIGKILL");
-    await askSurely(at[1], putOf("after", "all"));
+    await replyOf(at[1], putOf("after", "all"));
     expect(await heldBy(at[1], [...keys, "after"])).toEqual([...keys.map((key) => `second ${key}.`), "all"]);
     // The damage is repaired: the member starts normally.
     await second.end("SIGTERM");

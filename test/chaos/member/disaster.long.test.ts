@@ -2,6 +2,7 @@
  * Disaster recovery with real members: one member survives the loss of the majority, or a directory with data is
  * started with the flags of a new cluster.
  */
+
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,9 +10,10 @@ import { afterEach, describe, expect, test } from "vitest";
 import { EtcdClient } from "../../../chaos/client/client.ts";
 import { plainRange } from "../../../chaos/client/plain-range.ts";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
-import { memberIdOf, type Request, utf8Decode, utf8Encode } from "../../../core/index.ts";
+import { memberIdOf, utf8Decode, utf8Encode } from "../../../core/index.ts";
 import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
 import { putOf } from "../../kit/requests.ts";
+import { replyOf } from "./reply.ts";
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -40,18 +42,8 @@ function clientOf(port: number | undefined): EtcdClient {
   return client;
 }
 
-/** Repeats the request until it succeeds, because there may be no leader yet. */
-async function ask(client: EtcdClient, request: Request) {
-  for (let tries = 0; ; tries++) {
-    const result = await client.call(request, { timeoutMs: 5_000 }).result;
-    if (result.type === "reply") return result.reply;
-    if (tries >= 40) throw new Error(`${request.type}: ${JSON.stringify(result)}`);
-    await new Promise((resolve) => setTimeout(resolve, 250));
-  }
-}
-
 async function heldAt(client: EtcdClient, key: string): Promise<string> {
-  const { answer } = await ask(client, {
+  const { answer } = await replyOf(client, {
     ...plainRange,
     key: utf8Encode(key),
   });
@@ -59,7 +51,7 @@ async function heldAt(client: EtcdClient, key: string): Promise<string> {
 }
 
 async function namesAt(client: EtcdClient): Promise<readonly string[]> {
-  const { answer } = await ask(client, { type: "memberList", linearizable: true });
+  const { answer } = await replyOf(client, { type: "memberList", linearizable: true });
   return answer.type === "memberList" ? answer.members.map(({ name }) => name) : [];
 }
 
@@ -68,7 +60,7 @@ async function joins(cluster: RealCluster, position: number, name: string) {
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
   const [clientUrl, peerUrl] = [`http://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`];
   const client = clientOf(cluster.clientPorts[position]);
-  await ask(client, { type: "memberAdd", memberId: memberIdOf(0n), peerUrls: [peerUrl], isLearner: false });
+  await replyOf(client, { type: "memberAdd", memberId: memberIdOf(0n), peerUrls: [peerUrl], isLearner: false });
   const member = new RealMember({
     name,
     logFile: join(cluster.directory, `${name}.log`),
@@ -91,19 +83,19 @@ test("an old copy of an initial member that led alone stops when it meets the ot
   const [founder] = cluster.members;
   if (founder === undefined) throw new Error("no founder");
   const [data, copy] = [join(cluster.directory, "m1"), join(cluster.directory, "copy")];
-  await ask(client, putOf("before", "1"));
+  await replyOf(client, putOf("before", "1"));
   await founder.end("SIGTERM");
   cpSync(data, copy, { recursive: true });
   founder.start();
   const { member: other } = await joins(cluster, 0, "m2");
-  await ask(client, putOf("together", "1"));
+  await replyOf(client, putOf("together", "1"));
   for (const member of [other, founder]) await member.end("SIGTERM");
   // No other member is there to notify it.
   rmSync(data, { recursive: true });
   cpSync(copy, data, { recursive: true });
   founder.start();
   await founder.logged("serving client traffic insecurely", 3);
-  await ask(client, putOf("alone", "1"));
+  await replyOf(client, putOf("alone", "1"));
   other.start();
   expect(await founder.ended()).toEqual({ exitCode: 2, signal: null });
   const fatal = founder.log
@@ -122,7 +114,7 @@ describe("force-new-cluster", () => {
   test("the surviving member continues with all its data; old members are refused, and new ones can join", async () => {
     const cluster = await start(3);
     const client = clientOf(cluster.clientPorts[1]);
-    for (let number = 0; number < 20; number++) await ask(client, putOf(`k${number}`, `v${number}`));
+    for (let number = 0; number < 20; number++) await replyOf(client, putOf(`k${number}`, `v${number}`));
     for (const member of cluster.members) await member.end("SIGKILL");
     const forced = again(cluster, 1, ["--force-new-cluster"]);
     await forced.logged("serving client traffic insecurely");
@@ -131,7 +123,7 @@ describe("force-new-cluster", () => {
     );
     expect(await namesAt(client)).toEqual(["m2"]);
     for (let number = 0; number < 20; number++) expect(await heldAt(client, `k${number}`)).toBe(`v${number}`);
-    await ask(client, putOf("after", "alone"));
+    await replyOf(client, putOf("after", "alone"));
     // A second start with the flag and one without it change nothing.
     await forced.end("SIGTERM");
     forced.start();
@@ -179,7 +171,7 @@ describe("force-new-cluster", () => {
 test("a directory with data ignores the flags of a new cluster and logs that", async () => {
   const cluster = await start(1);
   const client = clientOf(cluster.clientPorts[0]);
-  await ask(client, putOf("k", "v"));
+  await replyOf(client, putOf("k", "v"));
   await cluster.members[0]?.end("SIGTERM");
   const over = again(cluster, 0, ["--initial-cluster-state", "new"]);
   await over.logged("serving client traffic insecurely");

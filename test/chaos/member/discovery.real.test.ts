@@ -1,6 +1,7 @@
 /*
  * Discovery of the members of a new cluster through SRV records and through a registry in another etcd.
  */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,6 +17,7 @@ import { StartError } from "../../../chaos/member/start-error.ts";
 import { memberIdOf } from "../../../core/index.ts";
 import { Cluster, KV } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { RealMember, startCluster } from "../../kit/real-members.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 /** Records by service name, and addresses by host. */
 function dnsOf(
@@ -180,7 +182,7 @@ describe("members from a registry", () => {
       });
     });
     const session = (endpoint: string): Session =>
-      new Session({ endpoints: [endpoint], writeOut: "simple", commandTimeout: 20_000 }, newTransport({}));
+      new Session({ endpoints: [endpoint], writeOut: "simple", commandTimeout: waitMsMax }, newTransport({}));
     const register = session(registrar.endpoints);
     const cluster = session(`127.0.0.1:${ports[0]}`);
     onTestFinished(async () => {

@@ -47,7 +47,8 @@ async function served(): Promise<void> {
 }
 
 describe("many of what is allowed", () => {
-  beforeAll(() => begin());
+  // The request timeout is then 25 s, and the shortest lease lasts 15 s.
+  beforeAll(() => begin(["--election-timeout=10000"]));
   afterAll(end);
 
   test("a hundred thousand leases: the short ones end but for those kept alive, the others stay", async () => {
@@ -66,7 +67,7 @@ describe("many of what is allowed", () => {
       while (answered < until) {
         for (; asked < until && asked - answered < 2_000; asked++) {
           const place = asked - (all - short);
-          client.call(ask.grantPath, place < 0 ? ask.grantBytes(0n, 3_600) : ask.grantBytes(BigInt(place + 1), 5));
+          client.call(ask.grantPath, place < 0 ? ask.grantBytes(0n, 3_600) : ask.grantBytes(BigInt(place + 1), 15));
         }
         const before = answered;
         await client.until(() => answered > before);
@@ -204,8 +205,6 @@ describe("memory", () => {
   const refusals = [
     [2, "etcdserver: too many requests"],
     [8, "grpc: response dropped because the client does not read earlier responses"],
-    // Possible on a machine that needs seven seconds to answer.
-    [14, "etcdserver: request timed out"],
   ].map((each) => JSON.stringify(each));
   const value = (number: number): Buffer => Buffer.alloc(1_000_000, number);
 
@@ -235,7 +234,7 @@ describe("memory", () => {
     for (let number = 0; number < 20; number++) await ask.put(neighbour, "k", value(number));
     const client = flood({ streamWindowBytes: 100 });
     for (let place = 0; place < count; place++) client.send(client.open(ask.watchPath), ask.watchBytes("k", 0n, 1));
-    // Each put waits for one turn. After seven seconds it would be refused.
+    // Each put waits for one turn.
     for (let round = 0; round < 50; round++) await served();
     expectGrowthBelow(count * (defaultMemberConfig.watchBytesPerReplyMax + mib));
     // A client that reads gets all events.

@@ -35,9 +35,9 @@ describe("the HTTP side of a client port", () => {
     return answer;
   };
   /** Sends the body, reads `count` lines, and disconnects. */
-  const lines = async (path: string, body: string, count: number): Promise<Json[]> => {
+  const lines = async (path: string, body: string, count: number, headers = {}): Promise<Json[]> => {
     const abort = new AbortController();
-    const response = await fetch(`${base}${path}`, { method: "POST", body, signal: abort.signal });
+    const response = await fetch(`${base}${path}`, { method: "POST", body, headers, signal: abort.signal });
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let text = "";
     while (text.split("\n").length <= count) {
@@ -214,14 +214,10 @@ describe("the HTTP side of a client port", () => {
       status: 400,
       body: { code: 3, message: "invalid grpc-timeout: nope" },
     });
-    expect(await send("/v3/kv/range", { key: base64("a") }, timeout("5S"))).toMatchObject({ status: 200 });
+    expect(await send("/v3/kv/range", { key: base64("a") }, timeout("240S"))).toMatchObject({ status: 200 });
     const body = `{"create_request":{"key":"${base64("w")}"}}`;
-    const watch = await fetch(`${base}/v3/watch`, { method: "POST", body, headers: timeout("300m") });
-    const [created, ended] = (await watch.text())
-      .trim()
-      .split("\n")
-      .map((text) => JSON.parse(text) as Json);
-    expect(created).toMatchObject({ result: { created: true } });
+    expect(await lines("/v3/watch", body, 1, timeout("240S"))).toMatchObject([{ result: { created: true } }]);
+    const ended = (await lines("/v3/watch", body, Number.POSITIVE_INFINITY, timeout("100m"))).at(-1);
     expect(ended).toMatchObject({ error: { code: 4, message: "context deadline exceeded" } });
   });
 

@@ -3,32 +3,8 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { EtcdClient } from "../../../chaos/client/client.ts";
-import { leaseIdOf } from "../../../core/ids.ts";
-import { keyCensus } from "../../../core/index.ts";
-import { SimBackend } from "../../../sim/backend/backend.ts";
-import { TestMachine } from "../../kit/member-kit.ts";
 import { RealMember, startCluster } from "../../kit/real-members.ts";
-import { deleteOf, putOf, txnOf } from "../../kit/requests.ts";
-
-test("the census counts each key once, whatever its history", () => {
-  const backend = new SimBackend();
-  const member = new TestMachine({}, backend);
-  const lease = leaseIdOf(7n);
-  member.do({ type: "leaseGrant", leaseId: lease, ttlSeconds: 10 });
-  member.do(putOf("leased", "", { lease }));
-  for (let number = 0; number < 3_000; number++) member.do(putOf(`k${1_000 + (number % 2_000)}`));
-  member.do(deleteOf("k1000"));
-  expect(keyCensus(backend)).toEqual({
-    keys: 2_001,
-    keyBytes: 10_006,
-    leasedKeys: 1,
-    keysWithTwoRevisions: 1_000,
-    keysWithMoreRevisions: 1,
-    revisions: 3_002,
-    leases: 1,
-    isInOrder: false,
-  });
-});
+import { putOf, txnOf } from "../../kit/requests.ts";
 
 test("a start with too small a heap names the keys and a size with which it works", async () => {
   const cluster = await startCluster(1);

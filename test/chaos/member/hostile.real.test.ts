@@ -2,21 +2,23 @@
  * Clients that violate the protocol: invalid frames and messages, endless connections, silent connections. Each gets
  * the error code that the standard requires, and other clients are not affected.
  */
+
 import { connect } from "node:net";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { reservedDescriptors } from "../../../chaos/member/ports/file-descriptors.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { builtProgram } from "../../kit/build.ts";
 import * as ask from "../../kit/flood-calls.ts";
 import { FloodClient } from "../../kit/flood-client.ts";
-import { type RealCluster, startCluster } from "../../kit/real-members.ts";
+import { type RealCluster, startCluster, withoutElections } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 describe("a member", () => {
   let cluster: RealCluster;
   let port: number;
   let neighbour: FloodClient;
   beforeAll(async () => {
-    cluster = await startCluster(1, ["--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=1s"]);
+    cluster = await startCluster(1, ["--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=240s"]);
     await cluster.ready();
     port = cluster.clientPorts[0] ?? 0;
     neighbour = new FloodClient(port);
@@ -103,18 +105,26 @@ describe("a member", () => {
     await served();
   });
 
-  test("connections of silent clients are closed; a client that answers pings keeps its connection", async () => {
-    const streams = (): Promise<number> => ask.metric(port, "etcd_debugging_mvcc_watch_stream_total");
-    const before = await streams();
-    const silent = Array.from({ length: 50 }, () => new FloodClient(port, { isSilent: true }));
+  test("a client that answers pings keeps its connection", async () => {
     const answering = new FloodClient(port);
-    for (const client of [...silent, answering]) client.send(client.open(ask.watchPath), ask.watchBytes("k"));
-    await Promise.all(silent.map((client) => client.closed()));
-    while ((await streams()) > before + 1) await new Promise((resolve) => setTimeout(resolve, 50));
-    expect([answering.isClosed, answering.pings > 0]).toEqual([false, true]);
+    answering.send(answering.open(ask.watchPath), ask.watchBytes("k"));
+    await waitUntil(() => answering.pings > 0, "a ping");
+    await ask.put(answering, "answering", "1");
     answering.resetConnection();
-    await served();
   });
+});
+
+test("connections of silent clients are closed with their streams", async () => {
+  const cluster = await startCluster(1, ["--grpc-keepalive-interval=1s", "--grpc-keepalive-timeout=100ms"]);
+  onTestFinished(() => cluster.close());
+  await cluster.ready();
+  const port = cluster.clientPorts[0] ?? 0;
+  const streams = (): Promise<number> => ask.metric(port, "etcd_debugging_mvcc_watch_stream_total");
+  const before = await streams();
+  const silent = Array.from({ length: 50 }, () => new FloodClient(port, { isSilent: true }));
+  for (const client of silent) client.send(client.open(ask.watchPath), ask.watchBytes("k"));
+  await Promise.all(silent.map((client) => client.closed()));
+  await expect.poll(streams).toBe(before);
 });
 
 describe("a member that may open few files", () => {
@@ -123,7 +133,7 @@ describe("a member that may open few files", () => {
   beforeAll(async () => {
     // A shell lowers its own limit and then becomes the member.
     const script = `ulimit -n ${limit} && exec "${process.execPath}" "${builtProgram}" etcd "$@"`;
-    cluster = await startCluster(1, [], { shell: script });
+    cluster = await startCluster(1, [withoutElections], { shell: script });
     await cluster.ready();
   });
   afterAll(() => cluster.close());

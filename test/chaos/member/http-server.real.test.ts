@@ -1,6 +1,7 @@
 /*
  * Time limits of the HTTP/1.1 servers for requests that never end, and TCP keep-alive of accepted connections.
  */
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { afterEach, expect, test } from "vitest";
@@ -61,13 +62,17 @@ test("a connection whose request was answered before its end is closed too, even
 });
 
 test("the body of a stream may take any time", async () => {
-  const port = await listen({ headersMs: 20, bodyMs: 20 });
+  const port = await listen({ bodyMs: 20 });
   const text = "POST /stream HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n3\r\none\r\n";
-  const received = await until(port, text, (socket) => {
-    setTimeout(() => socket.write("3\r\ntwo\r\n"), 300);
-    setTimeout(() => socket.end(), 400);
+  const received = await until(port, text, async (socket) => {
+    await once(socket, "data");
+    // A later request reaches the limit first.
+    await until(port, "POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\nhalf");
+    socket.on("data", (piece) => piece.includes("two") && socket.end()).write("3\r\ntwo\r\n");
   });
   expect(received).toMatch(/^HTTP\/1.1 200 .*one.*two/s);
+  // Node has a limit for whole requests too.
+  expect(createHttpServer(() => undefined).requestTimeout).toBe(0);
 });
 
 test("requests to change the protocol are answered in order on one connection, however many there are", async () => {

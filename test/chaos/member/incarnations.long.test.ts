@@ -2,13 +2,14 @@
  * A real member with an old copy of its data directory and a wrong clock: its new incarnation is lower than one that
  * the other members know.
  */
+
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { EtcdClient } from "../../../chaos/client/client.ts";
-import { noLease, utf8Encode } from "../../../core/index.ts";
 import { type RealCluster, startCluster } from "../../kit/real-members.ts";
-import { waitMsMax } from "../../kit/wait-until.ts";
+import { putOf } from "../../kit/requests.ts";
+import { replyOf } from "./reply.ts";
 
 let cluster: RealCluster | undefined;
 let client: EtcdClient | undefined;
@@ -17,12 +18,7 @@ afterEach(async () => {
   await cluster?.close();
 });
 
-async function put(key: string): Promise<string> {
-  const request = { type: "put", key: utf8Encode(key), value: utf8Encode("any"), lease: noLease } as const;
-  const flags = { prevKv: false, ignoreValue: false, ignoreLease: false };
-  const result = await client?.call({ ...request, ...flags }, { timeoutMs: waitMsMax }).result;
-  return result?.type === "reply" ? result.reply.answer.type : JSON.stringify(result);
-}
+const put = async (key: string): Promise<string> => (await replyOf(client, putOf(key, "any"))).answer.type;
 
 const startNumber = (identity: string): number => JSON.parse(readFileSync(identity, "utf8")).incarnation;
 

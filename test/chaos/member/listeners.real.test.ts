@@ -1,11 +1,14 @@
 /*
  * Additional ports and what each serves, flags that change HTTP responses, and a member with a configuration file.
  */
+
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:http2";
+import { connect as connectPlain } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text as readAll } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
 import { Authority, type Pair } from "../../kit/certificates.ts";
@@ -43,10 +46,10 @@ async function http2StatusOf(url: string): Promise<number | undefined> {
   return headers[":status"];
 }
 
-async function unary(port: number, timeoutMs = waitMsMax): Promise<string> {
+async function unary(port: number): Promise<string> {
   const { EtcdClient } = await import("../../../chaos/client/client.ts");
   const client = new EtcdClient({ endpoint: `127.0.0.1:${port}` });
-  const { type } = await client.call({ type: "memberList", linearizable: false }, { timeoutMs }).result;
+  const { type } = await client.call({ type: "memberList", linearizable: false }, { timeoutMs: waitMsMax }).result;
   client.close();
   return type;
 }
@@ -80,7 +83,7 @@ describe("HTTP apart from gRPC, metrics on a port of their own", () => {
     expect(await statusOf(`${at(grpc)}/health`)).toBe("none");
     expect([await http2StatusOf(at(grpc)), await http2StatusOf(at(http))]).toEqual([415, 200]);
     expect([await statusOf(`${at(http)}/health`), await statusOf(`${at(http)}/version`)]).toEqual([200, 200]);
-    expect(await unary(http, 3_000)).not.toBe("reply");
+    expect(await unary(http)).not.toBe("reply");
     expect(await statusOf(`${at(metrics)}/metrics`)).toBe(200);
     expect(await statusOf(`${at(metrics)}/health`)).toBe(200);
     expect(await statusOf(`${at(metrics)}/readyz`)).toBe(200);
@@ -114,11 +117,17 @@ describe("HTTP apart from gRPC, metrics on a port of their own", () => {
 });
 
 test("metrics are served before there is a quorum; without the flag there are no profiles", async () => {
-  const [client = 0, metrics = 0, peer = 0, absent = 0] = await freePorts(4);
+  const [client = 0, metrics = 0, peer = 0, absent = 0, absentClient = 0] = await freePorts(5);
+  const list = `alone=${at(peer)},absent=${at(absent)}`;
   const member = memberWith("alone", [
     ...["--name", "alone", "--data-dir", join(directory, "alone"), "--listen-client-urls", at(client)],
     ...["--advertise-client-urls", at(client), "--listen-metrics-urls", at(metrics), "--listen-peer-urls", at(peer)],
-    ...["--initial-advertise-peer-urls", at(peer), "--initial-cluster", `alone=${at(peer)},absent=${at(absent)}`],
+    ...["--initial-advertise-peer-urls", at(peer), "--initial-cluster", list],
+  ]);
+  const late = memberWith("absent", [
+    ...["--name", "absent", "--data-dir", join(directory, "absent"), "--listen-client-urls", at(absentClient)],
+    ...["--advertise-client-urls", at(absentClient), "--listen-peer-urls", at(absent)],
+    ...["--initial-advertise-peer-urls", at(absent), "--initial-cluster", list],
   ]);
   member.start();
   try {
@@ -126,11 +135,13 @@ test("metrics are served before there is a quorum; without the flag there are no
     expect(await (await fetch(`${at(metrics)}/metrics`)).text()).toContain("etcd_server_has_leader 0");
     expect(await statusOf(`${at(metrics)}/health`)).toBe(503);
     expect(await statusOf(`${at(metrics)}/debug/pprof/`)).toBe(404);
-    // Clients can connect, and their requests wait.
-    const waiting = fetch(`${at(client)}/health`, { signal: AbortSignal.timeout(500) });
-    await expect(waiting).rejects.toThrow("timeout");
+    // Clients can connect, and their requests wait for the quorum. An earlier answer would count no leader.
+    const waiting = connectPlain(client, "127.0.0.1");
+    await new Promise((sent) => waiting.write("GET /metrics HTTP/1.0\r\n\r\n", sent));
+    late.start();
+    expect(await readAll(waiting)).toMatch(/^etcd_server_leader_changes_seen_total [1-9]/m);
   } finally {
-    await member.close();
+    await Promise.all([member.close(), late.close()]);
   }
 });
 

@@ -1,6 +1,7 @@
 /*
  * Membership changes as an operator makes them: stock etcdctl against real processes.
  */
+
 import { join } from "node:path";
 import { Client, credentials, type ServiceError } from "@grpc/grpc-js";
 import { afterEach, describe, expect, test } from "vitest";
@@ -12,7 +13,9 @@ import {
   RealMember,
   startCluster,
   whyNoEtcdctl,
+  withoutElections,
 } from "../../kit/real-members.ts";
+import { waitUntil } from "../../kit/wait-until.ts";
 
 const removedText = "the member has been permanently removed from the cluster";
 /** A connection must be five seconds old before membership changes consider the member healthy. */
@@ -151,26 +154,32 @@ async function add(cluster: RealCluster, place: Place, flags: readonly string[] 
   return { stdout, initialCluster, id };
 }
 
-async function leaderOf(cluster: RealCluster): Promise<number> {
-  for (const [position, port] of cluster.clientPorts.entries()) {
-    const result = await etcdctl(`127.0.0.1:${port}`, ["endpoint", "status"]);
-    if (result.exitCode === 0 && result.stdout.split(", ")[4] === "true") return position;
-  }
-  throw new Error("no leader");
+async function leaderOf({ clientPorts }: RealCluster): Promise<number> {
+  let position = -1;
+  await waitUntil(async () => {
+    const all = await Promise.all(clientPorts.map((port) => etcdctl(`127.0.0.1:${port}`, ["endpoint", "status"])));
+    position = all.findIndex(({ stdout }) => stdout.split(", ")[4] === "true");
+    return position >= 0;
+  }, "a leader");
+  return position;
 }
 
 /** Waits for a stable leader: a change is lost if the leader crashes or is deposed meanwhile. */
-async function newLeader(cluster: RealCluster): Promise<void> {
-  for (let attempt = 0; attempt < 20; attempt++) {
-    if ((await etcdctl(cluster.endpoints, ["put", "k", "v"])).exitCode === 0) return;
+const newLeader = ({ endpoints }: RealCluster): Promise<void> =>
+  waitUntil(async () => (await etcdctl(endpoints, ["put", "k", "v"])).exitCode === 0, "a leader");
+
+/** Waits until each of these members is connected to that many others. */
+async function connected(ports: readonly number[], peers: number): Promise<void> {
+  for (const port of ports) {
+    const metrics = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    await expect.poll(async () => (await metrics()).match(/^etcd_network_active_peers\{.*\} 1$/gm)).toHaveLength(peers);
   }
-  throw new Error("no leader");
 }
 
 describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
   test("a member is added with the output of etcdctl, gets the data, and is removed again", async () => {
     const beganMs = performance.now();
-    const cluster = await start(3);
+    const cluster = await start(3, [withoutElections]);
     done(await etcdctl(cluster.endpoints, ["put", "k", "v"]));
     const place = await placeFor("m4");
     const { stdout, initialCluster, id } = await add(cluster, place);
@@ -180,7 +189,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     expect(stdout).toContain(`ETCD_INITIAL_ADVERTISE_PEER_URLS="${place.peerUrl}"`);
     expect(stdout).toContain(`ETCD_INITIAL_CLUSTER_STATE="existing"`);
     expect((await memberList(cluster)).filter((columns) => columns[1] === "unstarted")).toHaveLength(1);
-    const member = joinAs(cluster, place, initialCluster);
+    const member = joinAs(cluster, place, initialCluster, [withoutElections]);
     await member.logged("serving client traffic insecurely");
     expect(done(await etcdctl(`127.0.0.1:${place.clientPort}`, ["get", "k", "--print-value-only"])).trim()).toBe("v");
     const listed = (await memberList(cluster)).find((columns) => columns[0] === id);
@@ -191,7 +200,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     member.start();
     await member.logged("serving client traffic insecurely", 2);
 
-    await sleep(steadyMs);
+    await connected(cluster.clientPorts, 3);
     expect(await whenHealthy(cluster.endpoints, ["member", "remove", id])).toMatch(
       new RegExp(`^Member +${id} removed from cluster +[0-9a-f]+$`, "m"),
     );
@@ -206,14 +215,16 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
 
   test("a failed member is replaced, and a member that was removed while offline stops when it returns", async () => {
     const cluster = await start(3);
-    await sleep(steadyMs + 300);
-    done(await etcdctl(cluster.endpoints, ["put", "k", "v"]));
+    // An accepted change shows that the connections are old enough, so only the failure explains the refusal below.
+    const probe = await add(cluster, await placeFor("probe"), ["--learner"]);
+    await whenHealthy(cluster.endpoints, ["member", "remove", probe.id]);
     const dead = cluster.members[2] as RealMember;
     await dead.end("SIGKILL");
+    await newLeader(cluster);
+    await connected(cluster.clientPorts.slice(0, 2), 1);
     const place = await placeFor("m4");
     const early = await etcdctl(cluster.endpoints, ["member", "add", "m4", `--peer-urls=${place.peerUrl}`]);
     expect(early.stderr).toContain("etcdserver: unhealthy cluster");
-    await newLeader(cluster);
     const deadId = (await memberList(cluster)).find((columns) => columns[2] === "m3")?.[0] ?? "";
     await whenHealthy(cluster.endpoints, ["member", "remove", deadId]);
     const { initialCluster } = await add(cluster, place);
@@ -257,7 +268,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
   });
 
   test("a member moves to other addresses", async () => {
-    const cluster = await start(3);
+    const cluster = await start(3, [withoutElections]);
     const moved = cluster.members[1] as RealMember;
     const id = (await memberList(cluster)).find((columns) => columns[2] === "m2")?.[0] ?? "";
     const { peerUrl } = await placeFor("m2");
@@ -273,11 +284,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
     moved.start();
     await moved.logged("serving client traffic insecurely", 2);
     await newLeader(cluster);
-    // A leader that loses its role loses pending changes. Repeating an update is harmless.
-    const update = ["member", "update", id, `--peer-urls=${peerUrl}`];
-    let updated = await etcdctl(cluster.endpoints, update);
-    for (let attempt = 1; attempt < 5 && /DeadlineExceeded|timed out/.test(updated.stderr); attempt++)
-      updated = await etcdctl(cluster.endpoints, update);
+    const updated = await etcdctl(cluster.endpoints, ["member", "update", id, `--peer-urls=${peerUrl}`]);
     expect(done(updated)).toMatch(/^Member .* updated in cluster /m);
     await moved.end("SIGTERM");
     const again = new RealMember({ name: "m2", logFile: join(cluster.directory, "m2-again.log"), args });
@@ -315,7 +322,7 @@ describe.skipIf(whyNoEtcdctl() !== undefined)("members come and go", () => {
   });
 
   test("leadership is transferred on request and before the leader stops", async () => {
-    const cluster = await start(3);
+    const cluster = await start(3, [withoutElections]);
     const position = await leaderOf(cluster);
     const other = (position + 1) % 3;
     const id = (await memberList(cluster)).find((columns) => columns[2] === `m${other + 1}`)?.[0] ?? "";

@@ -20,7 +20,7 @@ import {
 import { networkSuite } from "../../contract/network.suite.ts";
 import { answerTo, frameOf, greetingOf, uint32 } from "../../kit/peer-frames.ts";
 import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
-import { End, quietMs, RealNetwork, sleep } from "../drill/real-network.ts";
+import { End, RealNetwork } from "../drill/real-network.ts";
 
 networkSuite({ name: "TCP links", open: () => new RealNetwork().open() });
 
@@ -57,7 +57,13 @@ describe("links", () => {
     const keep = (text: string): void => {
       lines.push(text);
     };
-    return { lines, log: { debug() {}, info: keep, warn: keep, error: keep, fatal: keep } };
+    return { lines, log: { debug: keep, info: keep, warn: keep, error: keep, fatal: keep } };
+  }
+
+  /** Waits for a failed attempt to connect from now on. */
+  function refused(lines: readonly string[]): Promise<void> {
+    const from = lines.length;
+    return waitUntil(() => lines.includes("connection to peer failed", from), "a refused connection");
   }
 
   test("corrupt bytes close the connection: no corrupt message is delivered, and later ones are", async () => {
@@ -120,15 +126,14 @@ describe("links", () => {
 
   test("a member of another cluster is refused, and both sides log it", async () => {
     const { lines, log } = recordingLog();
-    const [one, two] = await pair(log, true);
+    const [, two] = await pair(log, true);
     await waitUntil(
       () => lines.some((line) => line.includes("request sent was ignored")),
       () => lines.join("\n"),
     );
-    for (let number = 1; number < 5; number++) {
-      one.send(heartbeat(number));
-      await sleep(quietMs);
-    }
+    // The answer ends with its connection, so the message behind the greeting can no longer arrive.
+    const said = [greetingOf({ cluster: 77n, from: 1n, to: 2n }), frameOf(encodePeerMessage(heartbeat(1)))];
+    expect(await answerTo(two.number, Buffer.concat(said))).toContain("cluster ID mismatch");
     expect(two.received).toEqual([]);
     expect(lines).toContain("request cluster ID mismatch");
     expect(lines).toContain("request sent was ignored by remote peer due to cluster ID mismatch");
@@ -176,25 +181,25 @@ describe("links", () => {
   });
 
   test("a member that starts late or restarts is connected again", async () => {
-    const [one, two] = await pair();
+    const { lines, log } = recordingLog();
+    const [one, two] = await pair(log);
     await waitUntil(() => one.connected === 1, "connection");
     const number = two.number;
     await two.stop();
     await waitUntil(() => one.connected === 0, "loss of the connection");
-    await sleep(2_000);
+    await refused(lines);
     const again = new End(second);
     again.number = number;
     ends.push(again);
     await again.start(new Map([[first, "127.0.0.1:1"]]));
-    // A stall of this process counts as one short step of this wait.
-    await sleep(1_000, () => one.connected === 1);
-    expect(one.connected).toBe(1);
+    await waitUntil(() => one.connected === 1, "the new connection");
     one.send(heartbeat(9));
     await waitUntil(() => again.received.length === 1, "message");
   });
 
   test("a member whose URLs changed is reached at its old address until it listens at the new one", async () => {
-    const [one, two] = await pair();
+    const { lines, log } = recordingLog();
+    const [one, two] = await pair(log);
     const arrives = async (to: End, number: number): Promise<void> => {
       await waitUntil(
         () => {
@@ -205,19 +210,20 @@ describe("links", () => {
       );
     };
     await arrives(two, 1);
+    await waitUntil(() => one.connected === 1, "both connections");
     // The next message notifies the member.
     const elsewhere = new End(second);
     ends.push(elsewhere);
     await elsewhere.start(new Map([[first, "127.0.0.1:1"]]));
     const { number } = elsewhere;
     await elsewhere.stop();
-    two.received = [];
     one.moved(second, `127.0.0.1:${number}`);
     one.send(heartbeat(2));
-    await sleep(10 * quietMs);
+    await refused(lines);
     one.send(heartbeat(3));
-    await waitUntil(() => two.received.length >= 2, "both heartbeats");
-    expect(two.received).toEqual([heartbeat(2), heartbeat(3)]);
+    const later = () => two.received.filter((message) => message.type !== "heartbeat" || message.commitIndex > 1);
+    await waitUntil(() => later().length >= 2, "both heartbeats");
+    expect(later()).toEqual([heartbeat(2), heartbeat(3)]);
     await two.stop();
     await elsewhere.start(new Map([[first, "127.0.0.1:1"]]));
     await arrives(elsewhere, 4);
@@ -240,14 +246,15 @@ describe("links", () => {
   });
 
   test("a link moves when the member begins to listen at its new address, although the old connection works", async () => {
-    const [one, two] = await pair();
+    const { lines, log } = recordingLog();
+    const [one, two] = await pair(log);
     const elsewhere = new End(second);
     ends.push(elsewhere);
     [elsewhere.number = 0] = await freePorts(1);
     await waitUntil(() => one.connected === 1, "no connection");
     one.moved(second, `127.0.0.1:${elsewhere.number}`);
-    // The first attempt is refused.
-    await sleep(10 * quietMs);
+
+    await refused(lines);
     await elsewhere.start(new Map([[first, "127.0.0.1:1"]]));
     await waitUntil(
       () => {

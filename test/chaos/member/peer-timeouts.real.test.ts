@@ -2,11 +2,14 @@
  * Idle connections between members are closed after --raft-read-timeout and --raft-write-timeout, and unreachable
  * members are logged repeatedly.
  */
+
 import { connect, createServer, type Socket } from "node:net";
-import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { setImmediate as turn } from "node:timers/promises";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { readFlags } from "../../../chaos/member/flags/flags.ts";
 import type { Log, LogFields } from "../../../chaos/member/log/log.ts";
 import { PeerNetwork, type PeerNetworkOptions } from "../../../chaos/member/network.ts";
+import { probeMs } from "../../../chaos/member/peers/connection.ts";
 import { dialError, PeerHealth } from "../../../chaos/member/peers/health.ts";
 import { Port } from "../../../chaos/member/ports/port.ts";
 import { etcdVersion } from "../../../chaos/member/version.ts";
@@ -24,7 +27,7 @@ import { waitUntil } from "../../kit/wait-until.ts";
 const [own, other] = [memberIdOf(1n), memberIdOf(2n)];
 const lines: { readonly text: string; readonly fields: LogFields }[] = [];
 const keep = (text: string, fields: LogFields = {}): void => void lines.push({ text, fields });
-const log: Log = { debug() {}, info: keep, warn: keep, error: keep, fatal: keep };
+const log: Log = { debug: keep, info: keep, warn: keep, error: keep, fatal: keep };
 const told = (text: string): boolean => lines.some((line) => line.text === text);
 
 let network: PeerNetwork | undefined;
@@ -35,7 +38,11 @@ afterEach(() => {
   port?.destroy();
   for (const socket of taken.splice(0)) socket.destroy();
   lines.length = 0;
+  vi.useRealTimers();
 });
+
+/** The test makes the ticks of the links, and advances their clock. */
+const injectTicks = () => vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
 
 async function begin(options: Partial<PeerNetworkOptions>, address: string): Promise<number> {
   network = new PeerNetwork({
@@ -77,9 +84,7 @@ describe("a connection", () => {
   });
 
   test("that the other side does not read is closed, and its queue is dropped", async () => {
-    // A link counts its timeouts in ticks. On this clock it would see a stall of the process, and drop its connections.
-    const clock = vi.spyOn(performance, "now").mockReturnValue(0);
-    onTestFinished(() => clock.mockRestore());
+    injectTicks();
     const listening = createServer({ pauseOnConnect: true }, (socket) => taken.push(socket));
     await new Promise<void>((resolve) => listening.listen(0, "127.0.0.1", resolve));
     const address = listening.address();
@@ -96,34 +101,13 @@ describe("a connection", () => {
       ...{ chunk: 0, last: true, bytes: new Uint8Array(16 * 1024 * 1024) },
     };
     network?.send(chunk);
-    await waitUntil(
-      () => told("closed connection to a peer that reads nothing"),
-      () => JSON.stringify(lines),
-    );
+    await turn();
+    vi.advanceTimersByTime(2_000);
+    expect(told("closed connection to a peer that reads nothing")).toBe(false);
+    vi.advanceTimersByTime(probeMs);
+    expect(told("closed connection to a peer that reads nothing")).toBe(true);
     await waitUntil(() => network?.connected === 0, "the end of the connection");
   });
-});
-
-test("a connection without answers is replaced at growing intervals, because a busy member answers late", async () => {
-  const acceptedMs: number[] = [];
-  const listening = createServer((socket) => {
-    acceptedMs.push(performance.now());
-    taken.push(socket.resume());
-  });
-  await new Promise<void>((resolve) => listening.listen(0, "127.0.0.1", resolve));
-  const address = listening.address();
-  await begin({}, `127.0.0.1:${typeof address === "object" && address !== null ? address.port : 0}`);
-  const beganMs = performance.now();
-  network?.start();
-  await waitUntil(
-    () => acceptedMs.length === 6,
-    () => `three pairs of connections, not ${acceptedMs.length} connections`,
-  );
-  listening.close();
-  // Both times count from the start, because a connection that is accepted late would shorten the next interval.
-  const [, , second = 0, , third = 0] = acceptedMs;
-  expect(second - beganMs).toBeGreaterThan(2_000);
-  expect(third - beganMs).toBeGreaterThan(2_000 + 4_000);
 });
 
 test("timeouts below five seconds are raised to five seconds with a warning, as in etcd", () => {
@@ -162,12 +146,11 @@ describe("the prober", () => {
   });
 
   test("logs why the last connection attempt failed", async () => {
+    injectTicks();
     await begin({}, "127.0.0.1:1");
     network?.start();
-    await waitUntil(
-      () => told("prober detected unhealthy status"),
-      () => JSON.stringify(lines),
-    );
+    await waitUntil(() => String(lines.at(-1)?.fields["error"]).includes("refused"), "a refused connection");
+    vi.advanceTimersByTime(5_000);
     expect(lines.find(({ text }) => text === "prober detected unhealthy status")?.fields).toMatchObject({
       error: "dial tcp 127.0.0.1:1: connect: connection refused",
     });

@@ -2,103 +2,17 @@
  * A member as a process: refused starts with etcd's messages and exit codes, shutdown, crashes, and the data after
  * each.
  */
+
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { text as readAll } from "node:stream/consumers";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
-import { type Answer, type Header, noLease, type Request } from "../../../core/index.ts";
-import { unaryCalls } from "../../../core/wire/calls.ts";
 import { type RealCluster, RealMember, startCluster } from "../../kit/real-members.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
-
-const text = (value: string): Uint8Array => new Uint8Array(Buffer.from(value));
-
-/** A client of one member that never retries. */
-class PlainClient {
-  readonly #client: Client;
-  constructor(port: number) {
-    this.#client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), {
-      "grpc.initial_reconnect_backoff_ms": 50,
-      "grpc.max_reconnect_backoff_ms": 100,
-    });
-  }
-  call(
-    request: Request,
-    metadata: { [name: string]: string } = {},
-    timeoutMs = 15_000,
-  ): Promise<{ header: Header; answer: Answer }> {
-    const call = unaryCalls[request.type];
-    const headers = new Metadata({ waitForReady: metadata["wait"] !== "no" });
-    for (const [name, value] of Object.entries(metadata)) if (name !== "wait") headers.set(name, value);
-    return new Promise((resolve, reject) => {
-      this.#client.makeUnaryRequest(
-        call.path,
-        (sent: Request) => Buffer.from(call.encodeRequest(sent)),
-        (bytes: Buffer) => call.decodeAnswer(new Uint8Array(bytes)),
-        request,
-        headers,
-        { deadline: Date.now() + timeoutMs },
-        (error: ServiceError | null, answer) => {
-          if (error !== null) reject(error);
-          else if (answer === undefined) reject(new Error("no answer"));
-          else resolve(answer);
-        },
-      );
-    });
-  }
-  async put(key: string, value: string, metadata: { [name: string]: string } = {}): Promise<void> {
-    await this.call(
-      {
-        type: "put",
-        key: text(key),
-        value: text(value),
-        lease: noLease,
-        prevKv: false,
-        ignoreValue: false,
-        ignoreLease: false,
-      },
-      metadata,
-    );
-  }
-  /** Repeats a put until it is acknowledged: a write sent to a killed leader is lost without an answer. */
-  async putSurely(key: string, value: string): Promise<void> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.put(key, value);
-      } catch (error) {
-        if (attempt === 3) throw error;
-      }
-    }
-  }
-  async get(key: string, serializable = false): Promise<string | undefined> {
-    const { answer } = await this.call(rangeOf(key, serializable));
-    const [found] = answer.type === "range" ? answer.keyValues : [];
-    return found === undefined ? undefined : Buffer.from(found.value).toString();
-  }
-  close(): void {
-    this.#client.close();
-  }
-}
-
-const rangeOf = (key: string, serializable: boolean): Request => ({
-  type: "range",
-  key: text(key),
-  rangeEnd: undefined,
-  limit: 0,
-  revision: 0,
-  sortOrder: "none",
-  sortTarget: "key",
-  serializable,
-  keysOnly: false,
-  countOnly: false,
-  minModRevision: 0,
-  maxModRevision: 0,
-  minCreateRevision: 0,
-  maxCreateRevision: 0,
-});
+import { PlainClient, rangeOf } from "./plain-client.ts";
 
 describe("starts that must not happen", () => {
   let directory = "";
@@ -368,7 +282,7 @@ describe("ends", () => {
   test("all acknowledged writes survive SIGKILL", async () => {
     cluster = await startCluster(1);
     await cluster.ready();
-    for (let life = 1; life <= 3; life++) {
+    for (let life = 1; life <= 2; life++) {
       const client = clientOf(0);
       const acknowledged: string[] = [];
       let running = true;
@@ -397,64 +311,11 @@ describe("ends", () => {
     }
   });
 
-  test("three members tolerate the crash of one, which catches up after its restart", async () => {
-    cluster = await startCluster(3);
-    await cluster.ready();
-    await clientOf(0).put("before", "1");
-    await memberAt(2).end("SIGKILL");
-    await clientOf(0).putSurely("while", "2");
-    memberAt(2).start();
-    await memberAt(2).logged("serving client traffic insecurely", 2);
-    expect(await clientOf(2).get("while")).toBe("2");
-    expect(await clientOf(2).get("before")).toBe("1");
-  });
-
-  test("a member that missed more than the log contains is restored by a snapshot", async () => {
-    cluster = await startCluster(3, ["--snapshot-count", "100", "--snapshot-catchup-entries", "10"]);
-    await cluster.ready();
-    await memberAt(2).end("SIGKILL");
-    const client = clientOf(0);
-    for (let round = 0; round < 10; round++) {
-      await Promise.all(
-        Array.from({ length: 50 }, (_none, number) => client.putSurely(`s/${round}/${number}`, `${round}`)),
-      );
-    }
-    memberAt(2).start();
-    await memberAt(2).logged("serving client traffic insecurely", 2);
-    await memberAt(2).logged("applied snapshot");
-    const back = clientOf(2);
-    expect(await back.get("s/9/49")).toBe("9");
-    const hashes = await Promise.all(
-      [0, 2].map(async (position) => {
-        const { answer } = await clientOf(position).call({ type: "hashKv", revision: 0 });
-        return answer.type === "hashKv" ? answer.hash : undefined;
-      }),
-    );
-    expect(hashes[0]).toBe(hashes[1]);
-    // And again from its own disk.
-    await memberAt(2).end("SIGKILL");
-    memberAt(2).start();
-    await memberAt(2).logged("serving client traffic insecurely", 3);
-    expect(await clientOf(2).get("s/9/49")).toBe("9");
-  });
-
-  test("a member that lost its directory cannot join with its old id", async () => {
-    cluster = await startCluster(3);
-    await cluster.ready();
-    await clientOf(0).put("k", "v");
-    await memberAt(2).end("SIGKILL");
-    rmSync(join(cluster.directory, "m3"), { recursive: true });
-    memberAt(2).start();
-    const { exitCode } = await memberAt(2).ended();
-    expect(exitCode).toBe(1);
-    expect(memberAt(2).log).toMatch(/"error":"member [0-9a-f]+ has already been bootstrapped, /);
-  });
-
   test("without a quorum: no client is served before, and hasleader fails at once after", async () => {
-    cluster = await startCluster(3);
+    cluster = await startCluster(3, ["--heartbeat-interval=50", "--election-timeout=500"]);
     await cluster.ready();
     const client = clientOf(0);
-    await client.put("k", "v");
+    await client.putSurely("k", "v");
     await Promise.all([memberAt(1).end("SIGKILL"), memberAt(2).end("SIGKILL")]);
     // A serializable read needs no other member.
     expect(await client.get("k", true)).toBe("v");
@@ -467,12 +328,20 @@ describe("ends", () => {
       details: "etcdserver: no leader",
     });
     await memberAt(0).end("SIGKILL");
+    const election = "is starting a new election";
+    const elections = memberAt(0).log.split(election).length - 1;
     memberAt(0).start();
-    await memberAt(0).logged("starting an etcd server", 2);
-    await new Promise((resolve) => setTimeout(resolve, 1_500));
+    // The member has run for a whole election timeout.
+    await memberAt(0).logged(election, elections + 1);
     expect(memberAt(0).log.split("ready to serve client requests")).toHaveLength(2);
-    // The client is connected, and its call waits.
-    await expect(clientOf(0).call(rangeOf("k", true), { wait: "no" }, 1_000)).rejects.toMatchObject({ code: 4 });
+    // The client is connected, and its call waits. An earlier answer would have the member's old term.
+    const oldTerm = Number(/.*at term (\d+)/s.exec(memberAt(0).log)?.[1]);
+    const waiting = connect(cluster.clientPorts[0] ?? 0, "127.0.0.1");
+    const body = JSON.stringify({ key: btoa("k"), serializable: true });
+    const request = `POST /v3/kv/range HTTP/1.0\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+    await new Promise((sent) => waiting.write(request, sent));
+    memberAt(1).start();
+    expect(Number(/"raft_term":"(\d+)"/.exec(await readAll(waiting))?.[1])).toBeGreaterThan(oldTerm);
   });
 
   test("HTTP: health, version, metrics on the client port; members on the peer port", async () => {

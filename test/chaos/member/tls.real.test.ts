@@ -2,6 +2,7 @@
  * Incoming TLS connections: which certificates, protocols and cipher suites are accepted. Outgoing connections to other
  * members.
  */
+
 import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -19,6 +20,7 @@ import { http2Preface, Port, type Protocol } from "../../../chaos/member/ports/p
 import { tlsErrorText } from "../../../chaos/member/ports/tls-errors.ts";
 import { TlsMaterial } from "../../../chaos/member/ports/tls-material.ts";
 import { Authority, type Pair } from "../../kit/certificates.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 let directory: string;
 let authority: Authority;
@@ -385,7 +387,7 @@ describe("outgoing connections", () => {
       names: more.names ?? tls,
       trusted: tls.trustedCaFile,
     });
-    return (await dialler.get("https://127.0.0.1:1", "/", 5_000))?.text ?? "nothing";
+    return (await dialler.get("https://127.0.0.1:1", "/", waitMsMax))?.text ?? "nothing";
   }
 
   test("accept a certificate of the trusted authority for the host of the URL", async () => {

@@ -1,6 +1,7 @@
 /*
  * Members with unix sockets, with and without TLS: for clients, between members, and after a crash.
  */
+
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +11,7 @@ import { Session } from "../../../chaos/ctl/etcdctl/session.ts";
 import { Cluster, KV } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Authority } from "../../kit/certificates.ts";
 import { etcdctl, RealMember, whyNoEtcdctl } from "../../kit/real-members.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 let directory: string;
 const members: RealMember[] = [];
@@ -40,7 +42,7 @@ function memberAt(name: string, urls: { readonly client: string; readonly peer: 
 }
 
 function sessionAt(endpoint: string, cacert?: string): Session {
-  const flags = { endpoints: [endpoint], writeOut: "simple", commandTimeout: 10_000 } as const;
+  const flags = { endpoints: [endpoint], writeOut: "simple", commandTimeout: waitMsMax } as const;
   const session = new Session(flags, newTransport(cacert === undefined ? {} : { cacert }));
   sessions.push(session);
   return session;

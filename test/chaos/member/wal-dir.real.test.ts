@@ -1,6 +1,7 @@
 /*
  * A log on a separate disk (--wal-dir), and defragmentation at the start.
  */
+
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import { run as etcdutl } from "../../../chaos/ctl/etcdutl.ts";
 import { openBackend } from "../../../chaos/member/backend.ts";
 import { KV } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { RealMember } from "../../kit/real-members.ts";
+import { waitMsMax } from "../../kit/wait-until.ts";
 
 let directory: string;
 let ports: number[];
@@ -46,7 +48,7 @@ function memberWith(...args: string[]): RealMember {
 
 async function asked<Result>(body: (session: Session) => Promise<Result>): Promise<Result> {
   const endpoints = [`127.0.0.1:${ports[0]}`];
-  const session = new Session({ endpoints, writeOut: "simple", commandTimeout: 20_000 }, newTransport({}));
+  const session = new Session({ endpoints, writeOut: "simple", commandTimeout: waitMsMax }, newTransport({}));
   try {
     return await body(session);
   } finally {

@@ -12,6 +12,7 @@ import { NamespaceLinks, peerPort } from "../../../../chaos/drill/link/namespace
 import { programTarget } from "../../../../chaos/drill/targets/program.ts";
 import { probeMachine } from "../../../../chaos/drill/targets/target.ts";
 import { seededRandom } from "../../../../chaos/member/random.ts";
+import { waitUntil } from "../../../kit/wait-until.ts";
 
 /**
  * Echoes on its peer port, connects to the address that it receives on standard input, and prints events as JSON lines.
@@ -29,7 +30,7 @@ net.createServer((socket) => {
 const tell = [];
 let dialled;
 require("node:readline").createInterface({ input: process.stdin }).on("line", (line) => {
-  const { dial, write, speak } = JSON.parse(line);
+  const { dial, write, speak, mark } = JSON.parse(line);
   if (dial) {
     dialled = net.connect(${peerPort}, dial);
     dialled.on("connect", () => say({ connected: dial }));
@@ -38,6 +39,7 @@ require("node:readline").createInterface({ input: process.stdin }).on("line", (l
   }
   if (write) dialled.write(write);
   if (speak) for (const socket of tell) socket.write(speak);
+  if (mark) setImmediate(() => setImmediate(() => say({ mark })));
 });
 `;
 
@@ -62,15 +64,21 @@ const tell = (name: string, order: { readonly [verb: string]: string }): void =>
   void children.get(name)?.stdin?.write(`${JSON.stringify(order)}\n`);
 const has = (name: string, word: unknown): boolean =>
   said.get(name)?.some((each) => JSON.stringify(each) === JSON.stringify(word)) === true;
-async function until(name: string, word: unknown): Promise<void> {
-  for (let tries = 0; tries < 3_000; tries++) {
-    if (has(name, word)) return;
-    await pause(10);
+const until = (name: string, word: unknown): Promise<void> =>
+  waitUntil(
+    () => has(name, word),
+    () => `${JSON.stringify(word)} from ${name}, which said ${JSON.stringify(said.get(name))}`,
+  );
+
+let marks = 0;
+/** Returns when each member in turn has carried out its orders and read its sockets. The kernel delivers during a write. */
+async function handledBy(...members: string[]): Promise<void> {
+  for (const name of members) {
+    const mark = `${++marks}`;
+    tell(name, { mark });
+    await until(name, { mark });
   }
-  throw new Error(`${name} never said ${JSON.stringify(word)}, but ${JSON.stringify(said.get(name))}`);
 }
-/** Time in which data would arrive if the link worked. */
-const quiet = (): Promise<void> => pause(400);
 
 const seen: { [what: string]: unknown } = {};
 try {
@@ -86,7 +94,7 @@ try {
   tell("a", { write: "one way" });
   tell("b", { speak: "still heard" });
   await until("a", { answered: "still heard" });
-  await quiet();
+  await handledBy("a", "b");
   seen["one way: b hears a"] = has("b", { from: hostOf("a"), heard: "one way" });
   tell("c", { dial: hostOf("b") });
   await until("c", { connected: hostOf("b") });
@@ -103,7 +111,7 @@ try {
   tell("a", { write: "into the void" });
   tell("b", { speak: "also lost" });
   await until("c", { answered: "also lost" });
-  await quiet();
+  await handledBy("a", "b", "a");
   seen["both ways: b hears a"] = has("b", { from: hostOf("a"), heard: "into the void" });
   seen["both ways: a hears b"] = has("a", { answered: "also lost" });
   seen["both ways: c hears b"] = has("c", { answered: "also lost" });
@@ -113,39 +121,31 @@ try {
   await links.clog("b");
   // Packets already in the queue can still arrive when the bucket closes.
   tell("a", { write: "held".repeat(1_000) });
-  await quiet();
+  await handledBy("a", "b");
   seen["clogged: b has all of it"] = JSON.stringify(said.get("b")).includes("held".repeat(1_000));
   await links.heal();
-  for (let tries = 0; tries < 3_000; tries++) {
-    const heard =
-      said
-        .get("b")
-        ?.map((word) => (word as { readonly heard?: string }).heard ?? "")
-        .join("") ?? "";
-    if (heard.includes("held".repeat(1_000))) break;
-    await pause(10);
-    if (tries === 2_999) throw new Error("what was held back never came");
-  }
+  const heard = () => said.get("b")?.map((word) => (word as { readonly heard?: string }).heard ?? "") ?? [];
+  await waitUntil(() => heard().join("").includes("held".repeat(1_000)), "the data that was held back");
   seen["unclogged: b has all of it"] = true;
 
   seen["law"] = await links.setParameters({ minDelayMs: 5, maxDelayMs: 9, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
   tell("a", { write: "on the old way" });
   await until("a", { failed: "ECONNRESET" });
   tell("a", { dial: hostOf("b") });
-  for (let tries = 0; !has("b", { accepted: "10.99.1.1" }); tries++) {
-    if (tries > 3_000) throw new Error("the detour was never taken");
-    await pause(10);
-  }
+  await until("b", { accepted: "10.99.1.1" });
   tell("a", { write: "by proxy" });
   await until("a", { answered: "echo by proxy" });
   await links.cut([{ from: "a", to: "b" }]);
   tell("a", { write: "cut at the proxy" });
-  await quiet();
+  await handledBy("a", "b");
+  // The proxy runs in this process, so its timer of at most 9 ms fires before this one.
+  await pause(10);
+  await handledBy("b");
   seen["delayed and cut: b hears a"] = JSON.stringify(said.get("b")).includes("cut at the proxy");
   await links.heal();
   await links.setParameters({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 1_000_000, duplicatePpm: 0, reorderPpm: 0 });
   tell("c", { write: "lost at random" });
-  await quiet();
+  await handledBy("c", "b");
   seen["all is lost: b hears c"] = has("b", { from: hostOf("c"), heard: "lost at random" });
   await links.heal();
   await until("b", { from: hostOf("c"), heard: "lost at random" });

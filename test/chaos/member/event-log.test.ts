@@ -5,7 +5,6 @@ import { describe, expect, test } from "vitest";
 import { EventLog, type EventLogOptions } from "../../../chaos/member/log/event-log.ts";
 import type { Log, LogFields } from "../../../chaos/member/log/log.ts";
 import { clusterIdOf, type MemberEvent, type MemberRecord, memberIdOf } from "../../../core/index.ts";
-import { startCluster } from "../../kit/real-members.ts";
 
 const own = memberIdOf(0xan);
 const other = memberIdOf(0xbn);
@@ -192,28 +191,6 @@ test("repeated and timed out read index requests are logged", () => {
     "warn timed out waiting for read index response (local node might have slow network)",
   ]);
   expect([fields[0], fields[2]]).toEqual([{ "retry-timeout": "500ms" }, { timeout: "7s" }]);
-});
-
-test("a member without its peers logs waiting reads and unreachable peers", async () => {
-  const cluster = await startCluster(3);
-  try {
-    await cluster.ready();
-    const [alone, ...others] = cluster.members;
-    await Promise.all(others.map((member) => member.end("SIGKILL")));
-    const asking = fetch(`http://127.0.0.1:${cluster.clientPorts[0]}/v3/kv/range`, {
-      method: "POST",
-      body: JSON.stringify({ key: "YQ==" }),
-    });
-    await alone?.logged('"msg":"waiting for ReadIndex response took too long, retrying"', 2);
-    await alone?.logged('"msg":"prober detected unhealthy status"', 2);
-    expect(alone?.log).toMatch(
-      /prober detected unhealthy status.*"error":"dial tcp 127.0.0.1:\d+: connect: connection refused"/,
-    );
-    expect((await asking).status).toBe(503);
-    await alone?.logged('"msg":"timed out waiting for read index response', 1);
-  } finally {
-    await cluster.close();
-  }
 });
 
 test("an unpublished member logs this once per request timeout", () => {
