@@ -328,20 +328,19 @@ describe("ends", () => {
       details: "etcdserver: no leader",
     });
     await memberAt(0).end("SIGKILL");
-    const election = "is starting a new election";
-    const elections = memberAt(0).log.split(election).length - 1;
     memberAt(0).start();
-    // The member has run for a whole election timeout.
-    await memberAt(0).logged(election, elections + 1);
-    expect(memberAt(0).log.split("ready to serve client requests")).toHaveLength(2);
+    await memberAt(0).logged("starting an etcd server", 2);
     // The client is connected, and its call waits. An earlier answer would have the member's old term.
     const oldTerm = Number(/.*at term (\d+)/s.exec(memberAt(0).log)?.[1]);
     const waiting = connect(cluster.clientPorts[0] ?? 0, "127.0.0.1");
     const body = JSON.stringify({ key: btoa("k"), serializable: true });
     const request = `POST /v3/kv/range HTTP/1.0\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
     await new Promise((sent) => waiting.write(request, sent));
-    memberAt(1).start();
+    for (const position of [1, 2]) memberAt(position).start();
     expect(Number(/"raft_term":"(\d+)"/.exec(await readAll(waiting))?.[1])).toBeGreaterThan(oldTerm);
+    await memberAt(0).logged("ready to serve client requests", 2);
+    const sinceStart = memberAt(0).log.split("starting an etcd server")[2] ?? "";
+    expect(sinceStart.split("ready to serve client requests")[0]).toContain("elected leader");
   });
 
   test("HTTP: health, version, metrics on the client port; members on the peer port", async () => {
