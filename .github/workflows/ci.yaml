@@ -15,6 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
+      # Runs npm test, and replays the kept plans of etcd 3.7.5.
       - run: bash .ci/run
 
   # The parts that the README expects to work on other systems.

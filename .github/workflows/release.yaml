@@ -7,7 +7,26 @@ permissions:
   contents: write
 
 jobs:
+  long-tests:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    # Drills create network namespaces, mounts and loop devices.
+    container: { image: "node:20-bookworm", options: --privileged --init }
+    steps:
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$PWD"
+      - run: bash .ci/install-packages
+      - run: npm ci
+      - run: npm run test:long -- --shard=${{ matrix.shard }}/3
+
   pack:
+    needs: long-tests
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:

@@ -1,0 +1,25 @@
+/*
+ * The last line of `.ci/run` counts the tests of all its parts.
+ */
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { root } from "./sources.ts";
+
+const passing = "echo '7 passed, 0 failed, 1 skipped'";
+
+test.each([
+  ["all parts pass", ["true", passing, passing], "14 passed, 0 failed, 2 skipped", 0],
+  ["tests fail", ["echo '5 passed, 2 failed, 0 skipped'; exit 1", passing], "12 passed, 2 failed, 1 skipped", 1],
+  ["a part fails before its tests", ["printf error; exit 2", passing], "7 passed, 1 failed, 1 skipped", 1],
+  ["a part fails after its tests", [`${passing}; exit 1`], "7 passed, 1 failed, 1 skipped", 1],
+  [
+    "an earlier line looks like the counts",
+    [`echo '1 passed, 1 failed, 1 skipped'; ${passing}`],
+    "7 passed, 0 failed, 1 skipped",
+    0,
+  ],
+])("the last line and the exit code of CI when %s", (_case, parts, line, code) => {
+  const { stdout, status } = spawnSync("bash", [join(root, ".ci/run-parts"), ...parts], { encoding: "utf8" });
+  expect([stdout.trimEnd().split("\n").at(-1), status]).toEqual([line, code]);
+});
