@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Etcd3, EtcdAuthenticationFailedError, EtcdPermissionDeniedError } from "etcd3";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { etcdctl, type RealCluster, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
+import { etcdctl, type RealCluster, startCluster, whyNoEtcdctl, withoutElections } from "../kit/real-members.ts";
 
 /** A low cost makes the tests fast. */
 const cheap = ["--bcrypt-cost", "4"];
@@ -27,7 +27,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
   const user = (...args: readonly string[]): Promise<string> => ctl(cluster, ["--user", "u:upw", ...args]);
 
   beforeAll(async () => {
-    cluster = await startCluster(3, cheap);
+    cluster = await startCluster(3, [...cheap, withoutElections]);
     await cluster.ready();
   });
   afterAll(() => cluster.close());
@@ -156,7 +156,7 @@ describe("npm etcd3 and plain HTTP", () => {
   };
 
   beforeAll(async () => {
-    cluster = await startCluster(3, cheap);
+    cluster = await startCluster(1, cheap);
     await cluster.ready();
     hosts = cluster.clientPorts.map((port) => `http://127.0.0.1:${port}`);
     const client = new Etcd3({ hosts });

@@ -17,6 +17,7 @@ import {
   spawnEtcdctl,
   startCluster,
   whyNoEtcdctl,
+  withoutElections,
 } from "../kit/real-members.ts";
 import { waitUntil } from "../kit/wait-until.ts";
 
@@ -51,6 +52,7 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
           ...["--cert-file", certFile, "--key-file", keyFile, "--client-cert-auth", "--trusted-ca-file", trustFile],
           ...["--peer-cert-file", certFile, "--peer-key-file", keyFile],
           ...["--peer-client-cert-auth", "--peer-trusted-ca-file", trustFile],
+          withoutElections,
         ];
       },
       "ours",
@@ -64,8 +66,7 @@ suite(`certificates are renewed${whyNot === undefined ? "" : `: skipped, ${whyNo
   });
 
   const asClient = (pair: Pair): string[] => ["--cacert", trustFile, "--cert", pair.certFile, "--key", pair.keyFile];
-  const ctl = (...args: string[]): Promise<CtlResult> =>
-    etcdctl(cluster.endpoints, [...asClient(client), "--command-timeout=30s", ...args]);
+  const ctl = (...args: string[]): Promise<CtlResult> => etcdctl(cluster.endpoints, [...asClient(client), ...args]);
 
   /** The common name of the certificate that a port presents to a new connection. */
   function shown(port: number | undefined): Promise<string> {

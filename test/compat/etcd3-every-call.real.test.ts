@@ -220,7 +220,7 @@ suite(`every call of npm etcd3${whyNoStockEtcd === undefined ? "" : `: skipped, 
     const [ours] = sides;
     expect(await ours?.client.auth.authStatus()).toMatchObject({ enabled: false });
     const validated = ours?.client.maintenance.downgrade({ action: "Validate" as never, version: "3.5.0" });
-    expect(await outcomeOf(validated ?? Promise.resolve())).toBeDefined();
+    expect(await outcomeOf(validated ?? Promise.resolve())).toMatch(/invalid downgrade target version/);
   });
 
   test("the list contains every call of the client", () => {
@@ -265,11 +265,8 @@ function listen(client: Etcd3, called: Set<string>): void {
 // ---- what comes of it ------------------------------------------------------------------------------------------
 
 async function outcomeOf(call: Promise<Answer>): Promise<Answer> {
-  const late = new Promise((_, reject) => {
-    setTimeout(() => reject(new Error("no answer")), 120_000).unref();
-  });
   try {
-    return plain(await Promise.race([call, late]));
+    return plain(await call);
   } catch (error) {
     if (error instanceof TypeError) throw error;
     return error instanceof Error ? `${error.name}: ${error.message}` : error;
@@ -294,7 +291,7 @@ function plain(value: unknown, name = ""): unknown {
 
 const byText = (a: unknown, b: unknown): number => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1);
 
-/** Sends all requests and collects that many answers, or fewer if no more arrive. */
+/** Sends all requests and collects that many answers. */
 async function exchange<Request, Reply>(
   stream: IDuplexStream<Request, Reply>,
   requests: readonly Request[],
@@ -302,12 +299,8 @@ async function exchange<Request, Reply>(
 ): Promise<Reply[]> {
   const seen: Reply[] = [];
   const enough = new Promise<void>((resolve, reject) => {
-    let quiet = setTimeout(resolve, 10_000);
     stream.on("data", (reply) => {
-      seen.push(reply);
-      clearTimeout(quiet);
-      if (seen.length === replies) resolve();
-      else quiet = setTimeout(resolve, 10_000);
+      if (seen.push(reply) === replies) resolve();
     });
     stream.on("error", reject);
   });

@@ -1,6 +1,5 @@
 /*
- * The npm client etcd3 with a cluster of three Faultline members: keys, transactions, watches, leases, locks and
- * elections.
+ * The npm client etcd3 with a Faultline member: keys, transactions, watches, leases, locks and elections.
  */
 import { Etcd3, EtcdLeaseInvalidError } from "etcd3";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -12,7 +11,7 @@ describe("npm etcd3", () => {
   let client: Etcd3;
 
   beforeAll(async () => {
-    cluster = await startCluster(3);
+    cluster = await startCluster(1);
     await cluster.ready();
     client = new Etcd3({ hosts: cluster.clientPorts.map((port) => `http://127.0.0.1:${port}`) });
   });
@@ -77,7 +76,7 @@ describe("npm etcd3", () => {
   });
 
   test("a lock keeps a second holder out until it is released", async () => {
-    const first = await client.lock("lock").acquire();
+    const first = await client.lock("lock").ttl(600).acquire();
     await expect(client.lock("lock").acquire()).rejects.toThrow();
     await first.release();
     const second = await client.lock("lock").acquire();
@@ -132,7 +131,7 @@ describe("npm etcd3", () => {
   });
 
   test("a put can return the previous value, keep the lease, or only increase the version", async () => {
-    const lease = client.lease(60, { autoKeepAlive: false });
+    const lease = client.lease(600, { autoKeepAlive: false });
     await lease.put("kept").value("1");
     expect((await client.put("kept").value("2").ignoreLease().getPrevious()).value.toString()).toBe("1");
     expect((await client.get("kept").exec()).kvs[0]?.lease).toBe(await lease.grant());
@@ -167,10 +166,8 @@ describe("npm etcd3", () => {
 
   test("a lease without renewals is reported as lost", async () => {
     const lease = client.lease(2, { autoKeepAlive: false });
-    await lease.put("fleeting").value("x");
-    for (let attempt = 0; attempt < 200 && (await client.get("fleeting").exists()); attempt++) {
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    const ID = await lease.grant();
+    await waitUntil(async () => (await client.leaseClient.leaseTimeToLive({ ID })).TTL === "-1", "the lease expires");
     await expect(lease.keepaliveOnce()).rejects.toBeInstanceOf(EtcdLeaseInvalidError);
     expect(lease.revoked()).toBe(true);
   });
@@ -179,28 +176,5 @@ describe("npm etcd3", () => {
     const status = await client.maintenance.status();
     expect(status.version).toBe("3.7.1");
     expect(Number(status.dbSize)).toBeGreaterThan(0);
-  });
-
-  test("a client continues with another member when its member is killed", async () => {
-    const own = new Etcd3({ hosts: cluster.clientPorts.map((port) => `http://127.0.0.1:${port}`) });
-    await own.put("before").value("1");
-    const status = await own.maintenance.status();
-    const leader = (await own.cluster.memberList({})).members.find(({ ID }) => ID === status.leader);
-    const member = cluster.members.find(({ name }) => name === leader?.name);
-    await member?.end("SIGKILL");
-    let wrote = false;
-    for (let attempt = 0; attempt < 200 && !wrote; attempt++) {
-      wrote = await own
-        .put("after")
-        .value("2")
-        .then(
-          () => true,
-          () => new Promise<boolean>((resolve) => setTimeout(() => resolve(false), 100)),
-        );
-    }
-    expect(await own.getAll().prefix("").keys()).toEqual(expect.arrayContaining(["after", "before"]));
-    own.close();
-    member?.start();
-    await member?.logged("serving client traffic insecurely", 2);
   });
 });

@@ -4,7 +4,14 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { EtcdClient } from "../../chaos/client/client.ts";
 import { leaseIdOf } from "../../core/ids.ts";
-import { etcdctl, type RealCluster, spawnEtcdctl, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
+import {
+  etcdctl,
+  type RealCluster,
+  spawnEtcdctl,
+  startCluster,
+  whyNoEtcdctl,
+  withoutElections,
+} from "../kit/real-members.ts";
 import { putOf } from "../kit/requests.ts";
 import { waitUntil } from "../kit/wait-until.ts";
 
@@ -28,8 +35,11 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
   const revisionNow = async (): Promise<number> =>
     ((await json(["get", "no-such-key"])) as { header: { revision: number } }).header.revision;
 
+  /** etcdctl picks any endpoint, and a member answers some calls from its own state. A linearizable read updates that. */
+  const catchUp = () => Promise.all(cluster.endpoints.split(",").map((endpoint) => etcdctl(endpoint, ["get", "none"])));
+
   beforeAll(async () => {
-    cluster = await startCluster(3);
+    cluster = await startCluster(3, [withoutElections]);
     await cluster.ready();
   });
   afterAll(() => cluster.close());
@@ -66,6 +76,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
     expect(await ctl(["get", "--prefix", "r/", "--sort-by", "CREATE", "--order", "ASCEND", "--keys-only"])).toBe(
       "r/b\n\nr/a\n\nr/c\n\n",
     );
+    await catchUp();
     expect(await ctl(["get", "--prefix", "r/", "--consistency", "s", "--print-value-only"])).toBe("2\n3\n1\n");
     expect(await ctl(["del", "--prefix", "r/"])).toBe("3\n");
   });
@@ -177,6 +188,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
     expect(described).toBe(`lease ${id} granted with TTL(1000s), remaining(${remainingS}s), attached keys([leased])\n`);
     expect(remainingS).toBeGreaterThanOrEqual(1_000 - passedS);
     expect(remainingS).toBeLessThanOrEqual(1_000);
+    await catchUp();
     expect(await ctl(["lease", "list"])).toBe(`found 1 leases\n${id}\n`);
     expect(await ctl(["lease", "keep-alive", "--once", id])).toBe(`lease ${id} keepalived with TTL(1000)\n`);
     expect(await ctl(["lease", "revoke", id])).toBe(`lease ${id} revoked\n`);
@@ -193,18 +205,29 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
   });
 
   test("a lease without renewals expires, and its keys are deleted", async () => {
-    const granted = await ctl(["lease", "grant", "1"]);
+    // The shortest time to live follows from the election timeout, which is long in the shared cluster.
+    const sole = await startCluster(1);
+    onTestFinished(() => sole.close());
+    await sole.ready();
+    const printed = async (...args: string[]): Promise<string> => {
+      const { stdout, stderr, exitCode } = await etcdctl(sole.endpoints, args);
+      expect(exitCode, stderr).toBe(0);
+      return stdout;
+    };
+    const granted = await printed("lease", "grant", "1");
     const id = /^lease ([0-9a-f]{16}) granted with TTL\(2s\)\n$/.exec(granted)?.[1] ?? "";
     expect(id).toHaveLength(16);
     // A lease could end before another etcdctl has started. These two calls are sent together, and arrive in order.
-    const client = new EtcdClient({ endpoint: `127.0.0.1:${cluster.clientPorts[0]}` });
+    const client = new EtcdClient({ endpoint: sole.endpoints });
     onTestFinished(() => client.close());
     const lease = leaseIdOf(7n);
     const calls = [{ type: "leaseGrant", leaseId: lease, ttlSeconds: 1 }, putOf("short", "v", { lease })] as const;
     const results = await Promise.all(calls.map((request) => client.call(request).result));
     expect(results).toMatchObject([{ type: "reply" }, { type: "reply" }]);
-    await expect.poll(() => ctl(["get", "short"]), { interval: 250 }).toBe("");
-    await expect.poll(() => ctl(["lease", "timetolive", id]), { interval: 250 }).toBe(`lease ${id} already expired\n`);
+    await expect.poll(() => printed("get", "short"), { interval: 250 }).toBe("");
+    await expect
+      .poll(() => printed("lease", "timetolive", id), { interval: 250 })
+      .toBe(`lease ${id} already expired\n`);
   });
 
   test("compaction discards old revisions, and a repeated one is refused", async () => {
@@ -216,6 +239,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
     expect(await refused(["compaction", `${revision}`])).toEqual(compacted);
     expect(await refused(["get", "c", "--rev", `${revision - 1}`])).toEqual(compacted);
     expect(await ctl(["get", "c", "--rev", `${revision}`])).toBe("c\n1\n");
+    await catchUp();
     expect(await refused(["watch", "c", "--rev", `${revision - 1}`])).toEqual({
       text: "Error: watch is canceled by the server",
       exitCode: 5,
@@ -223,6 +247,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
   });
 
   test("member list shows all members as started, in the order of their ids", async () => {
+    await catchUp();
     const lines = (await ctl(["member", "list"])).trim().split("\n");
     expect(lines).toHaveLength(3);
     for (const [position, port] of cluster.clientPorts.entries()) {
@@ -263,6 +288,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
 
   test("all members have the same hash at the same revision", async () => {
     const revision = await revisionNow();
+    await catchUp();
     const listed = JSON.parse(await ctl(["endpoint", "hashkv", "--rev", `${revision}`, "-w", "json"])) as {
       HashKV: { hash: number; compact_revision: number };
     }[];
@@ -282,7 +308,7 @@ suite(`etcdctl 3.4${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, () => 
     });
     try {
       await waitUntil(() => printed.first + printed.second !== "", "no client got the lock");
-      await new Promise((resolve) => setTimeout(resolve, 300));
+      await expect.poll(async () => (await json(["get", "--prefix", "door/"]))["count"]).toBe(2);
       expect([printed.first, printed.second].filter((each) => each !== "")).toHaveLength(1);
       const [holder, other] = printed.first === "" ? (["second", "first"] as const) : (["first", "second"] as const);
       expect(printed[holder]).toMatch(/^door\/[0-9a-f]+\n/);

@@ -16,7 +16,9 @@ import {
   spawnEtcdctl,
   startCluster,
   whyNoEtcdctl,
+  withoutElections,
 } from "../kit/real-members.ts";
+import { waitMsMax, waitUntil } from "../kit/wait-until.ts";
 
 const whyNot = whyNoEtcdctl() ?? whyNoStockEtcd;
 const suite = whyNot === undefined ? describe : describe.skip;
@@ -30,8 +32,8 @@ interface Line {
   /** The command runs until it is interrupted: send SIGINT when this key exists. */
   readonly untilKey?: string;
   /**
-   * Repeat while this is the error: a new cluster refuses some changes until its members have been connected for a
-   * while.
+   * Wait while this is the error: a new cluster refuses some changes until its members have been connected for a
+   * while. A refused change has no effect.
    */
   readonly whileRefused?: string;
   /** Captures the first group of the pattern in the output for later lines. */
@@ -122,7 +124,7 @@ const scripts: { readonly [what: string]: readonly Line[] } = {
     line("lease timetolive $lease"),
     line("lease keep-alive $lease --once"),
     line("get leased"),
-    // Last, because this lease expires soon and a list may or may not contain it.
+    // Last, because this lease expires by itself and a list may or may not contain it.
     line("lease grant 0"),
   ],
   "locks and elections": [
@@ -292,7 +294,7 @@ interface Side {
 }
 
 async function startSide(program: Program, ctl: Ctl): Promise<Side> {
-  const cluster = await startCluster(3, ["--bcrypt-cost=4"], program);
+  const cluster = await startCluster(3, ["--bcrypt-cost=4", withoutElections], program);
   await cluster.ready();
   const captured = new Map([
     ["directory", cluster.directory],
@@ -304,15 +306,14 @@ async function startSide(program: Program, ctl: Ctl): Promise<Side> {
 async function type(side: Side, { args, input, lines, untilKey, capture, at, whileRefused }: Line): Promise<CtlResult> {
   const filled = args.map((arg) => arg.replace(/\$([a-z]+)/g, (_, name: string) => side.captured.get(name) ?? ""));
   const endpoints = at === undefined ? side.cluster.endpoints : await endpointOf(side, at, filled);
-  let result = await run(side.ctl, endpoints, filled, { input: input ?? "", lines, untilKey });
-  const isRepeated = (attempt: number): boolean =>
-    whileRefused !== undefined && result.stderr.includes(whileRefused)
-      ? attempt < 1_000
-      : // On a busy machine a command can exceed its own time limit.
-        result.stderr.includes("context deadline exceeded") && attempt < 5;
-  for (let attempt = 0; isRepeated(attempt); attempt++) {
-    await new Promise((resolve) => setTimeout(resolve, 200));
-    result = await run(side.ctl, endpoints, filled, { input: input ?? "", lines });
+  const ask = () => run(side.ctl, endpoints, filled, { input: input ?? "", lines, untilKey });
+  let result = await ask();
+  if (whileRefused !== undefined) {
+    await waitUntil(async () => {
+      if (!result.stderr.includes(whileRefused)) return true;
+      result = await ask();
+      return false;
+    }, `the end of "${whileRefused}"`);
   }
   if (capture !== undefined) side.captured.set(capture.name, capture.pattern.exec(result.stdout)?.[1] ?? "");
   // Members are sorted by id, which differs between clusters.
@@ -341,11 +342,12 @@ async function endpointOf(side: Side, at: "leader" | "follower", args: readonly 
 async function run(
   ctl: Ctl,
   endpoints: string,
-  args: readonly string[],
+  typed: readonly string[],
   until: { readonly input: string; readonly lines?: number | undefined; readonly untilKey?: string | undefined },
 ): Promise<CtlResult> {
   const { input, lines, untilKey } = until;
-  if (ctl === "ours" && !needsProcess(args) && input === "" && lines === undefined && untilKey === undefined) {
+  const args = [`--dial-timeout=${waitMsMax}ms`, `--command-timeout=${waitMsMax}ms`, ...typed];
+  if (ctl === "ours" && !needsProcess(typed) && input === "" && lines === undefined && untilKey === undefined) {
     const { code, ...printed } = await printedBy(() => runOurCtl(["--endpoints", endpoints, ...args]));
     return { ...printed, exitCode: code };
   }

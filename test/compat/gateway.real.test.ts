@@ -2,13 +2,8 @@
  * Sends the same requests to the JSON gateway of a Faultline member and of etcd 3.4, and compares the answers, except
  * ids and the error body, which is shorter since release 3.6.
  */
-import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
 import { stockEtcd, whyNoStockEtcd } from "../chaos/stock-etcd.ts";
 import { type RealCluster, startCluster } from "../kit/real-members.ts";
 import { waitUntil } from "../kit/wait-until.ts";
@@ -20,43 +15,16 @@ type Json = { [field: string]: unknown };
 
 suite(`JSON beside etcd 3.4${whyNoStockEtcd === undefined ? "" : `: skipped, ${whyNoStockEtcd}`}`, () => {
   let cluster: RealCluster;
-  let directory: string;
-  let stock: ChildProcess;
-  let stockEnded: Promise<void>;
+  let stock: RealCluster;
   let stockPort = 0;
 
   beforeAll(async () => {
     cluster = await startCluster(1);
-    directory = mkdtempSync(join(tmpdir(), "faultline-gateway-"));
-    const [client = 0, peer = 0] = await freePorts(2);
-    stockPort = client;
-    const clientUrl = `http://127.0.0.1:${client}`;
-    const peerUrl = `http://127.0.0.1:${peer}`;
-    stock = spawn(
-      stockEtcd.binary,
-      [
-        ...["--name", "m1", "--data-dir", join(directory, "m1"), "--listen-client-urls", clientUrl],
-        ...["--advertise-client-urls", clientUrl, "--listen-peer-urls", peerUrl],
-        ...["--initial-advertise-peer-urls", peerUrl, "--initial-cluster", `m1=${peerUrl}`],
-      ],
-      { env: { PATH: process.env["PATH"] }, stdio: "ignore" },
-    );
-    stockEnded = new Promise((resolve) => stock.once("close", () => resolve()));
-    await cluster.ready();
-    const deadline = Date.now() + 120_000;
-    while (Date.now() < deadline) {
-      const answer = await fetch(`${clientUrl}/health`).catch(() => undefined);
-      if (answer?.ok === true) return;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
-    throw new Error("etcd does not answer");
+    stock = await startCluster(1, [], { etcd: stockEtcd.binary });
+    stockPort = stock.clientPorts[0] ?? 0;
+    await Promise.all([cluster.ready(), stock.ready()]);
   });
-  afterAll(async () => {
-    stock.kill("SIGKILL");
-    await stockEnded;
-    rmSync(directory, { recursive: true, force: true });
-    await cluster.close();
-  });
+  afterAll(() => Promise.all([cluster.close(), stock.close()]));
 
   /** Returns status and body without the parts that differ between members or releases. */
   const ask = async (port: number, path: string, body: Json): Promise<unknown> => {

@@ -1,6 +1,6 @@
 /*
- * The load checks of etcd's own etcdctl with a Faultline member. Their verdict depends on the machine, but all requests
- * must be answered.
+ * The load checks of etcd's own etcdctl with a Faultline member. etcdctl's verdict on speed measures the machine, so these
+ * tests assert what the member does: it answers every request, and the keys are gone afterwards.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { etcdctl, type RealCluster, startCluster, whyNoEtcdctl } from "../kit/real-members.ts";
@@ -16,21 +16,27 @@ suite(`etcdctl 3.4 check${whyNot === undefined ? "" : `: skipped, ${whyNot}`}`, 
   });
   afterAll(() => cluster.close());
 
-  test("check perf runs for a minute without errors and prints a verdict", async () => {
-    const { stdout, exitCode } = await etcdctl(cluster.endpoints, ["check", "perf", "--load", "s"]);
-    expect(stdout).toMatch(/(PASS|FAIL): Throughput (is|too low:) \d+ writes\/s/);
-    expect(stdout).toMatch(/(PASS: Slowest request took|Slowest request took too long:) [\d.]+s/);
-    expect(stdout).toMatch(/(PASS: Stddev is|Stddev too high:) [\d.]+s/);
-    expect(stdout).not.toContain("FAIL: too many errors");
-    // A slow machine gets the verdict FAIL, for which etcdctl exits with 1.
-    expect(exitCode).toBe(stdout.endsWith("\nPASS\n") ? 0 : 1);
+  const summary = async (prefix: string) => {
+    const { stdout } = await etcdctl(cluster.endpoints, ["get", "--prefix", prefix, "--limit=1", "-w", "json"]);
+    const { header, count = 0 }: { header: { revision: number }; count?: number } = JSON.parse(stdout);
+    return { revision: header.revision, count };
+  };
+
+  test("check perf gets an answer to every write, prints its figures and deletes its keys", async () => {
+    const before = await summary("/etcdctl-check-perf/");
+    const { stdout } = await etcdctl(cluster.endpoints, ["check", "perf", "--load", "s"]);
+    expect(stdout).toMatch(/Throughput .* [1-9]\d* writes\/s\n.*Slowest request took .*\ds\n.*Stddev .*\ds\n/);
+    expect(stdout).not.toContain("too many errors");
+    const after = await summary("/etcdctl-check-perf/");
+    expect(after.revision).toBeGreaterThan(before.revision + 1);
+    expect(after.count).toBe(0);
   });
 
-  test("check datascale prints the member's memory use and deletes its keys", async () => {
+  test("check datascale writes 10,000 keys, prints the member's memory use and deletes its keys", async () => {
+    const before = await summary("/etcdctl-check-datascale/");
     const { stdout, stderr, exitCode } = await etcdctl(cluster.endpoints, ["check", "datascale", "--load", "s"]);
-    expect(stdout, stderr).toMatch(/(PASS|FAIL): Approximate system memory used (is|too high:)? ?: ?[\d.]+ MB/);
-    expect([0, 4]).toContain(exitCode);
-    const left = await etcdctl(cluster.endpoints, ["get", "--prefix", "/etcdctl-check", "--keys-only"]);
-    expect(left.stdout).toBe("");
+    expect(stdout, stderr).toMatch(/PASS: Approximate system memory used : -?[\d.]+ MB/);
+    expect(exitCode).toBe(0);
+    expect(await summary("/etcdctl-check-datascale/")).toEqual({ revision: before.revision + 10_001, count: 0 });
   });
 });

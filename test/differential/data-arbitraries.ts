@@ -1,7 +1,7 @@
 /*
  * Sequences with keys, leases, watches, compaction and alarms. They include requests that no normal client sends:
  * operands for another target, empty operations, unknown enum values. Leases live long or are revoked at once, because
- * one that expires during a sequence expires at different times on each server. `differential.real.test.ts` has a separate
+ * one that expires during a sequence expires at different times on each server. `differential.long.test.ts` has a separate
  * sequence for that.
  */
 import * as fc from "fast-check";

@@ -214,7 +214,7 @@ export async function etcdctl(
   options: { readonly input?: string; readonly environment?: { readonly [name: string]: string } } = {},
 ): Promise<CtlResult> {
   const hasTimeout = args.some((arg) => arg.startsWith("--command-timeout"));
-  const withTimeout = hasTimeout ? args : ["--command-timeout=120s", ...args];
+  const withTimeout = hasTimeout ? args : ["--dial-timeout=120s", "--command-timeout=120s", ...args];
   const child = spawnEtcdctl(endpoints, withTimeout, options.environment);
   let stdout = "";
   let stderr = "";

@@ -19,6 +19,7 @@ import {
   spawnEtcdctl,
   startCluster,
   whyNoEtcdctl,
+  withoutElections,
 } from "../kit/real-members.ts";
 
 const here = ["127.0.0.1", "localhost"];
@@ -84,7 +85,7 @@ suite(`three members with TLS on every port${reason}`, () => {
   beforeAll(async () => {
     cluster = await startCluster(
       3,
-      [...mutual(server), ...peerFlags(server), "--peer-cert-allowed-cn", "member"],
+      [...mutual(server), ...peerFlags(server), "--peer-cert-allowed-cn", "member", withoutElections],
       "ours",
       https,
     );
@@ -415,7 +416,7 @@ describe("certificates in files", () => {
   });
 
   test("--auto-tls and --peer-auto-tls create certificates once and reuse them", async () => {
-    const cluster = await startCluster(3, ["--auto-tls", "--peer-auto-tls"], "ours", https);
+    const cluster = await startCluster(3, ["--auto-tls", "--peer-auto-tls", withoutElections], "ours", https);
     try {
       await cluster.ready();
       const own = join(cluster.directory, "m1", "fixtures", "client", "cert.pem");
