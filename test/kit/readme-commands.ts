@@ -1,0 +1,82 @@
+/*
+ * Reads the commands that the project's README prints, and runs them as a user types them. Environment variables move the
+ * member to free ports and extend the time limits of etcdctl. `npx faultline` is the built program.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { freePorts } from "../../chaos/cluster/link/free-ports.ts";
+import { root } from "../tidy/sources.ts";
+import { builtProgram } from "./build.ts";
+import { temporaryFolder } from "./temporary-folder.ts";
+
+export interface Command {
+  readonly text: string;
+  /** Lines that the README shows as output. */
+  readonly output: readonly string[];
+}
+
+/** Comments behind a command do not belong to it. */
+function commandsOf(block: string): readonly Command[] {
+  return block
+    .split(/^\$ /m)
+    .slice(1)
+    .map((part) => {
+      const [text = "", ...output] = part.trimEnd().split("\n");
+      return { text: text.replace(/\s+#.*$/, ""), output };
+    });
+}
+
+/** Each command gets its own shell, except those that follow a command in the background. */
+function shellsOf(commands: readonly Command[]): (readonly Command[])[] {
+  const background = commands.findIndex(({ text }) => text.endsWith("&"));
+  if (background === -1) return commands.map((command) => [command]);
+  return [...shellsOf(commands.slice(0, background)), commands.slice(background)];
+}
+
+const readme = readFileSync(join(root, "README.md"), "utf8");
+
+/** The commands of the README, as they share a shell. */
+export const shells = [...readme.matchAll(/^```console\n([\s\S]*?)^```/gm)]
+  .flatMap(([, block = ""]) => shellsOf(commandsOf(block)))
+  .map((commands) => ({ commands, typed: commands.map(({ text }) => text).join("; ") }));
+
+/** Searches, drills and builds of etcd. */
+export const takesLong = (typed: string): boolean => /--search-s|faultline (?:bugs|drill)|etcd@/.test(typed);
+
+async function environmentOf(folder: string): Promise<NodeJS.ProcessEnv> {
+  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  return {
+    ...process.env,
+    PATH: `${folder}:${process.env["PATH"]}`,
+    ETCD_LISTEN_CLIENT_URLS: client,
+    ETCD_ADVERTISE_CLIENT_URLS: client,
+    ETCD_LISTEN_PEER_URLS: peer,
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peer,
+    ETCD_INITIAL_CLUSTER: `default=${peer}`,
+    ETCDCTL_ENDPOINTS: client,
+    ETCDCTL_DIAL_TIMEOUT: "4m",
+    ETCDCTL_COMMAND_TIMEOUT: "4m",
+  };
+}
+
+/**
+ * Expects exit code 0 and the output that the README shows. After a command that runs in the background, the shell waits
+ * until a member answers.
+ */
+export async function expectToWork(commands: readonly Command[], variables: NodeJS.ProcessEnv = {}): Promise<void> {
+  const cwd = temporaryFolder({ npx: `#!/bin/sh\nshift\nexec ${process.execPath} ${builtProgram} "$@"\n` });
+  chmodSync(join(cwd, "npx"), 0o755);
+  const ready = "until npx faultline etcdctl endpoint health 2>/dev/null; do sleep 0.1; done";
+  const lines = commands.flatMap(({ text }) => (text.endsWith("&") ? [text, ready] : text));
+  const script = ["set -e", "trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT", ...lines].join("\n");
+  const shell = spawn("bash", ["-c", script], { cwd, env: { ...(await environmentOf(cwd)), ...variables } });
+  let output = "";
+  shell.stdout.on("data", (text: Buffer) => (output += text));
+  shell.stderr.on("data", (text: Buffer) => (output += text));
+  const [code] = await once(shell, "close");
+  expect(output).toContain(commands.flatMap((command) => command.output).join("\n"));
+  expect(code, output).toBe(0);
+}
