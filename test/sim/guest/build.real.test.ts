@@ -12,6 +12,7 @@ import { GoFailure, readWholeProgram } from "../../../sim/guest/build/toolchain.
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
+import { serverGoMod, treeWith } from "./etcd-tree.ts";
 import { whyNoGo } from "./go.ts";
 import { putsPlan } from "./puts-plan.ts";
 
@@ -106,20 +107,6 @@ test("a missing Go is named with its remedy", async () => {
   expect(readdirSync(cacheFolder())).toEqual([]);
 });
 
-const serverGoMod = "module go.etcd.io/etcd/server/v3\ngo 1.22\n";
-
-/** Its path has a blank. */
-function treeWith(main: string, more: { readonly [path: string]: string } = {}): string {
-  const files = {
-    "server/go.mod": serverGoMod,
-    "server/etcdmain/main.go": `package etcdmain\n${main}\n`,
-    "api/version/version.go": 'package version\nvar (\n\tVersion = "3.8.0-alpha.0"\n)\n',
-    ...more,
-  };
-  const inTree = Object.entries(files).map(([path, text]) => [`my etcd/${path}`, text]);
-  return join(temporaryFolder(Object.fromEntries(inTree)), "my etcd");
-}
-
 test("a tree has the modules that Go would take, and not those of a copy inside it", () => {
   const lines = [
     'replace a.test/raft v1.0.0 => "../my raft" // for a trial',
@@ -168,13 +155,6 @@ describe.skipIf(noGo !== undefined)(`with Go${noGo === undefined ? "" : `: ${noG
   test("a build without the network says so", async () => {
     vi.stubEnv("GOPROXY", "off");
     await expect(buildsOfTarget("etcd@3.5.999")).rejects.toThrow(/cannot download .*(?:network|GOPROXY)/);
-  });
-
-  test("a tree that does not compile shows the compiler's message", async () => {
-    const tree = treeWith("func Main(arguments []string) { missing() }");
-    await expect(buildsOfTarget(`etcd@${tree}`)).rejects.toThrow(
-      /does not compile.*my etcd\/server\/etcdmain\/main\.go:2.*undefined: missing/s,
-    );
   });
 
   test("a tree that is edited before Go has copied it is not cached as the earlier code", async () => {

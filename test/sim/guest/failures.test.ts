@@ -14,6 +14,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { runDrill, tryAsDrill } from "../../../sim/campaign/try-as-drill.ts";
 import { runBatch } from "../../../sim/campaign/worker.ts";
 import { explainRun } from "../../../sim/commands/write-run-command.ts";
+import { LogReader } from "../../../sim/guest/etcd/log-reader.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -84,4 +85,12 @@ test("a drill gets neither the signals of the terminal nor the summary of the CI
   expect(await runDrill(["etcd"], { path, signal: new AbortController().signal })).toEqual({
     problem: "it was ended by SIGKILL",
   });
+});
+
+test("a database that outgrows its mapping is a limit of the simulation, and no crash of etcd", () => {
+  const lines = [
+    '{"level":"fatal","msg":"failed to commit tx","error":"truncate /data/member/snap/db: File too large"}',
+  ];
+  const end = new LogReader(() => 0, undefined).endOf("n1", { code: 1, reason: undefined, lines });
+  expect(end).toEqual({ type: "limit", text: expect.stringMatching(/^the database of n1 needs more than 256 MiB/) });
 });

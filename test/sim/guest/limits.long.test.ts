@@ -1,17 +1,17 @@
 /*
- * Programs that the simulation cannot run to their end. A small tree stands in for etcd.
+ * Programs that the simulation cannot compile, or cannot run to their end. A small tree stands in for etcd.
  */
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
-import { LogReader } from "../../../sim/guest/etcd/log-reader.ts";
 import { etcdScope } from "../../../sim/guest/etcd/scope.ts";
 import { etcdPlanOf } from "../../../sim/guest/etcd/target.ts";
 import { advance } from "../../../sim/guest/etcd/watchdog.ts";
 import { EtcdWorld } from "../../../sim/guest/etcd/world.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { treeWith } from "./etcd-tree.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 
 const program = `package etcdmain
@@ -62,10 +62,12 @@ test("a loop, a lack of memory and a failed start each end their run with the re
   expect(reasonOf("--other")).toBe("unknown: n1 does not start: no such luck");
 });
 
-test("a database that outgrows its mapping is a limit of the simulation, and no crash of etcd", () => {
-  const lines = [
-    '{"level":"fatal","msg":"failed to commit tx","error":"truncate /data/member/snap/db: File too large"}',
-  ];
-  const end = new LogReader(() => 0, undefined).endOf("n1", { code: 1, reason: undefined, lines });
-  expect(end).toEqual({ type: "limit", text: expect.stringMatching(/^the database of n1 needs more than 256 MiB/) });
+test("a tree that does not compile shows the compiler's message", { timeout: buildMsMax }, async ({ skip }) => {
+  skip(whyNoGo() !== undefined, whyNoGo());
+  const tree = treeWith("func Main(arguments []string) { missing() }");
+  vi.stubEnv("FAULTLINE_CACHE", temporaryFolder());
+  catchOutput();
+  await expect(buildsOfTarget(`etcd@${tree}`)).rejects.toThrow(
+    /does not compile.*my etcd\/server\/etcdmain\/main\.go:2.*undefined: missing/s,
+  );
 });
