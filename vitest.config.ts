@@ -1,3 +1,5 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { defaultJobs } from "./sim/campaign/default-jobs.ts";
 import { compiledSources } from "./test/kit/compiled-sources.ts";
@@ -16,13 +18,22 @@ const long = "test/**/*.long.test.ts";
  */
 const isolated = [
   "test/sim/program/*",
-  "test/sim/guest/{etcd,go-packages,limits}",
-  "test/chaos/member/{commit-notices,floods,reserve-retries,slow-link}",
+  "test/sim/guest/go-packages",
+  "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
   "test/planted/reproductions",
   "test/server/idle-load",
 ].map((name) => `${name}{,.real}.test.ts`);
 
-export default defineConfig({
+/** Files of `npm test` that repeat their checks more often in `npm run test:long`. */
+function filesWithRepetitions(): string[] {
+  const folder = join(import.meta.dirname, "test");
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".test.ts"))
+    .filter((path) => /^import .*\/repetitions\.ts";$/m.test(readFileSync(join(folder, path), "utf8")))
+    .map((path) => `test/${path}`);
+}
+
+export default defineConfig(({ mode }) => ({
   plugins: [compiledSources],
   test: {
     globalSetup: "./test/kit/build.ts",
@@ -42,7 +53,14 @@ export default defineConfig({
       { extends: true, test: { name: "real", include: [real], exclude: isolated, isolate: false } },
       { extends: true, test: { name: "isolated", include: isolated, exclude: [long] } },
       { extends: true, test: { name: "quick", include: [all], exclude: [real, long, ...isolated], isolate: false } },
-      { extends: true, test: { name: "long", include: [long] } },
+      {
+        extends: true,
+        test: {
+          name: "long",
+          include: [long, ...(mode === "long" ? filesWithRepetitions() : [])],
+          env: { FAULTLINE_REPETITIONS: "full" },
+        },
+      },
     ],
   },
-});
+}));

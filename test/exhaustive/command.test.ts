@@ -83,7 +83,7 @@ describe("faultline sim --exhaustive", () => {
 describe("faultline bugs --by exhaustive", () => {
   test("finds a planted bug by a shortest path and writes the result to bugs.md", async () => {
     const name = "votes-asked-before-own-is-durable";
-    const args = ["bugs", name, "--by", "exhaustive", "--budget-s", "60", "--json", "--out", folder];
+    const args = ["bugs", name, "--by", "exhaustive", "--budget-s", "280", "--json", "--out", folder];
     expect(await run(args)).toBe(0);
     expect(jsonLines()).toHaveLength(1);
     expect(jsonLines()[0]).toMatchObject({

@@ -1,5 +1,5 @@
 /*
- * Explores small scenarios with reduced budgets, which takes seconds. `faultline sim --exhaustive` explores them
+ * Explores small scenarios with reduced budgets. `faultline sim --exhaustive` explores them
  * completely.
  */
 import { describe, expect, test } from "vitest";
@@ -43,13 +43,17 @@ function lessened(scenario: SmallScenario): SmallScenario {
 }
 
 describe("an exhaustive search", () => {
-  test.each(smallScenarios)("exhausts $name with smaller budgets and finds no violation", (scenario) => {
-    const explorer = explored(lessened(scenario));
-    expect(explorer.violation).toBeUndefined();
-    expect(explorer.ending).toBe("exhausted");
-    expect(explorer.states).toBeGreaterThan(100);
-    expect(explorer.waiting).toBe(0);
-  });
+  // all.long.test.ts exhausts every scenario with its whole budgets.
+  test.each(["rival-tails", "new-leader-reads"].map(named))(
+    "exhausts $name with smaller budgets and finds no violation",
+    (scenario) => {
+      const explorer = explored(lessened(scenario));
+      expect(explorer.violation).toBeUndefined();
+      expect(explorer.ending).toBe("exhausted");
+      expect(explorer.states).toBeGreaterThan(100);
+      expect(explorer.waiting).toBe(0);
+    },
+  );
 
   test("gives the same states, transitions and depth each time", () => {
     const [one, other] = [

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
-import { root } from "../tidy/sources.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 
 test.each(readBugs(join(bugsFolder, "legal")))("a search does not report $name", async (change) => {
-  const args = ["--search-s", "20", "--jobs", "1", "--out", join(root, "reports/out", change.name)];
+  const args = ["--search-s", "20", "--jobs", "1", "--out", temporaryFolder()];
   const { code, errors } = await PlantedCopy.using(change, "sim/commands/sim-command.ts", (copy) =>
     copy.run(args, 280_000, () => {}),
   );

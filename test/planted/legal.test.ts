@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
+import { repetitions } from "../kit/repetitions.ts";
 import { runsOf } from "./legal-runs.ts";
 
 const changes = readBugs(join(bugsFolder, "legal"));
@@ -34,7 +35,7 @@ test("each legal change says why it is legal and names the scenarios that exerci
 });
 
 describe("no check reports a legal change", () => {
-  test.each(changes)("$name", async (change) => {
+  test.each(changes.slice(0, repetitions({ short: 1, full: changes.length })))("$name", async (change) => {
     const scenarios = /^Scenarios: (.+)$/m.exec(change.change.about)?.[1]?.split(" ") ?? [];
     const runs: RunLine[] = [];
     const { code, errors } = await PlantedCopy.using(change, "test/planted/legal-runs.ts", (copy) =>

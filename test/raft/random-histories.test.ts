@@ -11,11 +11,12 @@ import { indexOf, memberIdOf } from "../../core/ids.ts";
 import type { Entry } from "../../core/raft/message.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { forAll } from "../kit/for-all.ts";
+import { repetitions } from "../kit/repetitions.ts";
 import { Cluster, configurationData, type Disk, type Node } from "./cluster.ts";
 
 const idsOf = (numbers: readonly number[]) => numbers.map((id) => memberIdOf(BigInt(id)));
 
-forAll([fc.nat(1_000_000_000)], { numRuns: 200 })(
+forAll([fc.nat(1_000_000_000)], { numRuns: repetitions({ short: 50, full: 200 }) })(
   "a first member with a diverged history stops or recovers, and does not disturb its cluster",
   (seed) => {
     const diverged = new DivergedCluster(seed);

@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { builtProgram } from "../kit/build.ts";
+import { waitMsMax } from "../kit/wait-until.ts";
 
 const module = pathToFileURL(join(dirname(builtProgram), "reports/interruptible.js")).href;
 
@@ -10,7 +11,7 @@ function runScript(lines: string) {
   const script = `import { unlessInterrupted } from ${JSON.stringify(module)};
     const endless = () => { process.kill(process.pid, "SIGINT"); for (;;); };
     ${lines}`;
-  const options = { encoding: "utf8", timeout: 60_000, killSignal: "SIGKILL" } as const;
+  const options = { encoding: "utf8", timeout: waitMsMax, killSignal: "SIGKILL" } as const;
   return spawnSync(process.execPath, ["--input-type=module", "--eval", script], options);
 }
 

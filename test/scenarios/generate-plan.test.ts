@@ -9,6 +9,7 @@ import { checkPlan, serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Scenario, World } from "../../scenarios/plan/scenario.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { SimRandom } from "../../sim/random.ts";
+import { repetitions } from "../kit/repetitions.ts";
 
 const planOf = (scenario: Scenario, seed: number, world: World = "sim"): Plan =>
   generatePlan(scenario, { seed, random: new SimRandom(seed), world });
@@ -31,7 +32,7 @@ describe.each(scenarios.map((scenario) => [scenario.name, scenario] as const))("
 
   test("the reader accepts every generated plan, in each world of the scenario", () => {
     for (const world of scenario.worlds) {
-      for (let seed = 1; seed <= 6; seed++) {
+      for (let seed = 1; seed <= repetitions({ short: 1, full: 6 }); seed++) {
         const plan = planOf(scenario, seed, world);
         expect(checkPlan(plan)).toMatchObject({ ok: true });
         for (const member of plan.members) {

@@ -11,7 +11,11 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario, World } from "../../scenarios/plan/scenario.ts";
 import { SimRandom } from "../../sim/random.ts";
 
-const scenario = scenarioNamed("two-forget-of-five") as Scenario;
+/** Generating the calls would take most of the time, and the faults do not depend on them. */
+const scenario: Scenario = {
+  ...(scenarioNamed("two-forget-of-five") as Scenario),
+  workload: () => ({ clients: [], watches: [] }),
+};
 const plansIn = (world: World): readonly Plan[] =>
   Array.from({ length: 200 }, (_none, seed) =>
     generatePlan(scenario, { seed: seed + 1, random: new SimRandom(seed + 1), world }),

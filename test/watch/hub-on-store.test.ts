@@ -9,6 +9,7 @@ import { streamIdOf } from "../../core/ids.ts";
 import type { History, HistorySource } from "../../core/mvcc/change.ts";
 import { WatchHub } from "../../core/watch/hub.ts";
 import { TestMachine } from "../kit/member-kit.ts";
+import { repetitions } from "../kit/repetitions.ts";
 import { deleteOf, putOf, txnOf } from "../kit/requests.ts";
 import { create, stream } from "./hub-kit.ts";
 
@@ -267,7 +268,7 @@ test("every watch receives its changes once and in order, despite compactions an
         events += got.length;
       }
     }),
-    { numRuns: 300 },
+    { numRuns: repetitions({ short: 80, full: 300 }) },
   );
   // Ensures that the test has read something.
   expect(events).toBeGreaterThan(1_000);
