@@ -2,9 +2,10 @@
  * A space-time diagram as data: lanes from left to right, and one row for each chosen event. Each row also has the state
  * of all lanes, which events that are not shown have changed too.
  */
+
+import { ActiveFaults } from "../../scenarios/findings/fault-periods.ts";
 import { roleText } from "../../scenarios/history/beliefs.ts";
 import type { Belief } from "../../scenarios/history/trace.ts";
-import { ActiveFaults } from "../explain/history/fault-periods.ts";
 import { secondsText } from "../html.ts";
 import type { RunEvent } from "./events.ts";
 import { clientOf, type Selection } from "./select.ts";

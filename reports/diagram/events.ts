@@ -7,7 +7,7 @@ import { roleText } from "../../scenarios/history/beliefs.ts";
 import { watchText } from "../../scenarios/history/operation-text.ts";
 import type { Belief, TraceEvent } from "../../scenarios/history/trace.ts";
 import { faultText } from "../../scenarios/plan/fault-text.ts";
-import { idleFaultsOf } from "../explain/history/fault-periods.ts";
+import { idleFaultsOf } from "../explain/history/idle-faults.ts";
 import { callerOf, programText, type ShownEvent, watcherOf, watchReplyText } from "../explain/history/shown-history.ts";
 
 export interface RunEvent extends TraceEvent {

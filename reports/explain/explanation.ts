@@ -4,14 +4,16 @@
  */
 
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
+import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
 import type { ClusterTrial } from "./cluster-trial.ts";
-import { type Divergence, divergenceText } from "./divergence.ts";
+import { divergenceText } from "./divergence.ts";
 import type { DrillTrial } from "./drill-trial.ts";
 import { harmOf } from "./harm.ts";
-import { storyOfHistory } from "./history-story.ts";
+import { type Origin, storyOfHistory } from "./history-story.ts";
+import { lossesText } from "./losses.ts";
 import { repeatLine } from "./repeat-line.ts";
 
 export interface Explanation {
@@ -24,7 +26,10 @@ export interface Explanation {
   readonly name: string;
   /** What was observed, with the values. */
   readonly sentence: string;
-  /** If members disagree: the first revision at which they differ, and the calls that can have written it. */
+  /**
+   * If members disagree: the first revision at which they differ, and the calls that can have written it. For lost
+   * writes: when they were acknowledged, and the fault that they belong to.
+   */
   readonly origin?: string;
   /** In the order in which they happened. */
   readonly steps: readonly StoryStep[];
@@ -72,14 +77,18 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   if (check === undefined || cause === undefined) return undefined;
   const [violation = { rule: check.name, text: check.detail, calls: [], watches: [] }] = check.violations;
   const { name, divergence } = harmOf(violation, run.history ?? [], run.checks);
-  const steps = lastSteps(run.story ?? storyOf(run, violation, divergence));
+  const { losses, text } = violation;
+  const loss =
+    losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
+  const origin = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
+  const steps = lastSteps(run.story ?? storyOf(run, violation, { divergence, loss }));
   return {
     cause,
     check: check.name,
     rule: check.violations[0]?.rule ?? "violated",
     name,
-    sentence: shortened(violation.text, sentenceLengthMax),
-    ...(divergence && { origin: shortened(divergenceText(divergence)) }),
+    sentence: shortened(losses?.isFirst && losses.total > 1 ? `the first: ${text}` : text, sentenceLengthMax),
+    ...(origin !== undefined && { origin: shortened(origin) }),
     steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),
   };
 }
@@ -87,14 +96,9 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
 function storyOf(
   { history = [], plan, lastStep }: CheckedHistory,
   violation: Violation,
-  divergence: Divergence | undefined,
+  origin: Origin,
 ): readonly StoryStep[] {
-  const steps = storyOfHistory(
-    history,
-    violation,
-    plan !== undefined && "faults" in plan ? plan.faults : [],
-    divergence,
-  );
+  const steps = storyOfHistory(history, violation, plan !== undefined && "faults" in plan ? plan.faults : [], origin);
   return lastStep === undefined ? steps : [...steps, lastStep];
 }
 

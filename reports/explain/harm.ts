@@ -3,6 +3,7 @@
  * rules the history decides: a write was lost, a member went back, or members disagree.
  */
 
+import { lostWritesText } from "../../scenarios/check/guarantees/lost-writes.ts";
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -25,6 +26,8 @@ const storeRules = [
 
 export function harmOf(violation: Violation, history: readonly HistoryEvent[], checks: readonly CheckResult[]): Harm {
   const { rule, calls } = violation;
+  const lost = violation.losses && lostWritesText(violation.losses.total);
+  if (lost !== undefined && violation.revision === undefined) return { name: lost };
   if (!storeRules.includes(rule)) return { name: harmOfRule(rule) };
   const end = history.findLastIndex((event) => event.type === "return" && calls.includes(event.id));
   const loss = lossIn(history, end < 0 ? history.length : end);
@@ -35,7 +38,9 @@ export function harmOf(violation: Violation, history: readonly HistoryEvent[], c
   if (hashesDiffer) return { name: "members disagree" };
   const late = history.findLast((event) => event.type === "call" && calls.includes(event.id));
   const isRead = late?.type === "call" && late.operation.op === "range";
-  return { name: isRead && (rule === "real-time" || rule === "seen-too-early") ? "stale read" : harmOfRule(rule) };
+  return {
+    name: isRead && (rule === "real-time" || rule === "seen-too-early") ? "stale read" : (lost ?? harmOfRule(rule)),
+  };
 }
 
 /** An answer that proves the revision of a member: to a put, or to a read that asked a quorum. */

@@ -4,6 +4,7 @@
  */
 
 import type { Violation } from "../../scenarios/check/verdict.ts";
+import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import { beliefsAt } from "../../scenarios/history/beliefs.ts";
 import type { FaultEvent, HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
@@ -13,7 +14,7 @@ import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText } from "../html.ts";
 import { changeText, type Divergence } from "./divergence.ts";
 import { groupBy } from "./groups.ts";
-import { idleFaultsOf } from "./history/fault-periods.ts";
+import { idleFaultsOf } from "./history/idle-faults.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 import { withCredibleTerms } from "./history/polled-roles.ts";
 
@@ -30,16 +31,23 @@ const otherCallsMax = 10;
 /** A call that takes longer has waited for a fault. */
 const slowMs = 100;
 
+/** What the history shows about the beginning of a violation. */
+export interface Origin {
+  readonly divergence?: Divergence | undefined;
+  readonly loss?: LossEvidence | undefined;
+}
+
 /** @param planned the faults of the plan, whose values the history does not record */
 export function storyOfHistory(
   recorded: readonly HistoryEvent[],
   violation: Violation,
   planned: readonly PlannedFault[],
-  divergence?: Divergence,
+  { divergence, loss }: Origin = {},
 ): StoryStep[] {
   const history = withCredibleTerms(recorded);
   const pairs = pairOperations(history);
-  const evidence = pairs.filter(({ call }) => violation.calls.includes(call.id)).slice(-evidenceMax);
+  const calls = [...violation.calls, violation.losses?.lastCall];
+  const evidence = pairs.filter(({ call }) => calls.includes(call.id)).slice(-evidenceMax);
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
   const origin = divergence === undefined ? [] : originSteps(divergence);
   const crash = crashSteps(history, violation);
@@ -52,9 +60,10 @@ export function storyOfHistory(
   const othersEndMs = Math.min(endMs, finalMs?.type === "phase" ? finalMs.atMs - 1 : endMs);
   const isTold = ({ call }: OperationPair): boolean => origin.some((step) => step.call === call.id);
   const others = pairs.filter((pair) => pair.call.atMs <= othersEndMs && !evidence.includes(pair) && !isTold(pair));
+  const span = (loss && spanOf(loss)) ?? { fromMs: 0, toMs: endMs };
   const steps: TimedStep[] = [
-    ...faultSteps(history, planned, endMs),
-    ...electionSteps(history, endMs),
+    ...faultSteps(history, planned, span),
+    ...electionSteps(history, span.toMs),
     ...(others.length <= otherCallsMax ? others : compactionBehind(violation, others)).map(callStep),
     ...evidence.map((pair) => ({ ...callStep(pair), isEvidence: true as const })),
     ...watches,
@@ -67,6 +76,18 @@ export function storyOfHistory(
       const beliefs = beliefsAt(history, step.atMs);
       return beliefs === undefined ? step : { ...step, beliefs };
     });
+}
+
+interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** The time of an episode with its faults. The faults between it and the final read would only mislead. */
+function spanOf({ firstMs, lastMs, during, crashes, next }: LossEvidence): Span {
+  const periods = [...during, ...(next === undefined ? [] : [next])];
+  const ends = [...periods.map(({ toMs }) => toMs), ...crashes.map(({ event }) => event.atMs)];
+  return { fromMs: Math.min(firstMs, ...periods.map(({ fromMs }) => fromMs)), toMs: Math.max(lastMs, ...ends) };
 }
 
 /** The step has the time of the event that shows the member as down, so that the diagram finds it. */
@@ -114,10 +135,11 @@ function callStep({ call, returned }: OperationPair): TimedStep {
   return { atMs: call.atMs, kind: "call", text, call: call.id };
 }
 
-function faultSteps(history: readonly HistoryEvent[], planned: readonly PlannedFault[], endMs: number): TimedStep[] {
+function faultSteps(history: readonly HistoryEvent[], planned: readonly PlannedFault[], span: Span): TimedStep[] {
   const idle = idleFaultsOf(history);
   const sources = sourcesOf(history, planned);
-  const made = [...sources].filter(([event]) => event.result === "done" && event.atMs <= endMs && !idle.has(event));
+  const isInSpan = ({ atMs }: FaultEvent): boolean => span.fromMs <= atMs && atMs <= span.toMs;
+  const made = [...sources].filter(([event]) => event.result === "done" && isInSpan(event) && !idle.has(event));
   return made
     .slice(made.length <= fewFaultsMax ? 0 : -faultsMax)
     .map(([event, source]) => ({ atMs: event.atMs, kind: "fault", text: faultText(event, source) }));

@@ -8,19 +8,19 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
-import { type Finding, storeChecks } from "../../scenarios/findings/causes.ts";
-import { compactedRead, deniedWrite } from "../../scenarios/findings/circumstances.ts";
+import type { Finding } from "../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
+import { type EarlierRecord, excuses } from "./earlier-causes.ts";
 import { KnownFailures } from "./known-failures.ts";
 import { isSameFile, replaceTextFile, requireWritableDirectory } from "./output.ts";
 import { fileNameOf } from "./run-directory.ts";
 import { readJsonFile } from "./text-file.ts";
 
 const format = "faultline-cause";
-/** Version 1 has no cause.json. The name of its directory is its cause. */
-const version = 2;
+/** Version 1 has no cause.json: the name of its directory is its cause. earlier-causes.ts has the meaning of 1 and 2. */
+const version = 3;
 const nameLengthMax = 120;
 /** The folder of `--out` for the causes that `--accepted` lacks. */
 const proposalsFolder = "new-causes";
@@ -34,7 +34,7 @@ export class KnownCauses {
   /** The directories at the start. A cause that this search adds stays new to it. */
   readonly #names: readonly string[];
   readonly #nameByCause = new Map<string, string>();
-  readonly #namesOfVersion1 = new Set<string>();
+  readonly #earlier = new Map<string, EarlierRecord>();
 
   /** @throws UsageError for a damaged cause.json, and if the command would write its results into the directory */
   constructor(failures: KnownFailures, out: string) {
@@ -49,15 +49,17 @@ export class KnownCauses {
     this.#names = failures.names();
     for (const name of this.#names) {
       const file = causeFileIn(failures.directoryOf(name));
-      if (existsSync(file)) this.#nameByCause.set(readCause(file), name);
-      else this.#namesOfVersion1.add(name);
+      const record = existsSync(file) ? readCause(file) : ({ version: 1, name } as const);
+      if (record.version === version) this.#nameByCause.set(record.cause, name);
+      else this.#earlier.set(name, { ...record, plan: failures.planOf(name) });
     }
   }
 
   /** The name of the directory that excuses the finding; undefined if its cause is new. */
   nameOf(finding: Finding): string | undefined {
-    const old = fileNameOf(causeOfVersion1(finding));
-    return this.#nameByCause.get(finding.cause) ?? (this.#namesOfVersion1.has(old) ? old : undefined);
+    return (
+      this.#nameByCause.get(finding.cause) ?? [...this.#earlier].find(([, record]) => excuses(record, finding))?.[0]
+    );
   }
 
   /** Stores a new cause, or a smaller plan for it. */
@@ -103,41 +105,16 @@ const directoryNameOf = (cause: string): string =>
 
 const causeFileIn = (directory: string): string => join(directory, "cause.json");
 
-function readCause(file: string): string {
+function readCause(
+  file: string,
+): { readonly cause: string } & ({ readonly version: 2 } | { readonly version: typeof version }) {
   const record = readJsonFile(file);
-  const isCause = isRecord(record) && record["format"] === format;
-  if (isCause && record["version"] === version && typeof record["cause"] === "string") return record["cause"];
-  const problem =
-    isCause && record["version"] !== version
-      ? `has version ${JSON.stringify(record["version"])}`
-      : "is not a known cause";
+  const fields = isRecord(record) && record["format"] === format ? record : undefined;
+  const [found, cause] = [fields?.["version"], fields?.["cause"]];
+  const isReadable = found === 2 || found === version;
+  if (isReadable && typeof cause === "string") return { version: found, cause };
+  const problem = fields === undefined || isReadable ? "is not a known cause" : `has version ${JSON.stringify(found)}`;
   throw new UsageError(
-    `${file} ${problem}; this program reads version ${version}. Restore the file, or move its directory elsewhere`,
+    `${file} ${problem}; this program reads versions 2 and ${version}. Restore the file, or move its directory elsewhere`,
   );
 }
-
-/** The cause that version 1 had for a finding with this evidence. For a wrong store, it mostly lacks the rule. */
-function causeOfVersion1({ check, violation: { rule, message = "", missed }, circumstance }: Finding): string {
-  if (check === "members-stay-up") {
-    const general = message.replace(/\S*\/\S+/g, "PATH").replace(/\b(?:0x)?[0-9a-f]*\d[0-9a-f]*\b/g, "N");
-    return `${check}: ${general.slice(0, 100)}`;
-  }
-  if (storeChecks.includes(check)) {
-    const [mechanism] = /after .*/.exec(circumstance) ?? [];
-    if (mechanism === compactedRead) return "store: wrong with writing transactions that read old revisions";
-    if (mechanism === deniedWrite) return "store: wrong with changing rights";
-    return mechanism === undefined ? `store: ${rule} without a crash` : `store: wrong ${mechanism}`;
-  }
-  if (missed?.beforeProgress || rule === "watch-after-progress" || rule === "watch-progress-back") {
-    return "watch: progress out of order with events";
-  }
-  if (circumstance.startsWith("of a delete")) return `watch: lost ${circumstance.slice("of a ".length)}`;
-  return `${check}: ${missed === undefined ? (watchNamesOfVersion1[rule] ?? rule) : "lost events"} ${circumstance}`.trim();
-}
-
-const watchNamesOfVersion1: { readonly [rule: string]: string } = {
-  "watch-progress-early": "progress before the start revision",
-  "watch-before-start": "events before the start revision",
-  "watch-repeat": "repeated events",
-  "watch-order": "repeated events",
-};

@@ -70,6 +70,11 @@ export class KnownFailures {
     return file;
   }
 
+  /** @throws UsageError when it is damaged */
+  planOf(name: string): AnyPlan {
+    return requirePlan(this.smallest(name), this.flag);
+  }
+
   /** Stores the plan, unless the failure already has one that is at least as small. */
   offer(name: string, plan: AnyPlan): void {
     requireWritableDirectory(this.flag, this.directoryOf(name));
@@ -115,9 +120,10 @@ export function openKnownFailures(flags: {
   return flags.known === undefined ? undefined : new KnownFailures(flags.known);
 }
 
-function requirePlan(file: string, flag: string): void {
+function requirePlan(file: string, flag: string): AnyPlan {
   const reading = parseAnyPlan(readTextFile(file));
   if (!reading.ok) throw new UsageError(`${file}: ${reading.error}; or move this file out of ${flag}`);
+  return reading.plan;
 }
 
 export const lineOfFailure = ({ directory, isNew }: SettledFailure): string =>

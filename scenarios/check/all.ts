@@ -9,6 +9,7 @@ import { requireEvidence } from "./evidence.ts";
 import { checkCorruption } from "./guarantees/corruption.ts";
 import { checkDurable } from "./guarantees/durable.ts";
 import { checkLeases } from "./guarantees/leases.ts";
+import { checkLinearizable } from "./guarantees/linearizable.ts";
 import { checkLocks } from "./guarantees/locks.ts";
 import { checkProgress } from "./guarantees/progress.ts";
 import { checkDurableValues, checkStaleValues } from "./guarantees/registers.ts";
@@ -24,11 +25,6 @@ export type { CheckOptions } from "./context.ts";
 interface CheckDefinition {
   readonly meaning: string;
   readonly run: (context: CheckContext) => CheckResult;
-}
-
-function checkLinearizable(context: CheckContext): CheckResult {
-  const { verdict, detail, violations, method, judged, isOutOfSteps } = context.decision;
-  return { name: "linearizable", verdict, detail, violations, method, judged, ...(isOutOfSteps && { isOutOfSteps }) };
 }
 
 const definitions: { readonly [Name in CheckName]: CheckDefinition } = {

@@ -5,6 +5,7 @@
 import type { HistoryEvent } from "../history/history.ts";
 import type { Plan } from "../plan/plan.ts";
 import { withExpectedViolation } from "./expected-violation.ts";
+import { withLostWritesFirst } from "./guarantees/lost-writes.ts";
 import { checksOfPlan } from "./of-plan.ts";
 import type { CheckBudget, CheckResult } from "./verdict.ts";
 
@@ -18,5 +19,5 @@ export function checkRun(
   budget: CheckBudget = runBudget,
 ): readonly CheckResult[] {
   const results = checksOfPlan(plan).map((check) => check.check(history, budget));
-  return withExpectedViolation(results, plan.meant);
+  return withExpectedViolation(withLostWritesFirst(results), plan.meant);
 }

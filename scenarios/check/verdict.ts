@@ -36,10 +36,22 @@ export interface Violation extends BrokenRule {
   readonly expected?: string;
   /** The event that a watch lacks. `beforeProgress`: a progress notification revealed the gap. */
   readonly missed?: { readonly type: "put" | "delete"; readonly beforeProgress?: true };
+  /** Only for the first lost write of an episode (guarantees/lost-writes.ts). */
+  readonly losses?: Losses;
   /** For a failed final read: a slow machine can cause its error. */
   readonly isLate?: true;
   /** For the first violation of linearizability, unless the search for it reaches its limit. */
   readonly order?: LongestOrder;
+}
+
+export interface Losses {
+  /** The lost writes of the whole run, as far as reads show them, and whether this is the first of them. */
+  readonly total: number;
+  readonly isFirst: boolean;
+  /** The lost writes of this episode, the id of its last one, and that of the next write that was kept. */
+  readonly count: number;
+  readonly lastCall: number;
+  readonly keptCall?: number;
 }
 
 export interface CallText {
@@ -76,6 +88,8 @@ export interface CheckResult {
   readonly method?: "witness" | "search";
   /** The check is unknown because it used up its budget, so a larger one may decide it. */
   readonly isOutOfSteps?: boolean;
+  /** Stale reads violate the check, and its other calls could not be decided. They can hide a worse violation. */
+  readonly isPartlyUndecided?: true;
   /** Number of operations or events that were checked. 0: the check could not have failed, and `detail` says why. */
   readonly judged: number;
   /** The check is unknown only because the run tested too little. It hides no violation. */
@@ -116,15 +130,26 @@ export function firstRuleOf({ checks }: { readonly checks: readonly CheckResult[
   return check === undefined ? undefined : `${check.name}: ${check.violations[0]?.rule ?? "violated"}`;
 }
 
+/** Removes the paths, keys, names and numbers in which two messages of the same kind differ. */
+export const withoutValues = (text: string): string =>
+  text
+    .replace(/\S*\/\S+/g, "PATH")
+    .replace(/\b\w*\d\w*\b/g, "N")
+    .replace(/\s+/g, " ");
+
 /** A result lists at most this many violations of each rule, so that a frequent bug hides no other. */
 export const violationsMax = 10;
 
-/** Returns the first {@link violationsMax} violations of each rule, in their order. */
+/**
+ * Returns the first {@link violationsMax} violations of each rule, in their order. Those with another message, place or
+ * missed event count separately, because they have another cause.
+ */
 export function firstOfEachRule(violations: readonly Violation[]): Violation[] {
   const counts = new Map<string, number>();
-  return violations.filter(({ rule }) => {
-    const count = (counts.get(rule) ?? 0) + 1;
-    counts.set(rule, count);
+  return violations.filter(({ rule, message = "", place, missed }) => {
+    const kind = [rule, withoutValues(message), place, missed?.type, missed?.beforeProgress].join("\n");
+    const count = (counts.get(kind) ?? 0) + 1;
+    counts.set(kind, count);
     return count <= violationsMax;
   });
 }

@@ -2,19 +2,18 @@
  * The causes of failed runs, in every world. Runs with the same cause are taken to show the same bug.
  *
  * A cause is a broken rule with its evidence, because many bugs break the same rule. One bug also breaks many rules: a
- * member that lost a write gives wrong reads, events and hashes. Such consequences have no cause of their own.
+ * member that lost a write gives wrong reads and events. A violation has no cause of its own only if the history shows
+ * that it is such a consequence.
  */
-import type { CheckResult, Violation } from "../check/verdict.ts";
+import { type CheckResult, type Violation, withoutValues } from "../check/verdict.ts";
 import type { RunCause } from "../run.ts";
-import { type FailedRun, StoreOnset, watchCircumstanceOf, withoutValues } from "./circumstances.ts";
+import { watchCircumstanceOf } from "./circumstances.ts";
+import { Consequences, continuesWatch } from "./consequences.ts";
+import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 
-export interface Finding {
+export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
   /** For example "watch: watch-gap of a slow watcher". */
   readonly cause: string;
-  readonly check: string;
-  readonly violation: Violation;
-  /** The end of the cause: what the history shows about the mechanism. May be empty. */
-  readonly circumstance: string;
 }
 
 type Checked = { readonly checks: readonly CheckResult[] };
@@ -34,43 +33,34 @@ export function causeOf({ checks }: Checked): string | undefined {
 export const symptomsOf = ({ checks }: Checked): string[] =>
   checks.flatMap(({ name, violations }) => violations.map((violation) => symptomOf(name, violation)));
 
-/** The checks of the stored data, the most direct one first. */
-export const storeChecks = ["linearizable", "durable", "replicas"];
-/** Wrong stored data also violates these, `progress` through the alarm CORRUPT. A single wrong answer does not. */
-const dependentChecks = ["serializable", "watch", "leases", "locks", "final-reads", "progress", "exercises"];
-/** These do not depend on the stored keys, so no other violation explains them. */
-const independentRules = [
-  ...["watch-progress-back", "watch-progress-early", "watch-before-start", "watch-before-created"],
-  ...["watch-range", "watch-filter", "watch-after-end", "watch-after-cancel"],
-  ...["allowed-without-right", "login-accepted", "served-without-quorum", "shutdown-error"],
-];
+export const causeTextOf = ({ check, violation, circumstance }: Evidence): string =>
+  `${symptomOf(check, violation)} ${circumstance}`.trimEnd();
 
-/** All causes of a run, with their circumstances. A wrong store comes first. */
-export function findingsOf(run: FailedRun & Checked): Finding[] {
-  const violated = run.checks.filter(({ verdict }) => verdict === "violated");
-  const all = violated.flatMap(({ name, violations }) => violations.map((violation) => ({ check: name, violation })));
-  const findings = new Map<string, Finding>();
-  const add = (check: string, violation: Violation, circumstance: string): void => {
-    const cause = `${symptomOf(check, violation)} ${circumstance}`.trimEnd();
-    if (!findings.has(cause)) findings.set(cause, { cause, check, violation, circumstance });
-  };
-  const [ofStore] = storeChecks.flatMap((name) => all.filter(({ check }) => check === name));
-  const onset = ofStore && new StoreOnset(run, ofStore.violation);
-  if (ofStore && onset) add(ofStore.check, ofStore.violation, onset.circumstance);
-  const isDataWrong = onset?.hasMechanism || all.some(({ check }) => check === "durable" || check === "replicas");
-  const hasCrashed = all.some(({ check }) => check === "members-stay-up");
-  const wrongWatches = new Set<number | undefined>();
-  for (const { check, violation } of all) {
-    const { rule, revision = Number.POSITIVE_INFINITY, watches } = violation;
-    if (!independentRules.includes(rule)) {
-      const isEarlier = check === "watch" && revision < (onset?.rightBelowRevision ?? 0);
-      if (storeChecks.includes(check) || (isDataWrong && dependentChecks.includes(check) && !isEarlier)) continue;
-      if (hasCrashed && (check === "progress" || check === "final-reads" || rule === "watch-behind")) continue;
-      // After its first wrong reply, the later replies of a watch are wrong too.
-      if (check === "watch" && wrongWatches.has(watches[0])) continue;
+/** All causes of a run, with their circumstances. Those of the stored data come first. */
+export function findingsOf(run: CheckedRun): Finding[] {
+  const ofStore = storeFindingsOf(run);
+  const consequences = new Consequences(
+    run,
+    ofStore.flatMap(({ damage }) => damage ?? []),
+  );
+  const others: Evidence[] = [];
+  for (const { name: check, verdict, detail, violations } of run.checks) {
+    if (verdict !== "violated" || ofStore.some((finding) => finding.check === check)) continue;
+    const told: Violation[] = [];
+    for (const violation of violations.length > 0
+      ? violations
+      : [{ rule: "violated", text: detail, calls: [], watches: [] }]) {
+      if (consequences.includes(check, violation)) continue;
+      const continues = check === "watch" && told.some((earlier) => continuesWatch(violation, earlier));
+      told.push(violation);
+      if (continues) continue;
+      others.push({ check, violation, circumstance: check === "watch" ? watchCircumstanceOf(run, violation) : "" });
     }
-    if (check === "watch" && rule !== "watch-progress-early") wrongWatches.add(watches[0]);
-    add(check, violation, check === "watch" ? watchCircumstanceOf(run, violation) : "");
+  }
+  const findings = new Map<string, Finding>();
+  for (const evidence of [...ofStore, ...others]) {
+    const cause = causeTextOf(evidence);
+    if (!findings.has(cause)) findings.set(cause, { ...evidence, cause });
   }
   return [...findings.values()];
 }
@@ -81,7 +71,7 @@ export function findingsOf(run: FailedRun & Checked): Finding[] {
  *
  * @param knownAs the directory that excuses a finding. Excused findings come last.
  */
-export function focusedOn<Run extends FailedRun & Checked>(
+export function focusedOn<Run extends CheckedRun>(
   run: Run,
   rankOf: (cause: string) => number,
   knownAs?: (finding: Finding) => string | undefined,
@@ -99,7 +89,7 @@ export function focusedOn<Run extends FailedRun & Checked>(
 /** @param known the directory that excuses the finding */
 export function runCauseOf({ checks }: Checked, { cause, check, violation }: Finding, known?: string): RunCause {
   const position = checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
-  return { cause, check, position, ...(known !== undefined && { known }) };
+  return { cause, check, position: Math.max(0, position), ...(known !== undefined && { known }) };
 }
 
 /** Puts a violation first, where reports look for the one to explain. */

@@ -4,23 +4,17 @@
  */
 
 import { refusals } from "../../core/index.ts";
-import type { Violation } from "../check/verdict.ts";
-import type { CallEvent, FaultEvent, HistoryEvent, Operation, ReturnEvent } from "../history/history.ts";
+import { type Violation, withoutValues } from "../check/verdict.ts";
+import type { CallEvent, HistoryEvent, Operation, ReturnEvent } from "../history/history.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { StepPlan } from "../plan/step-plan.ts";
 import type { RunResult } from "../run.ts";
+import { type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 
 export type FailedRun = Pick<RunResult, "history" | "situations"> & {
   /** Absent: no watcher is known to be slow. */
   readonly plan?: Pick<Plan, "watches"> | StepPlan | undefined;
 };
-
-/** Removes the paths, keys, names and numbers in which two messages of the same kind differ. */
-export const withoutValues = (text: string): string =>
-  text
-    .replace(/\S*\/\S+/g, "PATH")
-    .replace(/\b\w*\d\w*\b/g, "N")
-    .replace(/\s+/g, " ");
 
 /** A call with the positions of its events. Without an answer, it ends with the history. */
 interface Call {
@@ -40,11 +34,17 @@ const provingPuts = 3;
 
 /** The part of a history in which the store went wrong: from the last right puts of the members involved to the violation. */
 export class StoreOnset {
-  /** Revisions below this were written before. */
+  readonly violation: Violation;
+  /** False if no call shows when the store went wrong. */
+  readonly hasCalls: boolean;
+  /** Revisions below the first were written before this part, and those above the second after it. */
   readonly rightBelowRevision: number;
-  readonly circumstance: string;
-  /** A crash or a write can explain the violation. */
-  readonly hasMechanism: boolean;
+  readonly highestRevision: number;
+  /** The crashes and the write that can explain the violation. */
+  readonly crashes: readonly Crash[];
+  readonly splitWrite: string | undefined;
+  readonly #calls: readonly Call[];
+  readonly #span: { readonly from: number; readonly to: number };
 
   constructor({ history }: FailedRun, violation: Violation) {
     const calls = callsOf(history);
@@ -58,26 +58,45 @@ export class StoreOnset {
       return calls.filter((it) => isProof(it) && revisionOf(it) > 0 && revisionOf(it) < revision).at(-provingPuts);
     });
     const from = Math.min(to, ...proofs.map((proof) => proof?.from ?? 0));
-    const isOfData = dataRules.includes(violation.rule);
-    this.rightBelowRevision = isOfData || proofs.length === 0 ? 0 : Math.min(...proofs.map(revisionOf));
+    const end = Math.max(to, calls.find(({ call }) => call.id === violation.losses?.lastCall)?.to ?? 0);
+    this.violation = violation;
+    this.hasCalls = observers.length > 0;
+    this.rightBelowRevision = this.hasCalls ? Math.min(...proofs.map(revisionOf)) : 0;
+    this.highestRevision = calls.reduce((highest, it) => Math.max(highest, it.to <= end ? revisionOf(it) : 0), 0);
+    this.#calls = calls;
+    this.#span = { from, to: end };
 
     const crashes = crashesIn(history.slice(0, to));
-    const isSole = history.some((event) => event.type === "meta" && event.members.length === 1);
     // One process that acknowledges one revision twice is wrong, whatever happened before.
     const isOneMember =
       violation.rule === "revision-claimed-twice" && new Set(own.map(({ call }) => call.member)).size === 1;
     const crashesFrom = isOneMember ? Math.min(...own.map((call) => call.from)) : from;
-    const mechanism =
-      splitWriteOf(calls, { from, to }) ??
-      crashTextOf(
-        crashes.filter(({ position }) => position >= crashesFrom),
-        isSole,
-      ) ??
-      crashTextOf(isOfData ? crashes.slice(-1) : [], isSole);
-    this.hasMechanism = mechanism !== undefined;
-    const subject = violation.rule === "wrong-answer" ? own.at(-1)?.call.operation.op : undefined;
-    const expected = violation.expected && `(expected ${withoutValues(violation.expected.replace(/".*/s, "a key"))})`;
-    this.circumstance = [subject && `to a ${subject}`, mechanism ?? expected].filter(Boolean).join(" ");
+    const recent = crashes.filter(({ position }) => position >= crashesFrom);
+    this.crashes = recent.length === 0 && dataRules.includes(violation.rule) ? crashes.slice(-1) : recent;
+    this.splitWrite = splitWriteOf(calls, { from, to });
+  }
+
+  /** If both a crash and a write can explain the violation, it names both. Else the excuse of one would hide the other. */
+  get mechanism(): string | undefined {
+    return [crashTextOf(this.crashes), this.splitWrite].filter((it) => it !== undefined).join(" and ") || undefined;
+  }
+
+  get circumstance(): string {
+    return this.circumstanceWith(this.mechanism);
+  }
+
+  circumstanceWith(mechanism: string | undefined): string {
+    const { rule, calls, expected } = this.violation;
+    const last = this.#calls.findLast(({ call }) => calls.includes(call.id));
+    const subject = rule === "wrong-answer" ? last?.call.operation.op : undefined;
+    const wanted = expected && `(expected ${withoutValues(expected.replace(/".*/s, "a key"))})`;
+    return [subject && `to a ${subject}`, mechanism ?? wanted].filter(Boolean).join(" ");
+  }
+
+  /** Whether these calls span a moment of this part. @param lasts the part has no end */
+  meets(ids: readonly number[], lasts: boolean): boolean {
+    const calls = this.#calls.filter(({ call }) => ids.includes(call.id));
+    return calls.some(({ to }) => to >= this.#span.from) && (lasts || calls.some(({ from }) => from <= this.#span.to));
   }
 }
 
@@ -131,53 +150,3 @@ function splitWriteOf(calls: readonly Call[], { from, to }: { readonly from: num
 /** The operation itself, or those in both branches of a transaction. */
 export const operationsIn = (operation: Operation): readonly Operation[] =>
   operation.op === "txn" ? [...operation.success, ...operation.failure].flatMap(operationsIn) : [operation];
-
-interface Crash {
-  readonly position: number;
-  readonly powerLoss?: true | undefined;
-  readonly followsDefragment?: boolean;
-  readonly interruptsCompaction?: boolean;
-}
-
-function crashTextOf(crashes: readonly Crash[], isSole: boolean): string | undefined {
-  if (crashes.length === 0) return undefined;
-  if (crashes.some((crash) => crash.followsDefragment)) return "after a crash that followed a defragmentation";
-  if (crashes.some((crash) => crash.interruptsCompaction)) return "after a crash during a compaction";
-  const kind = crashes.some((crash) => crash.powerLoss) ? "power loss" : "crash";
-  return `after a ${kind} of ${isSole ? "the only member" : "one of several members"}`;
-}
-
-/** A member commits its backend several times within this time, so a later crash is unrelated to the defragmentation. */
-const afterDefragmentMs = 500;
-/** No member restarts and defragments within this time. */
-const sameMomentMs = 5;
-
-/** A history records a defragmentation when its call ends. So one that a crash interrupts can follow that crash. */
-const isDefragmentEndedBy = (crash: FaultEvent | undefined, { fault, result, atMs }: FaultEvent): boolean =>
-  crash !== undefined && fault === "defragment" && result === "done" && atMs - crash.atMs < sameMomentMs;
-
-function crashesIn(history: readonly HistoryEvent[]): Crash[] {
-  const crashes: Crash[] = [];
-  let previous: FaultEvent | undefined;
-  /** The last compaction, until it is answered. Its connection can fail before the crash is recorded. */
-  let compaction: number | undefined;
-  for (const [position, event] of history.entries()) {
-    if (event.type === "call" && event.operation.op === "compact") compaction ??= event.id;
-    else if (event.type === "return" && event.id === compaction && event.outcome !== "unknown") compaction = undefined;
-    if (event.type === "life" && event.byItself) crashes.push({ position });
-    if (event.type !== "fault") continue;
-    // A defragmentation that the crash interrupts is recorded as skipped, so it counts whatever its result.
-    if (event.result === "done" && (event.fault === "kill" || event.fault === "killAll")) {
-      const followsDefragment = previous?.fault === "defragment" && event.atMs - previous.atMs < afterDefragmentMs;
-      const { powerLoss } = event;
-      crashes.push({ position, powerLoss, followsDefragment, interruptsCompaction: compaction !== undefined });
-      compaction = undefined;
-    }
-    const last = crashes.at(-1);
-    if (last !== undefined && history[last.position] === previous && isDefragmentEndedBy(previous, event)) {
-      crashes[crashes.length - 1] = { ...last, followsDefragment: true };
-    }
-    previous = event;
-  }
-  return crashes;
-}

@@ -134,12 +134,14 @@ const scenarioOf = ({ scenario }: { readonly scenario: string }): string => scen
 /** Without the checks that could not run because of a violation. They are only listed as not tested. */
 const unknownChecksOf = ({ checks }: JudgedRun): CheckResult[] =>
   checks.filter(
-    ({ verdict, needs }) =>
-      verdict === "unknown" && !checks.some((other) => other.name === needs && other.verdict === "violated"),
+    ({ verdict, needs, isPartlyUndecided }) =>
+      isPartlyUndecided === true ||
+      (verdict === "unknown" && !checks.some((other) => other.name === needs && other.verdict === "violated")),
   );
 
 function undecidedProblemOf({ scenario, seed }: JudgedRun, check: CheckResult): Problem {
-  const text = `${scenario} seed ${seed} has a known cause, which does not excuse its unknown check ${check.name}: ${check.detail}`;
+  const why = check.isPartlyUndecided ? "the calls beside its stale reads could not be decided" : check.detail;
+  const text = `${scenario} seed ${seed} has a known cause, which does not excuse its unknown check ${check.name}: ${why}`;
   return { name: "undecided", verdict: "unknown", text, check };
 }
 

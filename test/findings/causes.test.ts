@@ -7,11 +7,12 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
-import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../scenarios/drive/member-log.ts";
 import { causeOf, type Finding, findingsOf } from "../../scenarios/findings/causes.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
+import type { Fault } from "../../scenarios/plan/faults.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
 
@@ -49,6 +50,9 @@ const rightPuts = [10, 11, 12, 13, 14, 15].flatMap((id) => put(id, id % 2 === 0 
 const collision = [...put(20, "n1"), ...put(21, "n2", 20)];
 const twice = violated("linearizable", { rule: "revision-claimed-twice", calls: [20, 21], revision: 20 });
 
+const lost = violated("durable", { rule: "lost-write", calls: [20, 21], revision: 20 });
+const hashes = violated("replicas", { rule: "replica-hash" });
+
 const findingsIn = (history: readonly HistoryEvent[], ...checks: CheckResult[]) => findingsOf({ history, checks });
 const causesIn = (history: readonly HistoryEvent[], ...checks: CheckResult[]): string[] =>
   findingsIn(history, ...checks).map(({ cause }) => cause);
@@ -56,7 +60,7 @@ const causesIn = (history: readonly HistoryEvent[], ...checks: CheckResult[]): s
 const mechanisms: [string, string, HistoryEvent[]][] = [
   ["after a crash of one of several members", "", [fault("kill")]],
   ["after a crash of one of several members", "", [ended]],
-  ["after a power loss of one of several members", "", [fault("killAll", "power lost: n1")]],
+  ["after a power loss of one of several members", "", [fault("kill", "power lost: n1")]],
   ["after a crash during a compaction", "", [compact, fault("kill")]],
   ["after a crash that followed a defragmentation", "", [fault("defragment"), fault("kill")]],
   ["after a crash that followed a defragmentation", "", [fault("kill"), fault("defragment")]],
@@ -74,6 +78,18 @@ describe("a wrong store", () => {
     expect(causesIn([...rightPuts, ...events, ...collision], twice)).toEqual([`${plain} ${words}`]);
     expect(causesIn([...events, ...rightPuts, ...collision], twice)).toEqual([plain]);
     expect(causesIn([...rightPuts, ...collision, ...events], twice)).toEqual([plain]);
+  });
+
+  test("has different causes after a crash of one member and of all", () => {
+    expect(causesIn([...rightPuts, fault("killAll", "power lost: n1"), ...collision], twice)).toEqual([
+      "linearizable: revision-claimed-twice after a power loss of all members",
+    ]);
+  });
+
+  test("is not blamed on a denied write alone if a crash can explain it too", () => {
+    expect(causesIn([...rightPuts, ...denied, fault("kill"), ...collision], twice)).toEqual([
+      "linearizable: revision-claimed-twice after a crash of one of several members and after a write that a member denied",
+    ]);
   });
 
   test("is not explained by a transaction whose old revision still exists", () => {
@@ -99,34 +115,98 @@ describe("a wrong store", () => {
     ]);
   });
 
-  test("hides its consequences, but no earlier or independent violation of a watch", () => {
+  test("explains the wrong events of its revisions, but no earlier, later or independent violation of a watch", () => {
     const watch = violated(
       "watch",
       { rule: "watch-previous", watches: [1], revision: 5 },
       { rule: "watch-content", watches: [2], revision: 20 },
       { rule: "watch-range", watches: [2], revision: 21 },
+      { rule: "watch-ghost", watches: [3], revision: 500 },
     );
-    expect(causesIn([...rightPuts, ...collision], twice, watch, violated("durable", { rule: "lost-write" }))).toEqual([
+    expect(causesIn([...rightPuts, ...collision], twice, watch, lost)).toEqual([
       "linearizable: revision-claimed-twice",
+      "durable: lost-write",
       "watch: watch-previous",
       "watch: watch-range",
+      "watch: watch-ghost",
     ]);
   });
 });
 
-test("a wrong store explains the failures of exercises and of progress, but no missing check of a right", () => {
+const stalled = violated("progress", { rule: "no-progress" });
+
+test("a wrong store explains other checks only with evidence, and never a missing check of a right", () => {
   const exercises = violated(
     "exercises",
     { rule: "hash-differs", place: "reads" },
-    { rule: "allowed-without-right", place: "rights: a nested put" },
     { rule: "allowed-without-right", place: "rights: a watch" },
   );
-  const others = [violated("durable", { rule: "lost-write" }), violated("progress", { rule: "no-progress" })];
-  expect(causesIn([...rightPuts, ...collision], twice, ...others, exercises)).toEqual([
-    "linearizable: revision-claimed-twice",
-    "exercises: allowed-without-right at rights: a nested put",
-    "exercises: allowed-without-right at rights: a watch",
+  const history = [...rightPuts, ...collision];
+  const [own, right] = ["linearizable: revision-claimed-twice", "exercises: allowed-without-right at rights: a watch"];
+  expect(causesIn(history, twice, stalled, exercises)).toEqual([
+    own,
+    "progress: no-progress",
+    "exercises: hash-differs at reads",
+    right,
   ]);
+  expect(causesIn(history, twice, hashes, exercises)).toEqual([own, "replicas: replica-hash", right]);
+  const alarm = refused(30, write, "etcdserver: corrupt cluster");
+  expect(causesIn([...history, ...alarm], twice, stalled, exercises)).toEqual([own, right]);
+});
+
+test("a wrong store explains a lease at that time, but none long before or after it", () => {
+  const history = [...put(1, "n1"), ...rightPuts, ...collision, ...put(30, "n1")];
+  const isOwnCause = (id: number) =>
+    causesIn(history, twice, violated("leases", { rule: "lease-early", calls: [id] })).length === 2;
+  expect([1, 20, 30].map(isOwnCause)).toEqual([true, false, true]);
+});
+
+test("a stale read after a crash explains nothing else", () => {
+  const stale = violated("linearizable", { rule: "real-time", calls: [20, 21], revision: 20 });
+  const gap = violated("watch", { rule: "watch-gap", watches: [1], revision: 20, missed: { type: "put" } });
+  const findings = findingsIn([...rightPuts, fault("kill"), ...collision], stale, hashes, gap, stalled);
+  expect(findings.map(({ check }) => check)).toEqual(["linearizable", "replicas", "watch", "progress"]);
+});
+
+test("a crash explains only the checks that needed its member while it was down", () => {
+  const meta = { type: "meta", format: 1, scenario: "", seed: 1, world: "real", target: "", startRevision: 1 } as const;
+  const panic = violated("members-stay-up", { rule: "members-stay-up", member: "n1", message: "panic", endedAtMs: 5 });
+  const unread = violated(
+    "final-reads",
+    ...["n1", "n2"].map((member) => ({ rule: "final-reads", member, message: member === "n1" ? "refused" : "slow" })),
+  );
+  const restart: HistoryEvent = { type: "life", atMs: 9, member: "n1", event: "started", detail: "" };
+  const besides = (members: string[], ...events: HistoryEvent[]) =>
+    causesIn([{ ...meta, members }, ...events], panic, stalled, unread).slice(1);
+  expect(besides(["n1", "n2"])).toEqual([]);
+  expect(besides(["n1", "n2", "n3"])).toEqual(["progress: no-progress", "final-reads: slow"]);
+  expect(besides(["n1", "n2"], restart)).toEqual([
+    "progress: no-progress",
+    "final-reads: refused",
+    "final-reads: slow",
+  ]);
+});
+
+test("a violated check without details has a cause", () => {
+  expect(causesIn([], violated("durable"), violated("mine"))).toEqual(["durable: violated", "mine: violated"]);
+});
+
+test("ten crashes with one message do not hide a later crash with another", () => {
+  const messages = [...Array.from({ length: 12 }, (_, number) => `panic: index ${number}`), "panic: other"];
+  const crashes = messages.map((message) => ({ rule: "members-stay-up", text: "", calls: [], watches: [], message }));
+  expect(causesIn([], resultOf("members-stay-up", crashes, 1, ""))).toEqual([
+    "members-stay-up: panic: index N",
+    "members-stay-up: panic: other",
+  ]);
+});
+
+test("a known gap of a watch does not hide a later wrong event of that watch", () => {
+  const watch = violated(
+    "watch",
+    { rule: "watch-gap", watches: [1], revision: 3, missed: { type: "put" } },
+    { rule: "watch-content", watches: [1], revision: 9 },
+  );
+  expect(causesIn([], watch)).toEqual(["watch: watch-gap", "watch: watch-content"]);
 });
 
 const gaps = violated(
@@ -235,6 +315,59 @@ describe("known causes", () => {
     ).toEqual([true, false]);
   });
 
+  test("of version 1 excuse no lost write, and no crash in a certain function", () => {
+    const path = directoryWith("store-wrong-after-a-crash-of-one-of-several-members", "members-stay-up-nil-pointer");
+    const nil = violated("members-stay-up", { rule: "members-stay-up", message: "nil pointer", place: "main.apply" });
+    const findings = findingsIn([...rightPuts, fault("kill"), ...collision], twice, lost, nil);
+    expect(areKnown(path, findings)).toEqual([true, false, false]);
+  });
+
+  /** A directory as version 2 wrote it. */
+  function recordedWith(cause: string, ...faults: Fault[]): string {
+    const path = directoryWith("old");
+    const planned = faults.map((fault) => ({ atMs: 100, fault }));
+    writeFileSync(join(path, "old", "plan.json"), serialisePlan({ ...plan, faults: planned }));
+    writeFileSync(
+      join(path, "old", "cause.json"),
+      JSON.stringify({ format: "faultline-cause", version: 2, cause, example: "" }),
+    );
+    return path;
+  }
+
+  test("of version 2 excuse their watches", () => {
+    const path = recordedWith("watch: watch-gap before a progress notification");
+    expect(areKnown(path, findingsIn([compact], gaps))).toEqual([true, false, false, false]);
+  });
+
+  test("of version 2 excuse the other checks that show the same damage, but a stale read excuses none", () => {
+    const history = [...rightPuts, fault("kill"), ...collision];
+    const after = "after a crash of one of several members";
+    const ofTwice = recordedWith(`linearizable: revision-claimed-twice ${after}`);
+    expect(areKnown(ofTwice, findingsIn(history, twice, lost, hashes))).toEqual([true, true, true]);
+    const stale = violated("linearizable", { rule: "real-time", calls: [14, 21], revision: 14 });
+    const ofStale = recordedWith(`linearizable: real-time ${after}`);
+    expect(areKnown(ofStale, findingsIn(history, stale, lost, hashes))).toEqual([true, false, false]);
+  });
+
+  test("of version 2 tell a crash of one member from that of all by their plan", () => {
+    const cause = "linearizable: revision-claimed-twice after a crash of one of several members";
+    const findings = ["kill", "killAll"].flatMap((name) =>
+      findingsIn([...rightPuts, fault(name), ...collision], twice),
+    );
+    const ofOne = recordedWith(cause, { fault: "kill", target: "leader", powerLoss: false });
+    const ofAll = recordedWith(cause, { fault: "killAll", powerLoss: false });
+    expect([areKnown(ofOne, findings), areKnown(ofAll, findings)]).toEqual([
+      [true, false],
+      [false, true],
+    ]);
+  });
+
+  test("of a denied write excuse no wrong store that a crash can explain", () => {
+    const findings = findingsIn([...rightPuts, ...denied, fault("kill"), ...collision], twice);
+    const path = recordedWith("linearizable: revision-claimed-twice after a write that a member denied");
+    expect(areKnown(path, findings)).toEqual([false]);
+  });
+
   test("of version 1 excuse their watches and crashes", () => {
     const path = directoryWith(
       "watch-progress-out-of-order-with-events",
@@ -248,7 +381,7 @@ describe("known causes", () => {
 
   test.each([
     ["<<<<<<< HEAD", "cause.json"],
-    ['{"format":"faultline-cause","version":3}', "cause.json has version 3"],
+    ['{"format":"faultline-cause","version":4}', "cause.json has version 4"],
     ['{"format":"faultline-cause","version":"2"}', 'cause.json has version "2"'],
   ])("refuse the record %s", (text, message) => {
     const path = directoryWith("one");

@@ -25,7 +25,7 @@ export const realBugs: readonly RealBug[] = [
     what: "a crash skips an entry",
     since: "3.5.0",
     fixedIn: ["3.5.3"],
-    cause: wrongStore("after a crash of one of several members"),
+    cause: wrongStore("after a crash of (?:one of several|all) members"),
   },
   {
     issue: 14370,

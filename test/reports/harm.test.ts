@@ -2,6 +2,7 @@
  * The headline of a violation, the origin of a divergence, and the sections of a run with several causes.
  */
 import { expect, test } from "vitest";
+import { divergenceOf } from "../../reports/explain/divergence.ts";
 import { violationOf } from "../../reports/explain/explanation.ts";
 import { harmOfRule } from "../../reports/explain/rule-names.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
@@ -47,6 +48,25 @@ test.each([
 ])("a revision that is used twice has the headline of its harm (%#): %s", (name, history) => {
   expect(explained(history)).toMatchObject({ name, cause: "linearizable: revision-claimed-twice" });
 });
+
+test("members that differ in the end of a lease have that revision as the origin, and no call is blamed", () => {
+  const history = new Writes().watch(1).watch(2, { member: "c" }).put(1, "leased", "v", 2, "7");
+  history.call(2, { op: "put", key: "k", value: "v2" }).ok(2, 4, { op: "put" });
+  history.reply(1, 4, [{ type: "delete", kv: kv("leased", "", 3) }, putEvent(kv("k", "v2", 4))]);
+  history.reply(2, 3, [putEvent(kv("k", "v2", 3))]).putAt("c", 3, 4);
+  expect(explained(history)?.origin).toBe(
+    'The members first differ at revision 3: a shows delete "leased", but c shows put "k" = "v2". The delete is the end of lease 7.',
+  );
+});
+
+test.each([[{ key: "k" }], [{ noDelete: true }]])(
+  "a watch with %j says nothing about the other changes of a revision",
+  (scope) => {
+    const history = new Writes().watch(1, { key: "gone" }).watch(2, { member: "c", ...scope });
+    history.reply(1, 2, [{ type: "delete", kv: kv("gone", "", 2) }]).reply(2, 2, [putEvent(kv("k", "v", 2))]);
+    expect(divergenceOf(history.events)).toBeUndefined();
+  },
+);
 
 test("if members disagree, the terminal and the page name the first different revision and its writers", () => {
   const oldRead = { op: "range", key: "k", revision: 1 } as const;

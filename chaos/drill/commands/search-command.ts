@@ -10,6 +10,7 @@ import { writeCampaign } from "../../../reports/files/campaign.ts";
 import type { KnownCauses } from "../../../reports/files/known-causes.ts";
 import { replaceTextFile } from "../../../reports/files/output.ts";
 import { fileNameOf } from "../../../reports/files/run-directory.ts";
+import { textWithLosses } from "../../../scenarios/check/guarantees/lost-writes.ts";
 import { findingsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
@@ -126,7 +127,7 @@ function causeReportOf(
     isKnown,
     check: first.check,
     rule: first.violation.rule,
-    text: first.violation.text,
+    text: textWithLosses(first.violation),
     foundAfterS: Math.round(foundAfterMs / 1_000),
     runs: runs.length,
     scenario: summary.scenario,

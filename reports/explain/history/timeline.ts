@@ -3,11 +3,11 @@
  * run has a hundred thousand of them. `page/browser/timeline/data.ts` gives their columns names again.
  */
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { ActiveFaults, type FaultPeriod } from "../../../scenarios/findings/fault-periods.ts";
 import type { FaultEvent, WatchOpenEvent, WatchReplyEvent } from "../../../scenarios/history/history.ts";
 import { returnText, watchText } from "../../../scenarios/history/operation-text.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { groupBy } from "../groups.ts";
-import { ActiveFaults, type FaultPeriod } from "./fault-periods.ts";
 import { type MemberLane, memberLanes } from "./members.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import { programText, type ShownEvent, watcherOf, watchReplyText } from "./shown-history.ts";

@@ -8,6 +8,7 @@ import { checkRun, runBudget } from "../../../scenarios/check/check-run.ts";
 import { endsEarly } from "../../../scenarios/check/evidence.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
 import type { FormatName, ParsedHistory } from "../../../scenarios/check/formats/format.ts";
+import { withLostWritesFirst } from "../../../scenarios/check/guarantees/lost-writes.ts";
 import { checkJepsen, initialValueOf, type JepsenHistory } from "../../../scenarios/check/jepsen/jepsen.ts";
 import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
 import { type CheckResult, hasEvidence, unknownResult, type VerdictWord } from "../../../scenarios/check/verdict.ts";
@@ -127,7 +128,7 @@ function resultsOf({ name, contents, format, plan }: History, options: CheckOpti
   }
   if (plan !== undefined) return checkRun(contents.events, plan, budget);
   const names = format === "faultline" ? checkNames : ["linearizable", "watch"];
-  return (checksByNames(names) ?? []).map((one) => one.check(contents.events, budget));
+  return withLostWritesFirst((checksByNames(names) ?? []).map((one) => one.check(contents.events, budget)));
 }
 
 function initialOf(history: JepsenHistory, { initialValue }: CheckOptions): number | undefined {

@@ -14,7 +14,8 @@ import {
   type Step,
 } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import type { CheckResult, Violation } from "../verdict.ts";
+import { resultOfLostWrites } from "./lost-writes.ts";
 
 /**
  * No correct history reaches this revision. The limit prevents a wrong revision from creating an array of that size.
@@ -49,8 +50,17 @@ export function checkDurable(context: CheckContext): CheckResult {
     const lost = lostWrite(history, key, write, read);
     if (lost !== undefined) violations.push(lost);
   }
-  const detail = `the last acknowledged writes of ${judged} keys are in the final reads`;
-  return resultOf("durable", violations, judged, detail);
+  const byId = new Map(violations.length === 0 ? [] : history.ops.map((op) => [op.id, op]));
+  // The first call of each violation is its write.
+  const found = violations.flatMap((violation) => {
+    const write = byId.get(violation.calls[0] ?? 0);
+    return write === undefined ? [] : { write, violation };
+  });
+  const named = new Set(violations.flatMap(({ calls }) => calls));
+  const kept = [...byId.values()].filter(
+    ({ id, answer }) => answer !== undefined && answerWrote(answer) === true && !named.has(id),
+  );
+  return resultOfLostWrites(history, { found, kept }, judged);
 }
 
 function lostWrite(history: CompactHistory, key: number, write: LastWrite, read: FinalRead): Violation | undefined {

@@ -6,6 +6,7 @@ import { opText, quoteBytes } from "../../history/operation-text.ts";
 import type { CompactHistory, Op } from "../../history/operations.ts";
 import { RegisterWrites } from "../../history/register-writes.ts";
 import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { type LostWrite, resultOfLostWrites } from "./lost-writes.ts";
 
 interface Read {
   readonly op: Op;
@@ -28,18 +29,22 @@ export function checkDurableValues(history: CompactHistory): CheckResult {
     lastReads.set(read.key, (lastReads.get(read.key) ?? new Map<string, Read>()).set(read.op.member, read));
   }
   const judged = [...lastReads].filter(([key]) => writes.acknowledged(key).length > 0);
-  const violations = judged.flatMap(([key, byMember]): Violation[] => {
+  const kept: Op[] = [];
+  const found = judged.flatMap(([key, byMember]): LostWrite[] => {
     const reads = [...byMember.values()];
     const [read] = reads;
     const lost = read && writes.replacing(key, read.value);
-    if (read === undefined || lost === undefined) return [];
-    if (reads.some(({ value }) => writes.replacing(key, value) === undefined)) return [];
+    const newest = reads.find(({ value }) => writes.replacing(key, value) === undefined);
+    if (read === undefined || lost === undefined || newest !== undefined) {
+      const writer = newest?.value === undefined ? undefined : writes.writerOf(key, newest.value);
+      if (writer?.outcome === "ok") kept.push(writer);
+      return [];
+    }
     const shown = read.value === undefined ? "no such key" : `the earlier value ${quoteBytes(read.value)}`;
     const text = `${opText(lost)} was acknowledged by ${lost.member} and is lost: the final ${opText(read.op)} shows ${shown}`;
-    return [{ rule: "lost-write", text, calls: [lost.id, read.op.id], watches: [] }];
+    return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id], watches: [] } }];
   });
-  const detail = `the last acknowledged writes of ${judged.length} keys are in the final reads`;
-  return resultOf("durable", violations, judged.length, detail);
+  return resultOfLostWrites(history, { found, kept: kept.sort((a, b) => a.call - b.call) }, judged.length);
 }
 
 /** A stale read must still return a value that a client has tried to write before, in a call that did not fail. */

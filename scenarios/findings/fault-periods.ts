@@ -2,9 +2,8 @@
  * How long each fault lasts. A history records a fault and its repair as two events; the table of faults says which
  * repair ends which fault.
  */
-import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
-import { faultTable, isFaultName, isRepairName } from "../../../scenarios/plan/faults.ts";
-import type { ShownEvent } from "./shown-history.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { faultTable, isFaultName } from "../plan/faults.ts";
 
 interface NamedFault {
   readonly name: string;
@@ -49,27 +48,14 @@ export class ActiveFaults {
   }
 }
 
-/** The events that tell a reader nothing: repairs that changed nothing, and faults that only begin to wait for a moment. */
-export function idleFaultsOf(history: readonly (HistoryEvent | ShownEvent)[]): ReadonlySet<FaultEvent> {
-  const idle = new Set<FaultEvent>();
+/** In the order of their beginnings. A fault without a repair never ends. */
+export function faultPeriodsOf(history: readonly HistoryEvent[]): FaultPeriod[] {
   const active = new ActiveFaults();
-  // The table names no repair for a member that ends by itself, or for a clock that drifts.
-  const impaired = new Set<string>();
   for (const event of history) {
-    if (event.type === "life" && event.event === "ended") impaired.add(event.member);
-    if (event.type !== "fault" || event.result !== "done") continue;
-    const { fault: name, members = [] } = event;
-    const hasRepaired = active.note({ name, members }, event.atMs);
-    const isHealing = name === "healAll" || name === "healCore";
-    const restored = isHealing || name === "restart" ? members.filter((member) => impaired.delete(member)) : [];
-    if (name === "clockDrift") for (const member of members) impaired.add(member);
-    const isIdle =
-      name === "restart" || name === "interrupt"
-        ? members.length === 0
-        : isRepairName(name) && name !== "disarmAlarms" && !hasRepaired && restored.length === 0;
-    if (isIdle) idle.add(event);
+    if (event.type === "fault" && event.result === "done")
+      active.note({ name: event.fault, members: event.members ?? [] }, event.atMs);
   }
-  return idle;
+  return active.periodsUntil(Number.POSITIVE_INFINITY).sort((a, b) => a.fromMs - b.fromMs);
 }
 
 /** Jepsen's nemesis calls its faults "start" or "start-partition", and their repairs "stop" or "stop-partition". */

@@ -1,0 +1,31 @@
+/*
+ * Says when the writes of an episode were lost, and which fault they belong to.
+ */
+import type { Losses } from "../../scenarios/check/verdict.ts";
+import { widestOf } from "../../scenarios/findings/crashes.ts";
+import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
+import type { FaultPeriod } from "../../scenarios/findings/fault-periods.ts";
+import { faultText } from "../../scenarios/plan/fault-text.ts";
+import { secondsText } from "../html.ts";
+
+/** For example "All 37 were acknowledged from 10.807 s to 12.553 s, during one fault: n1 is cut off …". */
+export function lossesText({ count, total }: Losses, { firstMs, lastMs, during, crashes, next }: LossEvidence): string {
+  const subject = count === 1 ? "It was" : `${count === total ? `All ${count}` : `${count} of them`} were`;
+  const when = count === 1 ? `at ${secondsText(firstMs)}` : `from ${secondsText(firstMs)} to ${secondsText(lastMs)}`;
+  const faults = during.length === 1 ? "one fault" : "these faults";
+  const within = during.length === 0 ? "" : `, during ${faults}: ${during.map(periodText).join("; ")}`;
+  const crash = widestOf(crashes)?.event;
+  const crashed =
+    crash &&
+    `${crash.type === "fault" ? faultText(crash) : `${crash.member} ends by itself`} (${secondsText(crash.atMs)})`;
+  const then = crashed ?? (next && periodText(next));
+  const end = then === undefined ? (within === "" ? " No single fault explains that." : "") : ` Then ${then}.`;
+  return `${subject} acknowledged ${when}${within}.${end}`;
+}
+
+function periodText({ name, members, fromMs, toMs }: FaultPeriod): string {
+  const times = Number.isFinite(toMs)
+    ? `${secondsText(fromMs)} to ${secondsText(toMs)}`
+    : `from ${secondsText(fromMs)}`;
+  return `${faultText({ fault: name, members, detail: "" })} (${times})`;
+}

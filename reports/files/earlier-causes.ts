@@ -1,0 +1,71 @@
+/*
+ * Decides whether a directory of an earlier format excuses a finding. Those formats gave a run one cause for all checks of
+ * the stored data, and did not tell a crash of all members from that of one. Such a directory excuses the violation that
+ * it can have recorded, and what the history proves to be the same damage.
+ */
+import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
+import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/findings/circumstances.ts";
+import { type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";
+import { type Evidence, storeChecks } from "../../scenarios/findings/store-findings.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { fileNameOf } from "./run-directory.ts";
+
+export type EarlierRecord = { readonly plan: AnyPlan } & (
+  | { readonly version: 1; readonly name: string }
+  | { readonly version: 2; readonly cause: string }
+);
+
+export function excuses(record: EarlierRecord, finding: Finding): boolean {
+  if (!hasCrashOf(record.plan, finding)) return false;
+  const recorded = finding.recordedAs?.flatMap(({ check, onset }) => recordedEvidenceOf(check, onset)) ?? [finding];
+  if (record.version === 2) return recorded.some((evidence) => causeTextOf(evidence) === record.cause);
+  // The name lacks the check of a wrong store, and the place of a crash or an exercise. It can be that of another bug.
+  const { rule, place } = finding.violation;
+  if (rule === "lost-write" || place !== undefined) return false;
+  return recorded.some((evidence) => fileNameOf(causeOfVersion1(evidence)) === record.name);
+}
+
+/** The recorded plan tells whether "one of several members" meant one or all. */
+function hasCrashOf(plan: AnyPlan, { circumstance, recordedAs }: Finding): boolean {
+  const names: readonly string[] = "faults" in plan ? plan.faults.map(({ fault }) => fault.fault) : [];
+  const isOf = (extent: Crash["extent"]): boolean => recordedAs !== undefined && circumstance.includes(extent);
+  if (isOf("all members")) return names.includes("killAll");
+  if (!isOf("one of several members") || !names.includes("killAll")) return true;
+  return names.includes("kill") || names.includes("interrupt");
+}
+
+/** None if both a crash and a write can explain the violation: the record of the write would hide a bug of the crash. */
+function recordedEvidenceOf(check: string, onset: StoreOnset): Evidence[] {
+  const { violation, crashes, splitWrite } = onset;
+  if (splitWrite !== undefined && crashes.length > 0) return [];
+  const crash = crashTextOf(
+    crashes.map((it) => (it.extent === "all members" ? { ...it, extent: "one of several members" } : it)),
+  );
+  return [{ check, violation, circumstance: onset.circumstanceWith(splitWrite ?? crash) }];
+}
+
+/** The cause that version 1 had for a finding with this evidence. For a wrong store, it mostly lacks the rule. */
+function causeOfVersion1({ check, violation: { rule, message = "", missed }, circumstance }: Evidence): string {
+  if (check === "members-stay-up") {
+    const general = message.replace(/\S*\/\S+/g, "PATH").replace(/\b(?:0x)?[0-9a-f]*\d[0-9a-f]*\b/g, "N");
+    return `${check}: ${general.slice(0, 100)}`;
+  }
+  if (storeChecks.includes(check)) {
+    const [mechanism] = /after .*/.exec(circumstance) ?? [];
+    if (mechanism === compactedRead) return "store: wrong with writing transactions that read old revisions";
+    if (mechanism === deniedWrite) return "store: wrong with changing rights";
+    return mechanism === undefined ? `store: ${rule} without a crash` : `store: wrong ${mechanism}`;
+  }
+  if (missed?.beforeProgress || rule === "watch-after-progress" || rule === "watch-progress-back") {
+    return "watch: progress out of order with events";
+  }
+  if (circumstance.startsWith("of a delete")) return `watch: lost ${circumstance.slice("of a ".length)}`;
+  return `${check}: ${missed === undefined ? (watchNamesOfVersion1[rule] ?? rule) : "lost events"} ${circumstance}`.trim();
+}
+
+const watchNamesOfVersion1: { readonly [rule: string]: string } = {
+  "watch-progress-early": "progress before the start revision",
+  "watch-before-start": "events before the start revision",
+  "watch-repeat": "repeated events",
+  "watch-order": "repeated events",
+};

@@ -1,0 +1,84 @@
+/*
+ * The result of the check `durable`. One run can lose writes in several ways, so the lost writes are divided into
+ * episodes, and the result has the first write of each. findings/fault-evidence.ts finds the fault of an episode.
+ */
+import type { CompactHistory, Op } from "../../history/operations.ts";
+import { type CheckResult, resultOf, type Violation, violationsMax } from "../verdict.ts";
+
+export interface LostWrite {
+  readonly write: Op;
+  readonly violation: Violation;
+}
+
+/** For example "35 acknowledged writes were lost". */
+export const lostWritesText = (count: number): string =>
+  count === 1 ? "an acknowledged write was lost" : `${count} acknowledged writes were lost`;
+
+/** The text of a violation. That of the first write of an episode begins with the number of lost writes. */
+export function textWithLosses({ text, losses }: Violation): string {
+  if (losses === undefined || losses.total === 1) return text;
+  return `${lostWritesText(losses.total)}; ${losses.isFirst ? "the first" : "a later one"}: ${text}`;
+}
+
+/**
+ * @param found a write can occur several times, once for each answer that lacks it
+ * @param kept acknowledged writes that were not lost, in the order of their calls
+ * @param judged the number of keys whose last write was compared with a final read
+ */
+export function resultOfLostWrites(
+  history: CompactHistory,
+  { found, kept }: { readonly found: readonly LostWrite[]; readonly kept: readonly Op[] },
+  judged: number,
+): CheckResult {
+  const byWrite = new Map(found.toReversed().map((it) => [it.write, it]));
+  const lost = [...byWrite.values()].sort((a, b) => a.write.ret - b.write.ret);
+  const episodes = episodesOf(history, lost, kept);
+  const firsts = episodes.map(({ first, last, count }, position): Violation => {
+    const nextKept = kept.find(({ call }) => call > last.ret);
+    const losses = { total: lost.length, isFirst: position === 0, count, lastCall: last.id };
+    return { ...first.violation, losses: { ...losses, ...(nextKept && { keptCall: nextKept.id }) } };
+  });
+  const others = lost.filter((it) => episodes.every(({ first }) => first !== it)).map(({ violation }) => violation);
+  const violations = [...firsts, ...others.slice(0, Math.max(0, violationsMax - firsts.length))];
+  const result = resultOf(
+    "durable",
+    violations,
+    judged,
+    `the last acknowledged writes of ${judged} keys are in the final reads`,
+  );
+  return firsts[0] === undefined ? result : { ...result, detail: textWithLosses(firsts[0]), violations };
+}
+
+interface Episode {
+  readonly first: LostWrite;
+  last: Op;
+  count: number;
+}
+
+/**
+ * An episode ends where both a fault and a kept write lie between two lost ones. A fault alone does not end it: a
+ * store that loses everything in its third crash also loses the writes from before the first two.
+ */
+function episodesOf({ clusterEvents }: CompactHistory, lost: readonly LostWrite[], kept: readonly Op[]): Episode[] {
+  const faults = clusterEvents.filter(({ event }) => event.type === "fault" && event.result === "done");
+  const areApart = (earlier: Op, later: Op): boolean =>
+    faults.some(({ at }) => earlier.ret < at && at < later.call) &&
+    kept.some(({ call, ret }) => earlier.ret < call && ret < later.call);
+  const episodes: Episode[] = [];
+  for (const it of lost) {
+    const episode = episodes.at(-1);
+    if (episode === undefined || areApart(episode.last, it.write))
+      episodes.push({ first: it, last: it.write, count: 1 });
+    else Object.assign(episode, { last: it.write, count: episode.count + 1 });
+  }
+  return episodes;
+}
+
+/**
+ * Reports explain the first violated check. Without revisions, `linearizable` shows a lost write only as a wrong read of
+ * one key, so `durable` comes first then.
+ */
+export function withLostWritesFirst(checks: readonly CheckResult[]): readonly CheckResult[] {
+  const durable = checks.find(({ violations: [first] }) => first?.losses !== undefined && first.revision === undefined);
+  return durable === undefined ? checks : [durable, ...checks.filter((check) => check !== durable)];
+}

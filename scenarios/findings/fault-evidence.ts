@@ -1,0 +1,104 @@
+/*
+ * Finds the fault behind lost writes and stale reads by their times, which needs no revisions. A final read shows a loss
+ * long after it happened, so the faults before that read say nothing. The times of the lost writes do.
+ */
+import type { Violation } from "../check/verdict.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { faultTable, isFaultName } from "../plan/faults.ts";
+import { type Crash, crashesIn, crashTextOf } from "./crashes.ts";
+import { type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
+
+/** An episode of lost writes, with the faults that can explain it. */
+export interface LossEvidence {
+  /** When its first and its last write were acknowledged. */
+  readonly firstMs: number;
+  readonly lastMs: number;
+  /** The faults during which all of its writes were acknowledged. */
+  readonly during: readonly FaultPeriod[];
+  /** The crashes, or else the other fault, that followed before the store kept a write again. */
+  readonly crashes: readonly Crash[];
+  readonly next: FaultPeriod | undefined;
+  /** For example "during a cut". Empty if no fault explains the episode. */
+  readonly circumstance: string;
+}
+
+/** A store replicates or syncs within about this time, and a deposed leader learns of its successor. */
+const lagMs = 1_000;
+/** Members need some time to serve again, but a read that comes this long after a repair is unrelated to its fault. */
+const recoveryMs = 10_000;
+
+/** The times of the calls of a history, and its faults. */
+export class FaultEvidence {
+  readonly #calledMs = new Map<number | undefined, number>();
+  readonly #returnedMs = new Map<number | undefined, number>();
+  readonly #crashes: readonly Crash[];
+  readonly #periods: readonly FaultPeriod[];
+
+  constructor(history: readonly HistoryEvent[]) {
+    for (const event of history) {
+      if (event.type === "call") this.#calledMs.set(event.id, event.atMs);
+      else if (event.type === "return") this.#returnedMs.set(event.id, event.atMs);
+    }
+    this.#crashes = crashesIn(history);
+    this.#periods = faultPeriodsOf(history).filter(({ name }) => isFaultName(name));
+  }
+
+  /** Undefined unless the violation is the first of an episode. */
+  ofLosses({ calls: [first], losses }: Violation): LossEvidence | undefined {
+    const [firstMs, lastMs] = [this.#returnedMs.get(first), this.#returnedMs.get(losses?.lastCall)];
+    if (losses === undefined || firstMs === undefined || lastMs === undefined) return undefined;
+    // The answer to the last write can arrive after the crash that lost it.
+    const fromMs = this.#calledMs.get(losses.lastCall) ?? lastMs;
+    const keptMs = this.#returnedMs.get(losses.keptCall) ?? Number.POSITIVE_INFINITY;
+    const crashes = this.#crashes.filter(
+      ({ event: { atMs } }) => fromMs <= atMs && atMs <= Math.max(keptMs, lastMs + lagMs),
+    );
+    const slackMs = crashes.length === 0 ? lagMs : 0;
+    const during = this.#periods.filter((period) => {
+      if (isOutage(period)) return period.fromMs < (this.#calledMs.get(first) ?? 0) && lastMs <= period.toMs;
+      const overlaps = period.fromMs <= lastMs && firstMs <= period.toMs;
+      return overlaps && period.fromMs - slackMs <= firstMs && lastMs <= period.toMs + slackMs;
+    });
+    const follows = (period: FaultPeriod): boolean => fromMs <= period.fromMs && period.fromMs <= keptMs;
+    const next = crashes.length + during.length === 0 ? this.#periods.find(follows) : undefined;
+    const words = [
+      ...during.map((it) => `during ${kindOf(it)}`).sort(),
+      crashTextOf(crashes),
+      next && `after ${kindOf(next)}`,
+    ];
+    const circumstance = [...new Set(words)].filter((it) => it !== undefined).join(" and ");
+    return { firstMs, lastMs, during, crashes, next, circumstance };
+  }
+
+  /**
+   * The circumstance of a wrong answer: a crash since the last right one, or else the latest fault.
+   *
+   * @param calls the ids of those two calls
+   */
+  ofAnswer(calls: { readonly right: number | undefined; readonly wrong: number | undefined }): string {
+    const calledMs = this.#calledMs.get(calls.wrong) ?? 0;
+    const toMs = this.#returnedMs.get(calls.wrong) ?? calledMs;
+    const crashesSince = (ms: number): Crash[] =>
+      this.#crashes.filter(({ event }) => ms <= event.atMs && event.atMs <= toMs);
+    const crash = crashTextOf(crashesSince(this.#calledMs.get(calls.right) ?? calledMs));
+    const latest = this.#periods.findLast((period) => period.fromMs <= toMs && calledMs <= period.toMs + recoveryMs);
+    if (crash !== undefined || latest === undefined) return crash ?? "";
+    const ended = isOutage(latest) ? crashTextOf(crashesSince(latest.fromMs)) : undefined;
+    return ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`;
+  }
+}
+
+const repairOf = ({ name }: FaultPeriod) => (isFaultName(name) ? faultTable[name].repair : undefined);
+const isOutage = (period: FaultPeriod): boolean => repairOf(period) === "restart";
+
+const kindsByRepair = {
+  restart: "an outage of a member",
+  resume: "a pause",
+  healNetwork: "a fault of the network",
+  mendDisk: "a fault of a disk",
+} as const;
+
+const kindOf = (period: FaultPeriod): string =>
+  ["isolate", "partition", "cutOneWay"].includes(period.name)
+    ? "a cut"
+    : kindsByRepair[repairOf(period) ?? "healNetwork"];

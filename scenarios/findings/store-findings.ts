@@ -1,0 +1,130 @@
+/*
+ * The findings of the checks of the stored data. Each violated check has findings of its own: a stale read, a lost write
+ * and different replicas are different harms, and a user who accepts one has not accepted the others.
+ */
+import type { CheckResult, Violation } from "../check/verdict.ts";
+import { unreported } from "../history/operations.ts";
+import { type FailedRun, StoreOnset } from "./circumstances.ts";
+import { FaultEvidence } from "./fault-evidence.ts";
+
+/** A violation, with what the history shows about its mechanism. */
+export interface Evidence {
+  readonly check: string;
+  readonly violation: Violation;
+  /** The end of the cause. May be empty. */
+  readonly circumstance: string;
+}
+
+export interface StoreFinding extends Evidence {
+  /**
+   * The violations that earlier releases may have recorded for the same bug. They gave a run one cause for all three
+   * checks, and took its circumstance from the {@link StoreOnset}.
+   */
+  readonly recordedAs: readonly { readonly check: string; readonly onset: StoreOnset }[];
+  /** Set if the violation proves that stored data is wrong. A single wrong answer does not. */
+  readonly damage?: StoreOnset;
+}
+
+export type CheckedRun = FailedRun & { readonly checks: readonly CheckResult[] };
+
+export const storeChecks = ["linearizable", "durable", "replicas"];
+const damageRules = [
+  ...["revision-claimed-twice", "revision-without-author", "revision-before-start"],
+  ...["lost-write", "replica-hash"],
+];
+
+export function storeFindingsOf(run: CheckedRun): StoreFinding[] {
+  if (storeChecks.every((name) => violationsOf(run, name).length === 0)) return [];
+  const lacksRevisions = run.history.some(
+    (it) => it.type === "return" && it.outcome === "ok" && it.revision === unreported,
+  );
+  return lacksRevisions ? findingsByTimes(run) : findingsByRevisions(run);
+}
+
+const violationsOf = ({ checks }: CheckedRun, name: string): readonly Violation[] =>
+  checks.find((check) => check.name === name && check.verdict === "violated")?.violations ?? [];
+
+/** The first lost write of each episode. The results of earlier releases mark none. */
+function episodesOf(run: CheckedRun): readonly Violation[] {
+  const all = violationsOf(run, "durable");
+  const firsts = all.filter(({ losses }) => losses !== undefined);
+  return firsts.length > 0 ? firsts : all.slice(0, 1);
+}
+
+/** Lost writes come first. */
+function findingsByTimes(run: CheckedRun): StoreFinding[] {
+  const faults = new FaultEvidence(run.history);
+  const recorded = (check: string, violations: readonly Violation[]): StoreFinding["recordedAs"] =>
+    violations.map((violation) => ({ check, onset: new StoreOnset(run, violation) }));
+  const own = (check: string, violation: Violation, circumstance: string): StoreFinding => {
+    return { check, violation, circumstance, recordedAs: recorded(check, [violation]) };
+  };
+  const wrong = violationsOf(run, "linearizable");
+  const stale = wrong.filter(({ rule }) => rule === "stale-read");
+  const staleAs = recorded(
+    "linearizable",
+    stale.map((violation) => ({ ...violation, rule: "no-order" })),
+  );
+  const circumstances = stale.map(({ calls }) => faults.ofAnswer({ right: calls.at(-2), wrong: calls.at(-1) }));
+  // If reads are stale without a fault, then no fault is evidence for a mechanism.
+  const needsFault = !circumstances.includes("");
+  return [
+    ...episodesOf(run).map((violation) => own("durable", violation, faults.ofLosses(violation)?.circumstance ?? "")),
+    ...wrong
+      .filter((violation) => !stale.includes(violation))
+      .map((it) => own("linearizable", it, faults.ofAnswer({ right: it.calls[0], wrong: it.calls.at(-1) })))
+      // An earlier release may have recorded one of the stale reads under the same rule.
+      .map((finding) => (stale.length === 0 ? finding : { ...finding, recordedAs: [] })),
+    ...stale.flatMap((violation, position) => {
+      const circumstance = circumstances[position] ?? "";
+      return needsFault || circumstance === ""
+        ? { check: "linearizable", violation, circumstance, recordedAs: staleAs }
+        : [];
+    }),
+    ...violationsOf(run, "replicas")
+      .slice(0, 1)
+      .map((violation) => own("replicas", violation, "")),
+  ];
+}
+
+function findingsByRevisions(run: CheckedRun): StoreFinding[] {
+  const own = (check: string, violation: Violation): StoreFinding => {
+    const onset = new StoreOnset(run, violation);
+    const damage = damageRules.includes(violation.rule) && { damage: onset };
+    return { check, violation, circumstance: onset.circumstance, recordedAs: [{ check, onset }], ...damage };
+  };
+  const wrong = violationsOf(run, "linearizable").map((violation) => own("linearizable", violation));
+  const replicas = violationsOf(run, "replicas");
+  const diverged = replicas.find(({ rule }) => rule === "replica-hash");
+  const faults = new FaultEvidence(run.history);
+  // Members that differ until the end contradict each other again and again, whatever faults follow.
+  const lost = episodesOf(run)
+    .slice(0, diverged === undefined ? undefined : 1)
+    .map((violation) => {
+      const finding = own("durable", violation);
+      const same = wrong.find(
+        (other) => isSameLoss(finding, other) || (diverged !== undefined && other.damage !== undefined),
+      );
+      if (same !== undefined) return showing(finding, same);
+      const { during = [], circumstance = "" } = faults.ofLosses(violation) ?? {};
+      return during.length > 0 && diverged === undefined ? { ...finding, circumstance } : finding;
+    });
+  const damaged = [...wrong, ...lost].find(({ damage }) => damage !== undefined);
+  const different = [diverged ?? replicas[0]].flatMap((violation) => (violation ? own("replicas", violation) : []));
+  return [...wrong, ...lost, ...different.map((finding) => (damaged ? showing(finding, damaged) : finding))];
+}
+
+/** Both name the same revision or call, or both prove damage with the same mechanism. */
+function isSameLoss(lost: StoreFinding, other: StoreFinding): boolean {
+  const { revision, calls } = lost.violation;
+  if (revision !== undefined && revision === other.violation.revision) return true;
+  if (calls.slice(0, 1).some((write) => other.violation.calls.includes(write))) return true;
+  return other.damage !== undefined && other.damage.mechanism === lost.damage?.mechanism;
+}
+
+/** The finding shows the same damage as an earlier one, whose evidence lies closer to its origin. */
+function showing(finding: StoreFinding, origin: StoreFinding): StoreFinding {
+  const circumstance =
+    origin.check === "linearizable" ? (origin.recordedAs[0]?.onset.mechanism ?? "") : origin.circumstance;
+  return { ...finding, circumstance, recordedAs: [...finding.recordedAs, ...origin.recordedAs] };
+}

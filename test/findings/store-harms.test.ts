@@ -1,0 +1,234 @@
+/*
+ * Lost writes and stale reads of a store without revisions: their causes, their headlines, and what an excuse covers.
+ */
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { violationOf } from "../../reports/explain/explanation.ts";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { pageOfHistory } from "../../reports/files/history/history-page.ts";
+import { historyOfText } from "../../reports/files/history/read-history.ts";
+import { KnownCauses } from "../../reports/files/known-causes.ts";
+import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { compareAndSet, compareAndSetAnswer, foundAnswer } from "../../scenarios/check/formats/foreign.ts";
+import { findingsOf } from "../../scenarios/findings/causes.ts";
+import { judge } from "../../scenarios/findings/judgement.ts";
+import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
+import { unreported } from "../../scenarios/history/operations.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { kv, Recorder } from "../check/history-kit.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { quietPlan } from "../sim/quiet-plan.ts";
+
+const members = ["n1", "n2", "n3"];
+
+/** The history of a store. Each step takes two seconds, and each call has its step as its id. */
+class Store {
+  readonly #events: HistoryEvent[] = [
+    {
+      type: "meta",
+      format: 1,
+      scenario: "s",
+      seed: 1,
+      world: "real",
+      target: "./s.ts",
+      members,
+      startRevision: unreported,
+    },
+  ];
+  readonly #finalValues = new Map<string, string | undefined>();
+  #step = 0;
+
+  put = (value: string): this => this.#call({ op: "put", key: "k", value }, { op: "put" });
+  get = (value: string | undefined): this => this.#call({ op: "range", key: "k" }, foundAnswer("k", value));
+  swap = (from: string, to: string): this => this.#call(compareAndSet("k", from, to), compareAndSetAnswer(true));
+  /** Writes to keys of their own, which the final reads show or lack. */
+  keeps = (): this => this.#write(true);
+  loses = (count = 1): this => (count === 0 ? this : this.#write(false).loses(count - 1));
+  cut = (): this => this.#fault("isolate", ["n1"]);
+  heal = (): this => this.#fault("healNetwork", []);
+  pause = (): this => this.#fault("pause", ["n3"]);
+  killOne = (): this => this.#fault("kill", ["n1"], { powerLoss: true }).#fault("restart", ["n1"]);
+  killAll = (): this => this.#fault("killAll", members, { powerLoss: true }).#fault("restart", members);
+
+  /** Both writes are in flight at once. */
+  putBoth(first: string, second: string): this {
+    const events = this.put(first).put(second).#events;
+    const [call1, return1, call2, return2] = events.splice(-4);
+    const atMs = 2_000 * this.#step;
+    for (const event of [call1, call2, return1, return2])
+      if (event !== undefined) events.push(Object.assign(event, { atMs }));
+    return this;
+  }
+
+  /** Adds the final reads, and checks the history. */
+  end() {
+    this.#events.push({ type: "phase", atMs: 2_000 * ++this.#step, phase: "final" });
+    for (const [key, value] of this.#finalValues)
+      this.#call({ op: "range", key, serializable: true }, foundAnswer(key, value));
+    const history = this.#events;
+    const verdict = checkHistory(history);
+    const run = { history, checks: verdict.checks };
+    const findings = findingsOf(run);
+    const file = historyOfText("h", history.map((event) => JSON.stringify(event)).join("\n"));
+    const page = (): string => pageOfHistory(file, verdict, ["h"]);
+    return { ...run, findings, causes: findings.map(({ cause }) => cause), told: violationOf(run), page };
+  }
+
+  #write(isKept: boolean): this {
+    const [key, value] = [`w${this.#step + 1}`, `v${this.#step + 1}`];
+    this.#finalValues.set(key, isKept ? value : undefined);
+    return this.#call({ op: "put", key, value }, { op: "put" });
+  }
+
+  #call(operation: Operation, answer: OperationAnswer): this {
+    const id = ++this.#step;
+    const [client, atMs] = [id, 2_000 * id];
+    this.#events.push({ type: "call", id, client, atMs, member: "n1", operation });
+    this.#events.push({
+      type: "return",
+      id,
+      client,
+      atMs: atMs + 10,
+      outcome: "ok",
+      revision: unreported,
+      raftTerm: 0,
+      answer,
+    });
+    return this;
+  }
+
+  #fault(fault: string, hit: readonly string[], how: { readonly powerLoss?: true } = {}): this {
+    this.#events.push({
+      type: "fault",
+      atMs: 2_000 * ++this.#step,
+      fault,
+      members: hit,
+      result: "done",
+      detail: "",
+      ...how,
+    });
+    return this;
+  }
+}
+
+const store = (): Store => new Store();
+const rollback = () => store().killAll().keeps().cut().loses(12).heal().keeps().killAll().keeps();
+
+test.each([
+  ["in a cut, with power losses before and after it", rollback(), ["during a cut"]],
+  ["before all members lose power", store().keeps().loses(2).killAll().keeps(), ["after a power loss of all members"]],
+  [
+    "before one loses power",
+    store().loses().killOne().keeps().killAll(),
+    ["after a power loss of one of several members"],
+  ],
+  [
+    "at any time before the last crash",
+    store().loses().killOne().loses().cut().loses().heal().loses().killAll().keeps(),
+    ["after a power loss of all members"],
+  ],
+  ["just before a cut", store().keeps().loses().cut().keeps().heal().killAll(), ["after a cut"]],
+  ["far from any fault", store().killAll().keeps().loses().keeps().killAll(), [""]],
+  [
+    "in two ways",
+    rollback().loses().killOne().keeps(),
+    ["during a cut", "after a power loss of one of several members"],
+  ],
+])("writes that are lost %s have the fault of their time in their cause", (_case, history, circumstances) => {
+  expect(history.end().causes).toEqual(circumstances.map((words) => `durable: lost-write ${words}`.trim()));
+});
+
+test("the report of lost writes counts them, names the first, and shows only the cut into which they fall", () => {
+  const { told, page } = rollback().end();
+  expect(told).toMatchObject({
+    name: "12 acknowledged writes were lost",
+    sentence: expect.stringMatching(/^the first: call 5 \(put "w5" = "v5"\)/),
+    origin:
+      "All 12 were acknowledged from 10.010 s to 32.010 s, during one fault: n1 is cut off from the other members (8.000 s to 34.000 s).",
+  });
+  const faults = told?.steps.filter(({ kind }) => kind === "fault").map(({ text }) => text);
+  expect(faults).toEqual(["n1 is cut off from the other members", "all links work again"]);
+  expect(page()).toMatch(/<h1[^>]*>12 acknowledged writes were lost<\/h1>.*All 12 were acknowledged/s);
+});
+
+const staleRead = () => store().put("old").put("new").keeps().killAll().get("old").get("new");
+
+test("lost writes are the headline also if a stale read came first, and each has a cause", () => {
+  const { told, causes } = staleRead().loses(2).killAll().end();
+  expect(told?.name).toBe("2 acknowledged writes were lost");
+  expect(causes).toEqual([
+    "durable: lost-write after a power loss of all members",
+    "linearizable: stale-read after a power loss of all members",
+  ]);
+});
+
+test("a stale read names its value, when it was written, and the write that replaced it", () => {
+  const { told, causes } = store().killAll().put("old").pause().put("new").put("newest").get("old").end();
+  expect(told).toMatchObject({
+    name: "stale read",
+    sentence:
+      'call 7 (get "k") at n1 returned "old" at 14.010 s, which call 3 wrote at 6.010 s; call 5 (put "k" = "new") had replaced it, and was acknowledged at 10.010 s',
+  });
+  expect(causes).toEqual(["linearizable: stale-read during a pause"]);
+});
+
+test.each([
+  ["a missing key", store().put("a").get(undefined), ["stale-read"]],
+  ["either of two concurrent writes in turn", store().putBoth("a", "b").get("a").get("b"), ["stale-read"]],
+  ["old values with and without a fault", store().put("a").put("b").get("a").cut().get("a"), ["stale-read"]],
+  ["a value that no call wrote", store().put("a").get("x"), ["no-order"]],
+  [
+    "an old value, and then one that no call wrote",
+    store().put("a").put("b").get("a").get("x"),
+    ["no-order", "stale-read"],
+  ],
+  [
+    "an old value, and then two swaps of one value",
+    store().put("a").put("b").get("a").swap("b", "c").swap("b", "d"),
+    ["no-order", "stale-read"],
+  ],
+])("reads of %s have their own rules", (_case, history, rules) => {
+  expect(history.end().causes).toEqual(rules.map((rule) => `linearizable: ${rule}`));
+});
+
+test("a stale read with revisions does not hide a later wrong answer", () => {
+  const history = new Recorder()
+    .put(1, "k", "a", 2)
+    .put(2, "k", "b", 3)
+    .get(3, "k", 2, kv("k", "a", 2));
+  const [first] = checkHistory(history.get(4, "k", 3, kv("k", "never written", 3)).events).checks;
+  expect(first?.violations.map(({ rule }) => rule)).toEqual([
+    expect.stringMatching(/real-time|seen-too-early/),
+    "wrong-answer",
+  ]);
+});
+
+test.each([
+  [2, "linearizable: no-order after a power loss of one of several members"],
+  [3, "linearizable: stale-read after a power loss of all members"],
+])("a stale read that version %i has recorded excuses no lost write and no lost update", (version, cause) => {
+  const plan = { ...quietPlan([]), faults: [{ atMs: 100, fault: { fault: "killAll", powerLoss: true } }] } as const;
+  const path = temporaryFolder({
+    "known/stale/plan.json": serialisePlan(plan),
+    "known/stale/cause.json": JSON.stringify({ format: "faultline-cause", version, cause, example: "" }),
+  });
+  const known = new KnownCauses(new KnownFailures(join(path, "known")), join(path, "out"));
+  const newIn = (history: Store): string[] =>
+    history.end().findings.flatMap((finding) => (known.nameOf(finding) === undefined ? finding.violation.rule : []));
+  expect(newIn(staleRead())).toEqual([]);
+  expect(newIn(staleRead().loses().killAll())).toEqual(["lost-write"]);
+  expect(newIn(staleRead().swap("new", "a").swap("new", "b"))).toEqual(["no-order"]);
+});
+
+test("a known stale read does not excuse calls that could not be decided beside it", () => {
+  const checks = staleRead()
+    .end()
+    .checks.filter(({ name }) => name === "linearizable");
+  const causes = [{ cause: "stale", check: "linearizable", position: 0, known: "stale" }];
+  const run = { scenario: "s", seed: 1, world: "real", verdict: "violated", causes } as const;
+  const undecided = checks.map((check) => ({ ...check, isPartlyUndecided: true as const }));
+  expect([checks, undecided].map((it) => judge({ runs: [{ ...run, checks: it }] }).verdict)).toEqual([
+    "holds",
+    "unknown",
+  ]);
+});
