@@ -3,13 +3,13 @@
  */
 
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
-import type { Judgement } from "../../scenarios/findings/judgement.ts";
+import { type Judgement, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
-import { countText, durationText } from "../html.ts";
+import { amountText, countText, durationText } from "../html.ts";
 import { clusterTrialText } from "./cluster-trial.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
@@ -38,9 +38,13 @@ export const linesOfProblems = ({ problems }: Judgement): string[] =>
 
 /** The last lines of a command with several runs: what it did not test, then its problems. */
 export function linesOfJudgement(judgement: Judgement): string[] {
-  const { untested, problems } = judgement;
+  const { untested, problems, failed } = judgement;
   const untold = untested.filter(({ reason }) => !problems.some(({ text }) => text.endsWith(reason)));
-  return [...linesOfUntested(untold), ...linesOfProblems(judgement)];
+  const lacking = groupBy(failed.filter(testedTooLittle), ({ scenario }) => scenario).map(
+    ([scenario, runs]) =>
+      `unknown  ${amountText(runs.length, "run")} of ${scenario} tested too little, such as seed ${runs[0].seed}`,
+  );
+  return [...linesOfUntested(untold), ...lacking, ...linesOfProblems(judgement)];
 }
 
 /** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */

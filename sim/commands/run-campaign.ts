@@ -237,7 +237,7 @@ class CampaignRunner {
   #writeResults(judged: JudgedCampaign, coverage: Coverage, isComplete: boolean): void {
     const { out, shard, search } = this.#campaign;
     const { planned } = this.#tally;
-    const hasFailure = this.#tally.failed.runs.length > 0;
+    const hasFailure = this.#tally.failed.runs.length + judged.judgement.failed.length > 0;
     if ((out !== undefined || hasFailure) && (planned > 1 || search !== undefined)) {
       print([`report   ${writeCampaign(out ?? defaultOut, judged)}`]);
     }

@@ -19,7 +19,7 @@ function openLog(folder: string): Log {
   const file = openSync(path, "a");
   fsyncSync(openSync(folder, "r"));
   // A power loss can leave a part of the last entry.
-  const entries = [...readFileSync(path, "utf8").matchAll(/<(\w+) (\w+)>/g)].map(
+  const entries = [...readFileSync(path, "utf8").matchAll(/<(\w+) ([\w.]+)>/g)].map(
     ([, key = "", value = ""]): Entry => [key, value],
   );
   return { entries, append: ([key, value]) => appendFileSync(file, `<${key} ${value}>`), sync: () => fsyncSync(file) };

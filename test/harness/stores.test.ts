@@ -108,7 +108,7 @@ describe("a broken store never holds", () => {
         .soft(
           junitOfCampaign(campaign)
             .match(/<(?:failure|error) [^<]*/g)
-            ?.join(),
+            ?.join() ?? "",
           mode,
         )
         .toMatch(row.shows);

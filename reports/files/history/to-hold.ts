@@ -1,7 +1,9 @@
 /*
  * The vitest matcher `toHold`. It does not import vitest, so "faultline/check" also loads without it.
  */
-import { type CheckResult, worstVerdict } from "../../../scenarios/check/verdict.ts";
+
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
 import { checkHistory, isHistory, linesOfCheck } from "./check-history.ts";
 
@@ -22,8 +24,7 @@ declare global {
  * @param received a history, a list of events, the result of `checkHistory`, or one or more runs of `simulate`
  */
 export function toHold(this: { readonly isNot: boolean }, received: unknown): { pass: boolean; message: () => string } {
-  const checks = checksOf(received);
-  const verdict = worstVerdict(checks.map((check) => check.verdict));
+  const { checks, verdict } = verdictOfRun({ checks: checksOf(received), history: [] });
   const expected = this.isNot ? "a violation" : "all checks to hold";
   const evidence = checks.filter((check) => check.verdict !== "holds").flatMap(linesOfCheck);
   return {
