@@ -76,10 +76,16 @@ test("without terms, each change of the leading member is an election", () => {
 });
 
 /** Answers each final read one second after its call. Returns the members that were asked, and the missing reads. */
-function finalReads(valueAt: (member: number, nowMs: number) => string | undefined) {
+function finalReads(valueAt: (member: number, nowMs: number) => string | undefined, leader?: number) {
   const recorder = new Recorder({ plan: { clients: [], watches: [] } });
   for (const event of [...put("a"), final]) recorder.record(event);
-  const session = new FinalSession({ members: ["n1", "n2"], recorder, keyByKey: "catching-up", boundMs: 5_000 });
+  const session = new FinalSession({
+    members: ["n1", "n2"],
+    recorder,
+    keyByKey: "catching-up",
+    boundMs: 5_000,
+    atLeader: leader !== undefined,
+  });
   const asked: number[] = [];
   let outputs: readonly FinalOutput[] = [];
   for (let nowMs = 0; ; nowMs += 1_000) {
@@ -91,6 +97,15 @@ function finalReads(valueAt: (member: number, nowMs: number) => string | undefin
       continue;
     }
     asked.push(sent.member);
+    if (leader !== undefined && sent.member !== leader) {
+      outputs = session.step({
+        type: "reply",
+        nowMs,
+        callId: sent.callId,
+        reply: { ok: false, refusal: "noLeader" },
+      });
+      continue;
+    }
     const keyValues = [valueAt(sent.member, nowMs) ?? []]
       .flat()
       .map((value) => ({ key: bytesOfText("k"), value: bytesOfText(value), modRevision: unreported, lease: 0n }));
@@ -102,6 +117,12 @@ function finalReads(valueAt: (member: number, nowMs: number) => string | undefin
 test("after a stale final read, all members are read again until it has caught up", () => {
   const result = finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? undefined : "a"));
   expect(result).toEqual({ asked: [0, 1, 0, 1], missing: [] });
+});
+
+test("if only the leader answers, the final reads look for it, and fail once without one", () => {
+  expect(finalReads(() => "a", 1)).toEqual({ asked: [0, 1], missing: [] });
+  expect(finalReads((_, nowMs) => (nowMs < 4_000 ? undefined : "a"), 1)).toEqual({ asked: [0, 1, 1], missing: [] });
+  expect(finalReads(() => "a", 2).missing).toHaveLength(1);
 });
 
 test("a member that does not catch up in time is reported once", () => {

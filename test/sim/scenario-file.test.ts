@@ -33,6 +33,18 @@ test("the example of the manual runs, with its fixed and its random faults", asy
   expect(history).toContain('"fault":"slowDisk"');
 });
 
+test("a scenario and its imports know their own places, also as CommonJS", async () => {
+  const folder = temporaryFolder({
+    "mine.cjs": `const { scenario } = require("faultline");
+      const name = require("node:fs").readFileSync(__dirname + "/name", "utf8") + require("./lib/a.mjs").suffix;
+      module.exports = scenario({ name, durationMs: 100 });`,
+    name: "mine",
+    "lib/a.mjs": 'export const suffix = "-" + import.meta.dirname.split("/").pop();',
+  });
+  const compiled = await compileScenario(join(folder, "mine.cjs"));
+  expect(planOfFile(compiled, 1, planOf).scenario).toBe("mine-lib");
+});
+
 test("a scenario has the same plans as a file and as a built-in scenario", async () => {
   const compiled = await compileScenario(join(root, "scenarios/catalog/network/clogged-links.ts"));
   expect(JSON.stringify(planOfFile(compiled, 3, planOf))).toBe(JSON.stringify(planOf(cloggedLinks, 3)));

@@ -1,124 +1,16 @@
 /*
- * Drills on stores without etcd's API: their plans, their bad files, a real Redis, and an operator's nodes.
+ * Whole commands on stores without etcd's API: bad files, failures of a file during a run, and an operator's nodes.
  */
-import { execFile, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
-import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
-import type { StoreFacts } from "../../../chaos/drill/targets/store/host/load.ts";
-import { builtInStores } from "../../../chaos/drill/targets/store/load-store.ts";
-import { storeFaults } from "../../../chaos/drill/targets/store/store.ts";
-import { planOnStore } from "../../../chaos/drill/targets/store/store-plan.ts";
-import { storeScenario } from "../../../chaos/drill/targets/store/store-scenario.ts";
-import { localTargets, targetFlag } from "../../../reports/cli/flags.ts";
-import { scenarios } from "../../../scenarios/catalog/index.ts";
-import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { checkPlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
-import { at } from "../../../scenarios/plan/timeline.ts";
-import { builtProgram } from "../../kit/build.ts";
-import { whyNoRedis } from "../../kit/redis.ts";
-import { temporaryFolder } from "../../kit/temporary-folder.ts";
-import { atMachineSpeed, type Drilled, drillPlanOf } from "./drill-plan.ts";
-
-const facts: StoreFacts = {
-  nodes: 3,
-  ports: ["client"],
-  promises: ["linearizable-writes", "durable"],
-  has: ["read", "write", "compareAndSet", "isLeader"],
-};
-
-function fitted(faults: readonly PlannedFault[], changes: Partial<StoreFacts> = {}): Plan {
-  const plan = planOnStore(drillPlanOf(faults, 1_000), { ...facts, ...changes });
-  if ("problem" in plan) throw new Error(plan.problem);
-  return plan;
-}
-const operationsOf = ({ clients }: Plan) => clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));
-
-describe("a plan for a store", () => {
-  test.each([1, 3])("is valid on %i nodes, and fitting it again changes nothing", (nodes) => {
-    const names = ["leader-killed", "two-forget-of-five", "one-way-links", "majority-lost-then-back", "disk-full"];
-    const plans = scenarios
-      .filter(({ name }) => names.includes(name))
-      .map((scenario) => planOnStore(generateDrill(scenario, 1), { ...facts, nodes }))
-      .filter((plan): plan is Plan => !("problem" in plan));
-    expect(plans.length).toBeGreaterThan(1);
-    for (const plan of plans) {
-      expect(checkPlan(plan)).toMatchObject({ ok: true });
-      expect(planOnStore(plan, { ...facts, nodes })).toEqual(plan);
-    }
-  });
-
-  test("holds reads only to what the store promises", () => {
-    const [weak, strong] = [fitted([]), fitted([], { promises: ["linearizable-writes", "linearizable-reads"] })];
-    const staleness = (plan: Plan) =>
-      new Set(operationsOf(plan).flatMap((it) => (it.op === "range" ? [it.serializable] : [])));
-    expect([weak.checks, staleness(weak)]).toEqual([
-      ["linearizable", "serializable", "durable", "progress"],
-      new Set([true]),
-    ]);
-    expect([strong.checks, staleness(strong)]).toEqual([["linearizable", "progress"], new Set([undefined])]);
-  });
-
-  test.each([
-    [
-      ["read", "write"],
-      ["put", "range"],
-    ],
-    [["compareAndSet"], ["txn"]],
-  ] as const)("with the functions %j has only the calls %j", (has, calls) => {
-    expect(new Set(operationsOf(fitted([], { has })).map(({ op }) => op))).toEqual(new Set(calls));
-  });
-
-  test("has no fault that the store does not promise to survive", () => {
-    const faults = [at(1).powerLoss("leader"), at(2).pause("n2"), at(3).defragment("n1")];
-    expect(fitted(faults, { exceptFaults: ["powerLoss", "pause"] }).faults).toEqual([at(1).kill("leader")]);
-    expect(() => fitted(faults, { exceptFaults: ["kill", "pause"] })).toThrow("exceptFaults");
-  });
-
-  test("is refused in a search if no fault is left", () => {
-    const scenario = storeScenario({ ...facts, exceptFaults: storeFaults });
-    expect(() => generateDrill(scenario, 1)).toThrow("leaves no fault");
-  });
-});
-
-test("a command that takes no store names the one that does", () => {
-  for (const name of [...builtInStores, "./my-store.ts:a=b"]) {
-    expect(() => targetFlag(localTargets).parseArg?.(name, "")).toThrow("Only faultline drill tests other stores");
-  }
-});
-
-/** Runs `faultline drill` in a new folder with these files. It must leave no temporary file and no process. */
-async function drill(args: string, files: { readonly [name: string]: string }) {
-  const [cwd, TMPDIR] = [temporaryFolder(files), temporaryFolder()];
-  const words = [builtProgram, "drill", ...args.split(" "), "--out", "out"];
-  const result = await new Promise<{ code: number | null; stdout: string; stderr: string }>((resolve) => {
-    const child = execFile(
-      process.execPath,
-      words,
-      { cwd, env: { ...process.env, TMPDIR } },
-      (_error, stdout, stderr) => resolve({ code: child.exitCode, stdout, stderr }),
-    );
-  });
-  expect(readdirSync(TMPDIR)).toEqual([]);
-  await expect
-    .poll(() => spawnSync("sh", ["-c", `grep -ls ${TMPDIR} /proc/[0-9]*/environ`]).stdout.toString())
-    .toBe("");
-  return { ...result, cwd };
-}
-
-/** A store whose data lies in the file's own process. `more` begins in line 9, and replaces its parts. */
-const storeFile = (more: string): string => `import { setting, store } from "faultline";
-const data = new Map<string, string>();
-export default store({ ...{
-  nodes: 1, ports: ["client"], promises: ["linearizable-writes", "linearizable-reads", "durable"],
-  startMs: 120_000, failoverMs: 5_000, start: () => ["sh", "-c", "echo last words; exec sleep 999"], connect: () => data,
-  read: (map, key) => map.get(key),
-  write: (map, key, value) => map.set(key, value),
-  },
-  ${more}
-});`;
+import { describe, expect, onTestFinished, test } from "vitest";
+import { freePorts } from "../../../chaos/cluster/link/free-ports.ts";
+import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
+import { whyNoFuse } from "./disk/why.ts";
+import { drillPlanOf } from "./drill-plan.ts";
+import { drill, scenarioWith, storeFile } from "./store-files.ts";
 
 describe("a bad store file", () => {
   test.each([
@@ -150,6 +42,7 @@ describe("a bad store file", () => {
       3,
       /n1 ended while.*last words/s,
     ],
+    ["promises little and writes nothing", "promises: [], failoverMs: 100, write() {},", 2, "no read saw a value"],
     [
       "loses writes",
       'promises: ["linearizable-writes", "linearizable-reads"], write() {},',
@@ -178,7 +71,8 @@ test("a probe names the faults that cannot test a store, and takes false from a 
     write: (map, key, value) => !key.startsWith("w") && map.set(key, value),`;
   const { code, stdout, stderr } = await drill("--probe --target s.ts", { "s.ts": storeFile(refusing) });
   expect(code, stderr).toBe(0);
-  expect(stderr).toContain("s.ts: no node has a file in its directory");
+  expect(stdout).toMatch(/\ns\.ts works: [^\n]*\n$/);
+  expect(stdout).not.toMatch(/etcd|simulator|Faultline/);
   expect(stdout).toMatch(/slow sync +no +the store's exceptFaults excludes it/);
 });
 
@@ -188,7 +82,7 @@ test("on an operator's nodes a drill starts nothing, keeps to a prefix, and remo
   const { code, cwd, stderr } = await drill("--plan plan.json --target nodes:own/nodes.yaml", {
     "own/s.ts": storeFile(remove),
     "own/nodes.yaml": 'store: s.ts\nnodes: [{ endpoint: "127.0.0.1:1" }]',
-    "plan.json": serialisePlan(fitted([], { nodes: 1 })),
+    "plan.json": serialisePlan(drillPlanOf([], 1_000, 1)),
   });
   expect(code, stderr).toBe(0);
   const run = readdirSync(join(cwd, "out")).find((name) => name.startsWith("steady")) ?? "";
@@ -197,19 +91,76 @@ test("on an operator's nodes a drill starts nothing, keeps to a prefix, and remo
   );
 });
 
-test.skipIf(whyNoRedis() !== undefined)(`one Redis keeps each write across a crash ${whyNoRedis() ?? ""}`, async () => {
-  const plan = drillPlanOf([at(500).powerLoss("leader"), at(600).restart("all")], 1_500);
-  const { code, stdout, stderr, checks } = await atMachineSpeed(plan, async (timed) => {
-    const printed = await drill("--plan plan.json --target redis --json", { "plan.json": serialisePlan(timed) });
-    expect(printed.stdout, printed.stderr).not.toBe("");
-    const { target, checks }: Drilled = JSON.parse(printed.stdout);
-    // The history would only show faults that found no leader, and a sole node always leads.
-    return { ...printed, target, checks, history: [] };
-  });
+const killed = scenarioWith('at(200).kill("n1"), at(300).restart("n1")');
+
+/** A store file in which `failure` replaces each call once its node has been restarted. */
+const failingAfterRestart = (failure: string): string =>
+  `let starts = 0;
+${storeFile(`failoverMs: 100, start: () => (starts++, ["sleep", 999]),
+  write(map, key, value) { if (starts > 1) { ${failure} } map.set(key, value); },`)}`;
+
+test.each([
+  ["blocks its process", "for (;;);", 3, /s\.ts blocked its process for more than \d s/],
+  ["makes a mistake", "map.put();", 2, /s\.ts:\d+:\d+: write: .*not a function/],
+])("the run of a file that %s is unknown", async (_case, failure, code, message) => {
+  const files = { ...killed, "s.ts": failingAfterRestart(failure) };
+  const result = await drill("--from faults.ts --target s.ts --json", files);
+  expect(result).toMatchObject({ code, stderr: expect.stringMatching(message) });
+  expect(JSON.parse(result.stdout)).toMatchObject({ verdict: "unknown" });
+  expect(result.stderr).toMatch(/^faults supported .*: kill, pause.*\n(?! )/m);
+});
+
+test("a search ends at a failure of its file, and does not hold", async () => {
+  const files = { ...killed, "s.ts": failingAfterRestart("process.exit(0);") };
+  const { code, stdout, stderr } = await drill("--search-s 200 --from faults.ts --target s.ts", files);
+  expect(stderr).toContain("s.ts: the process that runs the file has ended (exit code 0)");
+  expect(stdout).not.toContain("holds");
+  expect(code).toBe(3);
+});
+
+test("a store holds if only its leader answers, and its file says so", async () => {
+  const file = storeFile(`nodes: 3, readsAt: "leader", connect: ({ id }) => id === 2 ? data : undefined,
+    read(map, key) { if (!map) throw new Error("not the leader"); return map.get(key); },
+    write(map, key, value) { if (!map) throw new Error("not the leader"); map.set(key, value); },`);
+  const files = { "s.ts": file, "plan.json": serialisePlan(drillPlanOf([], 1_000)) };
+  const { code, stdout, stderr } = await drill("--plan plan.json --target s.ts --network proxy", files);
   expect(code, stdout + stderr).toBe(0);
-  expect(checks).toEqual(
-    expect.arrayContaining(
-      ["linearizable", "durable", "progress"].map((name) => expect.objectContaining({ name, verdict: "holds" })),
-    ),
+});
+
+test.skipIf(whyNoFuse !== undefined)("a probe finds a store that cannot run on the drill's file system", async () => {
+  const file =
+    storeFile(`start: ({ directory }) => ["sh", "-c", 'ln -s a "$0/b" && > "$0/c" && exec sleep 999', directory],
+    isReady: (_map, { directory }) => require("node:fs").existsSync(directory + "/c"),`);
+  const { code, stderr } = await drill("--probe --target s.ts", { "s.ts": file });
+  expect(stderr).toMatch(/n1 could not create the symbolic link "b": the drill's file system.*exceptFaults/);
+  expect(code).toBe(2);
+});
+
+test("a drill writes nothing into a server that it has not started", async () => {
+  const paths = new Set<string | undefined>();
+  const [port] = await freePorts(1);
+  const server = createServer(({ url }, response) => response.end(void paths.add(url))).listen(port, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const file = storeFile(`read: async () => (await fetch("http://127.0.0.1:${port}/read")).text(),
+    write: () => fetch("http://127.0.0.1:${port}/write"),`);
+  const { code, stderr } = await drill("--probe --target s.ts", { "s.ts": file });
+  expect(stderr).toContain(`s.ts: another server answered at 127.0.0.1:${port}`);
+  expect([code, ...paths]).toEqual([2, "/read"]);
+});
+
+test("a node that ends during the trial stops it, and is reported with its last log lines", async () => {
+  const file = storeFile(`start: ({ directory }) =>
+      ["sh", "-c", 'until [ -e "$0/end" ]; do sleep 0.01; done; echo first words; echo last words', directory],
+    connect: ({ directory }) => directory, read: (_, key) => data.get(key),
+    write(directory, key, value) {
+      if (key === "trial") require("node:fs").writeFileSync(directory + "/end", "");
+      // The trial lasts until a write succeeds.
+      if (key !== "probe") throw new Error("refused");
+    },`);
+  const { code, stderr } = await drill("--probe --target s.ts", { "s.ts": file });
+  expect(stderr).toMatch(
+    /n1 ended by itself without any fault.*\nlast lines of its log:\n {2}first words\n {2}last words/,
   );
+  expect(code).toBe(2);
 });

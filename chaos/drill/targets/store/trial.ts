@@ -38,9 +38,14 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
       }
       const missing = missingEffectOf(history, store);
       if (missing !== undefined) return { problem: `${name}: ${missing}`, needsTime: true };
-      const open = checks.find(({ verdict }) => verdict === "unknown");
+      const open = checks.find(({ verdict, lacksEvidence }) => verdict === "unknown" && !lacksEvidence);
       if (open !== undefined) {
         return { undecided: `the check ${open.name} of ${name} is undecided without any fault\n  ${open.detail}` };
+      }
+      const idle = checks.find(({ lacksEvidence }) => lacksEvidence);
+      // The other checks can still find violations.
+      if (idle !== undefined && !isOfReads) {
+        return { warning: `${name} cannot hold, because its calls do not test the check ${idle.name}: ${idle.detail}` };
       }
       // Faults make stale reads more frequent and easier to understand, so the drill goes on.
       const remedy = 'correct its read, or remove "linearizable-reads" from its promises';

@@ -1,0 +1,84 @@
+/*
+ * The plans of stores without etcd's API.
+ */
+import { describe, expect, test } from "vitest";
+import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
+import type { StoreFacts } from "../../../chaos/drill/targets/store/host/load.ts";
+import { builtInStores } from "../../../chaos/drill/targets/store/load-store.ts";
+import { storeFaults } from "../../../chaos/drill/targets/store/store.ts";
+import { planOnStore } from "../../../chaos/drill/targets/store/store-plan.ts";
+import { storeScenario } from "../../../chaos/drill/targets/store/store-scenario.ts";
+import { localTargets, targetFlag } from "../../../reports/cli/flags.ts";
+import { scenarios } from "../../../scenarios/catalog/index.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { drillPlanOf } from "./drill-plan.ts";
+
+const facts: StoreFacts = {
+  nodes: 3,
+  ports: ["client"],
+  promises: ["linearizable-writes", "durable"],
+  has: ["read", "write", "compareAndSet", "isLeader"],
+};
+
+function fitted(faults: readonly PlannedFault[], changes: Partial<StoreFacts> = {}): Plan {
+  const plan = planOnStore(drillPlanOf(faults, 1_000), { ...facts, ...changes });
+  if ("problem" in plan) throw new Error(plan.problem);
+  return plan;
+}
+const operationsOf = ({ clients }: Plan) => clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));
+
+describe("a plan for a store", () => {
+  test.each([1, 3])("is valid on %i nodes, and fitting it again changes nothing", (nodes) => {
+    const names = ["leader-killed", "two-forget-of-five", "one-way-links", "majority-lost-then-back", "disk-full"];
+    const plans = scenarios
+      .filter(({ name }) => names.includes(name))
+      .map((scenario) => planOnStore(generateDrill(scenario, 1), { ...facts, nodes }))
+      .filter((plan): plan is Plan => !("problem" in plan));
+    expect(plans.length).toBeGreaterThan(1);
+    for (const plan of plans) {
+      expect(checkPlan(plan)).toMatchObject({ ok: true });
+      expect(planOnStore(plan, { ...facts, nodes })).toEqual(plan);
+    }
+  });
+
+  test("holds reads only to what the store promises", () => {
+    const [weak, strong] = [fitted([]), fitted([], { promises: ["linearizable-writes", "linearizable-reads"] })];
+    const staleness = (plan: Plan) =>
+      new Set(operationsOf(plan).flatMap((it) => (it.op === "range" ? [it.serializable] : [])));
+    expect([weak.checks, staleness(weak)]).toEqual([
+      ["linearizable", "serializable", "durable", "progress"],
+      new Set([true]),
+    ]);
+    expect([strong.checks, staleness(strong)]).toEqual([["linearizable", "progress"], new Set([undefined])]);
+  });
+
+  test.each([
+    [
+      ["read", "write"],
+      ["put", "range"],
+    ],
+    [["compareAndSet"], ["txn"]],
+  ] as const)("with the functions %j has only the calls %j", (has, calls) => {
+    expect(new Set(operationsOf(fitted([], { has })).map(({ op }) => op))).toEqual(new Set(calls));
+  });
+
+  test("has no fault that the store does not promise to survive", () => {
+    const faults = [at(1).powerLoss("leader"), at(2).pause("n2"), at(3).defragment("n1")];
+    expect(fitted(faults, { exceptFaults: ["powerLoss", "pause"] }).faults).toEqual([at(1).kill("leader")]);
+    expect(() => fitted(faults, { exceptFaults: ["kill", "pause"] })).toThrow("exceptFaults");
+  });
+
+  test("is refused in a search if no fault is left", () => {
+    const scenario = storeScenario({ ...facts, exceptFaults: storeFaults });
+    expect(() => generateDrill(scenario, 1)).toThrow("leaves no fault");
+  });
+});
+
+test("a command that takes no store names the one that does", () => {
+  for (const name of [...builtInStores, "./my-store.ts:a=b"]) {
+    expect(() => targetFlag(localTargets).parseArg?.(name, "")).toThrow("Only faultline drill tests other stores");
+  }
+});
