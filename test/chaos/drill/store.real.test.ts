@@ -66,7 +66,7 @@ describe("a store file", () => {
     onTestFinished(() => void vi.useRealTimers());
     host.watch();
     vi.advanceTimersByTime(4_000);
-    expect(host.failure?.message).toContain("s.ts blocked its process for more than 3 s in read");
+    expect(host.failure?.message).toContain("s.ts blocked its process for more than 3 s (open calls: read)");
   });
 
   test("must have a call that shows the effect of a write", async () => {

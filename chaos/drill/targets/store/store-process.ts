@@ -87,7 +87,7 @@ export class StoreProcess {
       const block = this.#blocks.tick([...this.#waiting.values()].map(({ method }) => method));
       if (block === undefined) return;
       const { calls, limitMs } = block;
-      const where = calls.length === 0 ? "" : ` in ${calls.join(" or ")}`;
+      const where = calls.length === 0 ? "" : ` (open calls: ${calls.join(", ")})`;
       this.#failure ??= new RecurringError(
         `${this.file.name} blocked its process for more than ${limitMs / 1_000} s${where}, so no call reached the store; wait with await, and not with execFileSync or a loop`,
       );

@@ -38,7 +38,8 @@ interface Known {
   /** What the nodes have run. */
   readonly programs: Set<string>;
   early?: EarlyCalls;
-  hasServed: boolean;
+  /** Whether the last cluster had files in its directories when it was ready. Absent: none was ready yet. */
+  hasFiles?: boolean;
 }
 
 /** @param name the text of `--target` @throws OptionError */
@@ -46,15 +47,10 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
   if (!store.has.includes("start")) {
     throw new OptionError(`${store.file.name}: store.start: is missing; add it, or name the file in a nodes file`);
   }
-  const known: Known = { programs: new Set(), hasServed: false };
-  let hasWarned = false;
-  const onNoFiles = (): void => {
-    if (hasWarned || !store.promises.includes("durable") || !survives(store, "powerLoss")) return;
-    hasWarned = true;
-    process.stderr.write(
-      `faultline: ${store.file.name}: no node has a file in its directory after a write, so power losses and disk faults test nothing; in start, make it the server's data directory\n`,
-    );
-  };
+  const known: Known = { programs: new Set() };
+  const trial = trialOf(store);
+  const needsFiles = store.promises.includes("durable") && survives(store, "powerLoss");
+  const warning = `${store.file.name}: no node has a file in its directory after a write, so power losses and disk faults test nothing; in start, make it the server's data directory`;
   let tested: Promise<Tested> | undefined;
   const testedOnce = (): Promise<Tested> => (tested ??= testedOf(name, store));
   return {
@@ -65,14 +61,17 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     facilities: [],
     prefersNamespaces: store.nodes > 1,
     searchScenario: storeScenario(store),
-    trial: trialOf(store),
+    trial: {
+      ...trial,
+      judge: (run) => trial.judge(run) ?? (needsFiles && known.hasFiles === false ? { warning } : undefined),
+    },
     possibleAbilities,
     abilities: (network) => abilitiesOf(store, network, [...known.programs]),
     fit: (plan) => planOnStore(plan, store),
     tested: () => testedOnce(),
     open: oneAtATime(
       () => known.early?.hasFixedPorts === true,
-      (options) => testedOnce().then(() => open(store, { ...setup, known, onNoFiles }, options)),
+      (options) => testedOnce().then(() => open(store, { ...setup, known }, options)),
     ),
   };
 }
@@ -147,7 +146,7 @@ async function testedOf(program: string, { version: command, file, install }: Lo
 
 async function open(
   store: LoadedStore,
-  { known, onNoFiles, ...setup }: Setup & { readonly known: Known; readonly onNoFiles: () => void },
+  { known, ...setup }: Setup & { readonly known: Known },
   options: ClusterOptions,
 ): Promise<OpenTarget> {
   // In its own namespace, each node can have the same ports.
@@ -164,7 +163,8 @@ async function open(
     const early =
       known.early ?? (await callBeforeStart(store, { nodes, key: probeKey, logFile: options.logFileOf("client") }));
     known.early = early;
-    const beforeCalls = known.hasServed ? undefined : (check: () => void) => refuseOtherServer(early, store, check);
+    const beforeCalls =
+      known.hasFiles !== undefined ? undefined : (check: () => void) => refuseOtherServer(early, store, check);
     const created = new StoreCluster(store, { members: processes, nodes, beforeCalls }, options);
     await prepare(created, store, processes).catch((error: unknown) =>
       created.close().then(() => Promise.reject(error)),
@@ -177,7 +177,6 @@ async function open(
     options,
     create,
   );
-  known.hasServed = true;
   // A kernel would write the files of a first start within half a minute, and many servers rely on that.
   const files: string[] = [];
   for (const name of opened.cluster.names) {
@@ -185,7 +184,7 @@ async function open(
       if (existsSync(directory)) files.push(...readdirSync(directory));
     });
   }
-  if (files.length === 0) onNoFiles();
+  known.hasFiles = files.length > 0;
   const close = async () => {
     const failure = await cluster?.failureOfFile();
     const aftermath = await opened.close();
