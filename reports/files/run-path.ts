@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
+import { isOwnTarget } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { writingTo } from "./output.ts";
@@ -14,7 +15,7 @@ type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "targ
 
 /** The name of the directory of a simulated run. It names the target, unless that is Faultline's own core. */
 export const runNameOf = (run: NamedRun): string =>
-  run.target === "faultline" ? nameWithoutTarget(run) : `${nameWithoutTarget(run)}-${targetWordOf(run.target)}`;
+  isOwnTarget(run.target) ? nameWithoutTarget(run) : `${nameWithoutTarget(run)}-${targetWordOf(run.target)}`;
 
 /** Earlier releases gave this name to the runs of all targets. */
 export const nameWithoutTarget = ({ scenario, seed, known, varied }: NamedRun): string =>

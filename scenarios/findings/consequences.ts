@@ -57,8 +57,11 @@ export class Consequences {
         return this.#hasAlarm || (lasts && rule.endsWith("-differs"));
       case "final-reads":
         return this.#hasAlarm || (this.#damages.length > 0 && message === refusals.futureRevision.text);
+      case "progress":
+        return this.#hasAlarm;
       default:
-        return check === "progress" && this.#hasAlarm;
+        // All other checks do not depend on the stored data.
+        return false;
     }
   }
 

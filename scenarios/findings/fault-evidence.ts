@@ -4,6 +4,7 @@
  */
 import type { Violation } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import { compareText } from "../history/operations.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 import { type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 import { type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
@@ -62,7 +63,7 @@ export class FaultEvidence {
     const follows = (period: FaultPeriod): boolean => fromMs <= period.fromMs && period.fromMs <= keptMs;
     const next = crashes.length + during.length === 0 ? this.#periods.find(follows) : undefined;
     const words = [
-      ...during.map((it) => `during ${kindOf(it)}`).sort(),
+      ...during.map((it) => `during ${kindOf(it)}`).sort(compareText),
       crashTextOf(crashes),
       next && `after ${kindOf(next)}`,
     ];

@@ -35,7 +35,7 @@ jobs:
           restore-keys: faultline-known-
       - run: >-
           npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --shard "$((INDEX + 1))/$TOTAL"
-          --known campaign/known --out "campaign/results/$INDEX"
+          --known campaign/known --accepted accepted-causes --out "campaign/results/$INDEX"
         # Below the limit of the job, so that the failures found so far are uploaded.
         timeout-minutes: 330
       - uses: actions/upload-artifact@v4
@@ -60,7 +60,7 @@ jobs:
           path: campaign
           merge-multiple: true
       # Writes the summary of the job, and an annotation for each cause of failure.
-      - run: npm exec --no -- faultline merge campaign/results --known campaign/known --out campaign/results
+      - run: npm exec --no -- faultline merge campaign/results --known campaign/known --accepted accepted-causes --out campaign/results
       - uses: actions/cache/save@v4
         # Without any artifact, an empty directory would replace the known failures.
         if: always() && hashFiles('campaign/known/**/*.json') != ''

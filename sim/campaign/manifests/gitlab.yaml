@@ -24,7 +24,7 @@ shard:
   retry: { max: 2, when: runner_system_failure }
   cache: { key: faultline-known, paths: [campaign/known], policy: pull }
   script:
-    - npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --known campaign/known --out "campaign/results/$CI_NODE_INDEX"
+    - npm exec --no -- faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --known campaign/known --accepted accepted-causes --out "campaign/results/$CI_NODE_INDEX"
   artifacts: { when: always, paths: [campaign] }
 
 merge:
@@ -32,7 +32,7 @@ merge:
   when: always
   cache: { key: faultline-known, paths: [campaign/known], when: always }
   script:
-    - npm exec --no -- faultline merge campaign/results --known campaign/known --out campaign/results
+    - npm exec --no -- faultline merge campaign/results --known campaign/known --accepted accepted-causes --out campaign/results
   artifacts:
     when: always
     paths: [campaign]

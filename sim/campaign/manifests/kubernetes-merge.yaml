@@ -16,7 +16,7 @@ spec:
           command:
             - sh
             - -c
-            - exec faultline merge "$CAMPAIGN" --known known --out "$CAMPAIGN"
+            - exec faultline merge "$CAMPAIGN" --known known --accepted accepted-causes --out "$CAMPAIGN"
           envFrom: [{ configMapRef: { name: faultline-campaign } }]
           volumeMounts: [{ name: campaigns, mountPath: /campaigns }]
       volumes:

@@ -59,7 +59,7 @@ spec:
           command:
             - sh
             - -c
-            - exec faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --jobs 2 --known known --out "$CAMPAIGN/$JOB_COMPLETION_INDEX"
+            - exec faultline sim $SCENARIOS --seeds "$SEEDS" --search-s "$SEARCH_S" --jobs 2 --known known --accepted accepted-causes --out "$CAMPAIGN/$JOB_COMPLETION_INDEX"
           envFrom: [{ configMapRef: { name: faultline-campaign } }]
           # Must equal `completions`. Kubernetes sets only JOB_COMPLETION_INDEX.
           env: [{ name: JOB_COMPLETIONS, value: "100" }]
