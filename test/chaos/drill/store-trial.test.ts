@@ -12,7 +12,7 @@ import {
   foreignMeta,
   foundAnswer,
 } from "../../../scenarios/check/formats/foreign.ts";
-import { lackingResult, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
@@ -38,9 +38,9 @@ function answerOf(calls: Calls, data: Data, operation: Operation): OperationAnsw
   return compareAndSetAnswer(calls.compareAndSet(data, put.key, operand === 0 ? undefined : `${operand}`, put.value));
 }
 
-/** The store promises nothing, so its checks alone would pass most of the broken stores. */
-function trialRun(has: StoreFacts["has"], changes: Partial<Calls> = {}) {
-  const { plans, judge } = trialOf({ nodes: 1, ports: ["client"], promises: [], has, file: { name: "s.ts" } });
+/** By default the store promises nothing, so its checks alone would pass most of the broken stores. */
+function trialRun(has: StoreFacts["has"], changes: Partial<Calls> = {}, promises: StoreFacts["promises"] = []) {
+  const { plans, judge } = trialOf({ nodes: 1, ports: ["client"], promises, has, file: { name: "s.ts" } });
   const [{ clients, phases, ...rest }] = plans;
   const plan = { ...rest, clients, phases, checks: rest.checks.filter((name) => name !== "progress") };
   const planned = clients.flatMap(({ client, calls }) => {
@@ -99,12 +99,18 @@ test.each<[string, StoreFacts["has"], Partial<Calls>, string]>([
   expect(judge(run)).toMatchObject({ problem: expect.stringContaining(problem) });
 });
 
-test("a trial with an undecided check does not pass, and one with a check that cannot fail warns", () => {
+test("a trial with an undecided check does not pass", () => {
   const { judge, run } = trialRun(all);
   expect(judge({ ...run, checks: [unknownResult("progress", 1, "too busy")] })).toEqual({
     undecided: expect.stringContaining("too busy"),
   });
-  expect(judge({ ...run, checks: [lackingResult("linearizable", "no evidence")] })).toEqual({
-    warning: expect.stringContaining("cannot hold"),
-  });
+});
+
+test("a store that promises an order of writes needs a call that shows it", () => {
+  const findingOf = (has: StoreFacts["has"]) => {
+    const { judge, run } = trialRun(has, {}, ["linearizable-writes"]);
+    return judge(run);
+  };
+  expect(findingOf(plain)).toEqual({ problem: expect.stringContaining("add compareAndSet") });
+  expect(findingOf(all)).toBeUndefined();
 });

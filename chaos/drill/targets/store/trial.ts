@@ -38,14 +38,14 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
       }
       const missing = missingEffectOf(history, store);
       if (missing !== undefined) return { problem: `${name}: ${missing}`, needsTime: true };
-      const open = checks.find(({ verdict, lacksEvidence }) => verdict === "unknown" && !lacksEvidence);
+      if (promisesUnseenOrder(store)) {
+        return {
+          problem: `${name} promises "linearizable-writes", but none of its answers shows their order; add compareAndSet, also promise "linearizable-reads", or remove that promise`,
+        };
+      }
+      const open = checks.find(({ verdict }) => verdict === "unknown");
       if (open !== undefined) {
         return { undecided: `the check ${open.name} of ${name} is undecided without any fault\n  ${open.detail}` };
-      }
-      const idle = checks.find(({ lacksEvidence }) => lacksEvidence);
-      // The other checks can still find violations.
-      if (idle !== undefined && !isOfReads) {
-        return { warning: `${name} cannot hold, because its calls do not test the check ${idle.name}: ${idle.detail}` };
       }
       // Faults make stale reads more frequent and easier to understand, so the drill goes on.
       const remedy = 'correct its read, or remove "linearizable-reads" from its promises';
@@ -53,6 +53,12 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
     },
   };
 }
+
+/** Each order of plain writes explains their answers, and those of reads that may be stale. */
+const promisesUnseenOrder = ({ promises, has }: StoreFacts): boolean =>
+  promises.includes("linearizable-writes") &&
+  !promises.includes("linearizable-reads") &&
+  !has.includes("compareAndSet");
 
 function planOf(store: StoreFacts, durationMs: number): Plan {
   const scenario: Scenario = {
