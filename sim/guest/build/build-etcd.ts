@@ -2,12 +2,13 @@
  * Compiles etcd to WebAssembly or for this machine, from its Go module or from a working tree.
  */
 import { copyFileSync, symlinkSync } from "node:fs";
-import { isAbsolute, join } from "node:path";
+import { join } from "node:path";
 import { arch, platform } from "node:process";
 import { BuildError } from "./build-error.ts";
 import { type CachedProgram, cachedOrBuilt, hashOf, isCachedAs } from "./cache.ts";
-import { type EtcdSource, etcdSourceOf, serverModule } from "./etcd-source.ts";
-import { overlayFolder, overlayHash, writeOverlay } from "./overlay.ts";
+import { copyLinkedFiles, copyMainPackage, localModulesOf, refuseEditedVendor, takeLinuxFiles } from "./checkout.ts";
+import { debugSettingsOf, type EtcdSource, etcdSourceOf, serverModule } from "./etcd-source.ts";
+import { etcdOverlay, overlayFolder, overlayHash } from "./overlay.ts";
 import { findToolchain, GoFailure, goRelease, readWholeProgram, type Toolchain } from "./toolchain.ts";
 
 export interface BuildObserver {
@@ -55,13 +56,20 @@ async function compile(source: EtcdSource, work: string, observer: BuildObserver
   onNote(`compiling etcd@${source.name} with ${goRelease}; the first build takes a few minutes`);
   const go = await findToolchain({ work, signal, onLine: onProgress });
   await createModule(source, go, work);
+  const overlay = etcdOverlay({ goRoot: go.goRoot, work });
+  const doesNotCompile = failedAs(`etcd@${source.name} does not compile for the simulator`);
+  if (source.replacements.size > 0) {
+    copyLinkedFiles(source, work);
+    const leftOut = await takeLinuxFiles(source, go, work, overlay).catch(doesNotCompile);
+    if (leftOut.length > 0) onNote(`only a drill tests these files, because they need Linux: ${leftOut.join(", ")}`);
+  }
   // The compiler reads the copy in the vendor folder, so later edits do no harm.
   requireUnchanged(source);
-  const overlay = writeOverlay({ goRoot: go.goRoot, work });
+  const flags = ["-mod=vendor", `-overlay=${overlay.write()}`, "-trimpath", "-ldflags=-buildid="];
   await go
-    .run("build", "-v", "-mod=vendor", `-overlay=${overlay}`, "-trimpath", "-ldflags=-buildid=", "-o", "etcd.wasm", ".")
+    .run("build", "-v", ...flags, "-o", "etcd.wasm", ".")
     .catch((error: unknown) => Promise.reject(withPathsOfTree(error, source)))
-    .catch(failedAs(`etcd@${source.name} does not compile for the simulator`));
+    .catch(doesNotCompile);
   const program = join(work, "etcd.wasm");
   // The cache would keep a part of a program for ever.
   readWholeProgram(program);
@@ -69,9 +77,9 @@ async function compile(source: EtcdSource, work: string, observer: BuildObserver
 }
 
 /** The compiler names the copies in the vendor folder, which no editor can open. */
-function withPathsOfTree(error: unknown, { replacements }: EtcdSource): unknown {
+function withPathsOfTree(error: unknown, source: EtcdSource): unknown {
   if (!(error instanceof GoFailure)) return error;
-  const folders = [...replacements].filter(([, replacement]) => isAbsolute(replacement));
+  const folders = localModulesOf(source);
   return new GoFailure(
     folders.reduce((text, [module, folder]) => text.replaceAll(`vendor/${module}/`, () => `${folder}/`), error.message),
   );
@@ -79,8 +87,10 @@ function withPathsOfTree(error: unknown, { replacements }: EtcdSource): unknown 
 
 async function createModule(source: EtcdSource, go: Toolchain, work: string): Promise<void> {
   copyFileSync(join(overlayFolder, "etcd", "main.go"), join(work, "main.go"));
+  copyMainPackage(source, work);
   await go.run("mod", "init", "etcd").catch(failedAs(`Go cannot create a module in ${work}`));
   await fetchModules(source, go, work);
+  if (source.replacements.size > 0) refuseEditedVendor(source, work);
 }
 
 /** Otherwise the cache would keep the edited code under the fingerprint of the earlier code. */
@@ -101,8 +111,9 @@ async function fetchModules({ name, version, replacements }: EtcdSource, go: Too
   const flags = [...replacements].map(
     ([module, replacement], position) => `-replace=${module}=${withoutBlanks(replacement, `_module${position}`, work)}`,
   );
+  const settings = (): string[] => debugSettingsOf(name).map((setting) => `-godebug=${setting}`);
   try {
-    if (flags.length > 0) await go.run("mod", "edit", `-require=${serverModule}@v3.0.0`, ...flags);
+    if (flags.length > 0) await go.run("mod", "edit", `-require=${serverModule}@v3.0.0`, ...flags, ...settings());
     else await go.run("get", `${serverModule}@v${version}`);
     await go.run("get", ".");
     await go.run("mod", "vendor");

@@ -1,20 +1,24 @@
 /*
  * Compiles a user's Go package, or its tests, to WebAssembly. Go's own cache makes each build after the first short.
  */
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { BuildError } from "./build-error.ts";
 import type { BuildObserver } from "./build-etcd.ts";
 import { type GoPackage, type NativeBuild, nativeBuildOf } from "./go-package.ts";
-import { type LinuxFiles, linuxFilesOf, linuxVariables, useLinuxFiles } from "./linux-files.ts";
+import { changeOf, type LinuxFiles, onLinux, onPortableLinux, useLinuxFiles } from "./linux-files.ts";
 import { blamedIn, type Listed } from "./listed-packages.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
+import { OwnFiles } from "./own-files.ts";
 import { changedPackages, packageOverlay } from "./package-overlay.ts";
 import { findToolchain, GoFailure, goRelease, readWholeProgram } from "./toolchain.ts";
 
 export interface BuiltPackage extends GoPackage {
   readonly bytes: Uint8Array;
+  /** The files and flags that a build on Linux has, and this one lacks. */
+  readonly untested: readonly Untested[];
 }
 
 /** Returns what a user can do with a package that cannot run in virtual time. */
@@ -38,8 +42,14 @@ export async function buildPackage(
     const go = await findToolchain({ work, signal: observer.signal, onLine: observer.onProgress });
     const module = await copyModule(go, { folder: source.folder, work });
     source = await withTrueKind(guessed, module);
-    build = new PackageBuild(source, module, { goRoot: go.goRoot, work });
-    return { ...source, bytes: await build.compile() };
+    const own = await OwnFiles.of(source, module, changedPackages());
+    if (!own.hasTests) {
+      const remedy = "give the folder of a program or of tests; for tests behind a build tag, set GOFLAGS=-tags=NAME";
+      throw new BuildError(`the Go package ${source.written} has neither a function main nor tests; ${remedy}`);
+    }
+    build = new PackageBuild(source, module, own, { goRoot: go.goRoot, work });
+    const bytes = await build.compile();
+    return { ...source, bytes, untested: [...own.leftOut, ...module.flags.dropped] };
   } catch (error) {
     if (!(error instanceof GoFailure)) throw error;
     const reason = reasonOf(error.message, build?.packages ?? []);
@@ -56,7 +66,7 @@ export async function buildPackage(
 /** A library may contain "package main" in a template, or in a file that a build tag excludes. Go knows its name. */
 async function withTrueKind(source: GoPackage, module: ModuleCopy): Promise<GoPackage> {
   if (source.isTest) return source;
-  const [{ Name: name = "main" } = {}] = await module.list(["."]);
+  const [{ Name: name = "main" } = {}] = await module.list(["-find", "."], onLinux);
   return { ...source, isTest: name !== "main" };
 }
 
@@ -65,51 +75,39 @@ class PackageBuild {
   packages: readonly Listed[] = [];
   readonly #source: GoPackage;
   readonly #module: ModuleCopy;
+  readonly #own: OwnFiles;
   readonly #place: Place;
   readonly #changed = changedPackages();
-  /** By import path, the packages that do not compile with their files for WebAssembly. */
+  /** By import path, the packages of others that do not compile with their files for WebAssembly. */
   readonly #asOnLinux = new Map<string, LinuxFiles>();
 
-  constructor(source: GoPackage, module: ModuleCopy, place: Place) {
+  constructor(source: GoPackage, module: ModuleCopy, own: OwnFiles, place: Place) {
     this.#source = source;
     this.#module = module;
+    this.#own = own;
     this.#place = place;
   }
 
+  /** @throws GoFailure for the files of Linux, if no choice of files compiles */
   async compile(): Promise<Uint8Array> {
+    const { isTest } = this.#source;
     const output = join(this.#place.work, "program.wasm");
-    const command = this.#source.isTest ? ["test", "-c", "-vet=off"] : ["build", "-v"];
-    await this.#listPackages();
-    this.#assertRunnable();
+    const command = isTest ? ["test", "-c", "-vet=off"] : ["build", "-v"];
+    const linker = `-ldflags=${`${this.#module.flags.linker} -buildid=`.trim()}`;
+    let first: GoFailure | undefined;
     for (;;) {
+      const list = [await this.#overlayFlag(), "-deps", ...(isTest ? ["-test"] : []), "."];
+      this.packages = await this.#module.list(list);
       try {
-        await this.#module.run([
-          ...command,
-          await this.#overlayFlag(),
-          "-trimpath",
-          "-ldflags=-buildid=",
-          "-o",
-          output,
-          ".",
-        ]);
+        await this.#module.run([...command, await this.#overlayFlag(), "-trimpath", linker, "-o", output, "."]);
         return readWholeProgram(output);
       } catch (error) {
-        if (!(error instanceof GoFailure) || !(await this.#takeLinuxFiles(error.message))) throw error;
-        await this.#listPackages(await this.#overlayFlag());
+        if (!(error instanceof GoFailure)) throw error;
+        if (await this.#takeLinuxFiles(error.message)) continue;
+        first ??= error;
+        if (!this.#own.retreat(error.message) || !this.#own.keepsTests) throw first;
       }
     }
-  }
-
-  async #listPackages(...flags: readonly string[]): Promise<void> {
-    this.packages = await this.#module.list([...flags, "-deps", ...(this.#source.isTest ? ["-test"] : []), "."]);
-  }
-
-  #assertRunnable(): void {
-    const { written, folder, isTest } = this.#source;
-    const own = this.packages.find(({ Dir }) => Dir !== undefined && realpathSync(Dir) === realpathSync(folder));
-    if (!isTest || own?.Name === undefined || own.TestGoFiles !== undefined || own.XTestGoFiles !== undefined) return;
-    const remedy = "give the folder of a program or of tests; for tests behind a build tag, set GOFLAGS=-tags=NAME";
-    throw new BuildError(`the Go package ${written} has neither a function main nor tests; ${remedy}`);
   }
 
   /** Returns false if Linux has no further file for any of the packages that the output blames. */
@@ -117,16 +115,11 @@ class PackageBuild {
     const before = this.#asOnLinux.size;
     for (const onWasm of blamedIn(output, this.packages)) {
       const path = onWasm.ImportPath;
-      if (
-        this.#changed.has(path) ||
-        this.#asOnLinux.has(path) ||
-        onWasm.IgnoredGoFiles === undefined ||
-        /\s/.test(path)
-      )
-        continue;
-      const [onLinux] = await this.#module.list([path], linuxVariables);
-      const files = onLinux && linuxFilesOf(onWasm, onLinux);
-      if (files !== undefined) this.#asOnLinux.set(path, files);
+      const isDecided = this.#changed.has(path) || this.#asOnLinux.has(path) || this.#own.has(path);
+      if (isDecided || onWasm.IgnoredGoFiles === undefined || /\s/.test(path)) continue;
+      const [portable] = await this.#module.list([path], onPortableLinux);
+      const files = changeOf(onWasm.GoFiles ?? [], portable?.GoFiles ?? []);
+      if (files.added.length > 0) this.#asOnLinux.set(path, files);
     }
     return this.#asOnLinux.size > before;
   }
@@ -147,6 +140,7 @@ class PackageBuild {
       const files = this.#asOnLinux.get(path);
       if (files !== undefined) useLinuxFiles(overlay, folder, files);
     }
+    for (const { folder, files } of this.#own.changes) useLinuxFiles(overlay, folder, files);
     return `-overlay=${overlay.write()}`;
   }
 }

@@ -2,11 +2,12 @@
  * The source of an etcd: a release, or a working tree of its repository.
  */
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join, resolve } from "node:path";
 import { BuildError } from "./build-error.ts";
 import { directivesIn } from "./go-mod.ts";
+import { sourceFilesOf } from "./source-files.ts";
 
 export const serverModule = "go.etcd.io/etcd/server/v3";
 
@@ -42,33 +43,53 @@ function treeOf(given: string): EtcdSource {
     );
   }
   const replacements = replacementsOf(root);
-  const hash = createHash("sha256");
+  // Builds of an earlier format lack some files of their tree.
+  const hash = createHash("sha256")
+    .update("format 2\0")
+    .update(textOf(join(root, "go.work")));
   for (const [module, replacement] of replacements) {
     hash.update(`${module}\0${replacement}\0`);
     const files = isAbsolute(replacement) ? sourceFilesOf(replacement) : [];
     for (const file of files) hash.update(`${file}\0`).update(readFileSync(file));
   }
+  for (const file of vendorFoldersOf(root).flatMap(sourceFilesOf)) hash.update(`${file}\0`).update(readFileSync(file));
   const version = /\sVersion += "(.+)"/.exec(textOf(join(root, "api", "version", "version.go")))?.[1] ?? "unknown";
   return { name: root, version, fingerprint: hash.digest("hex"), replacements };
+}
+
+/** `go build` takes the dependencies from such a folder. */
+export const vendorFoldersOf = (root: string): string[] =>
+  [join(root, existsSync(join(root, "go.work")) ? "" : "server", "vendor")].filter((folder) =>
+    existsSync(join(folder, "modules.txt")),
+  );
+
+/** The lines `godebug`, which change Go's library and runtime. Those of a workspace replace those of its modules. */
+export function debugSettingsOf(root: string): string[] {
+  const file = existsSync(join(root, "go.work")) ? "go.work" : "server/go.mod";
+  return directivesIn(textOf(join(root, file)), "godebug").flat();
 }
 
 const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
 
 /**
  * The modules that `go build` takes in the folder `server`. A maintainer may point it at a changed Raft or bbolt, and Go
- * obeys such lines only in the main module.
+ * obeys such lines only in the main module, or in the modules of its workspace.
  */
 function replacementsOf(root: string): Map<string, string> {
   const server = join(root, "server");
   const [ofServer, ofWorkspace] = [textOf(join(server, "go.mod")), textOf(join(root, "go.work"))];
+  const used = directivesIn(ofWorkspace, "use").map(([path = ""]) => resolve(root, path));
   const replacements = new Map([
     [serverModule, server],
+    ...used
+      .flatMap((folder) => replacedIn(textOf(join(folder, "go.mod")), folder))
+      .filter(([module]) => module !== serverModule),
     ...replacedIn(ofServer, server),
     ...replacedIn(ofWorkspace, root),
   ]);
-  for (const [path = ""] of directivesIn(ofWorkspace, "use")) {
-    const [[module] = []] = directivesIn(textOf(resolve(root, path, "go.mod")), "module");
-    if (module !== undefined) replacements.set(module, resolve(root, path));
+  for (const folder of used) {
+    const [[module] = []] = directivesIn(textOf(join(folder, "go.mod")), "module");
+    if (module !== undefined) replacements.set(module, folder);
   }
   const required = directivesIn(ofServer, "require").map(([module]) => module);
   for (const [module, folder] of replacements) {
@@ -89,14 +110,3 @@ const replacedIn = (text: string, folder: string): [string, string][] =>
     const [old, [path = "", version]] = [words.slice(0, arrow), words.slice(arrow + 1)];
     return [old.join("@"), version === undefined ? resolve(folder, path) : `${path}@${version}`];
   });
-
-/** Go ignores folders whose names begin with a dot or an underscore. A folder with a go.mod is another module. */
-function sourceFilesOf(folder: string): string[] {
-  const entries = readdirSync(folder, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
-  return entries.flatMap((entry) => {
-    const path = join(folder, entry.name);
-    if (!entry.isDirectory()) return entry.isFile() && /(?<!_test)\.go$|^go\.mod$/.test(entry.name) ? [path] : [];
-    const isIgnored = /^[._]|^(?:vendor|testdata)$/.test(entry.name) || existsSync(join(path, "go.mod"));
-    return isIgnored ? [] : sourceFilesOf(path);
-  });
-}

@@ -12,28 +12,35 @@ export interface LinuxFiles {
   readonly removed: readonly string[];
 }
 
+/** Linux on the processor of this machine. */
+export const onLinux = { GOOS: "linux", GOARCH: "" };
 /** Few packages have assembly for this processor. */
-export const linuxVariables = { GOOS: "linux", GOARCH: "mips64le" };
+export const onPortableLinux = { GOOS: "linux", GOARCH: "mips64le" };
 
-const filesOf = ({ GoFiles = [], TestGoFiles = [], XTestGoFiles = [] }: Listed) => [
+/** Returns what turns the first list of files into the second. */
+export const changeOf = (present: readonly string[], wanted: readonly string[]): LinuxFiles => ({
+  added: wanted.filter((name) => !present.includes(name)),
+  removed: present.filter((name) => !wanted.includes(name)),
+});
+
+/** The files of a package without its tests, also those that WebAssembly cannot have. */
+export const codeOf = ({ GoFiles = [], CgoFiles = [], SFiles = [] }: Listed): readonly string[] => [
   ...GoFiles,
-  ...TestGoFiles,
-  ...XTestGoFiles,
+  ...CgoFiles,
+  ...SFiles,
 ];
 
-/** Returns undefined if Linux has no further file. */
-export function linuxFilesOf(onWasm: Listed, onLinux: Listed): LinuxFiles | undefined {
-  const [present, wanted] = [filesOf(onWasm), filesOf(onLinux)];
-  const added = wanted.filter((name) => !present.includes(name));
-  return added.length === 0 ? undefined : { added, removed: present.filter((name) => !wanted.includes(name)) };
-}
+/** Go would leave out a file whose name has a system in it. */
+export const nameOnWasm = (name: string): string => name.replace(/(?<!^)_(?!test\.go$)/g, "-");
 
-/** A file loses its constraints and the system in its name, and keeps the numbers of its lines. */
+/** A file loses its constraints. Messages and stacks still have its true name and lines. */
 export function useLinuxFiles(overlay: Overlay, folder: string, { added, removed }: LinuxFiles): void {
   for (const name of removed) overlay.remove(join(folder, name));
   for (const name of added) {
-    const path = join(folder, name.replace(/(?<!^)_(?!test\.go$)/g, "-"));
-    const text = readFileSync(join(folder, name), "utf8").replace(/^\/\/ ?(?:go:build|\+build) .*/gm, "//");
-    overlay.set(path, join("linux", path), text);
+    const path = join(folder, nameOnWasm(name));
+    const text = readFileSync(join(folder, name), "utf8")
+      .replace(/^\uFEFF/, "")
+      .replace(/.*?^package\s/ms, (head) => head.replace(/^\/\/ ?(?:go:build|\+build)\s.*/gm, "//"));
+    overlay.set(path, join("linux", path), `//line ${join(folder, name)}:1:1\n${text}`);
   }
 }

@@ -6,6 +6,8 @@ export interface ListedModule {
   readonly Path: string;
   readonly Version?: string;
   readonly Dir?: string;
+  readonly Main?: boolean;
+  readonly Replace?: ListedModule;
 }
 
 type Files = readonly string[];
@@ -17,6 +19,8 @@ export interface Listed {
   readonly Standard?: boolean;
   readonly Module?: ListedModule;
   readonly GoFiles?: Files;
+  readonly CgoFiles?: Files;
+  readonly SFiles?: Files;
   readonly TestGoFiles?: Files;
   readonly XTestGoFiles?: Files;
   readonly IgnoredGoFiles?: Files;
@@ -24,7 +28,7 @@ export interface Listed {
 
 export const listFlags = [
   "-e",
-  "-json=ImportPath,Name,Dir,Standard,Module,GoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles",
+  "-json=ImportPath,Name,Dir,Standard,Module,GoFiles,CgoFiles,SFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles",
 ];
 
 /** Go prints one object after the other. */

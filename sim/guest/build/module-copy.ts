@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { dirname, join, resolve } from "node:path";
 import { BuildError } from "./build-error.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
+import { type GoFlags, goFlagsOf } from "./go-flags.ts";
 import { type Listed, type ListedModule, listFlags, packagesInOutput } from "./listed-packages.ts";
 import { type GoPlace, goRelease, type Toolchain } from "./toolchain.ts";
 
@@ -15,6 +16,7 @@ interface WorkFile {
 }
 
 export interface ModuleCopy {
+  readonly flags: GoFlags;
   /** Runs a command such as `build` in the folder of the package, with the user's build tags. @throws GoFailure */
   run(words: readonly string[]): Promise<string>;
   /** @param variables such as another GOOS @throws GoFailure */
@@ -49,11 +51,13 @@ export async function copyModule(
     writeFileSync(join(work, sum), readFileSync(join(dirname(original), sum)));
   if (goWork !== undefined) await edit(...absolutePaths(JSON.parse(await edit("-json")), dirname(goWork)));
   const mode = isVendored ? ["-mod=vendor"] : goWork === undefined ? ["-mod=mod"] : [];
-  const flags = [...(userFlags.match(/--?tags=\S+/g) ?? []), ...mode, ...(goWork ? [] : [`-modfile=${copy}`])];
+  const given = goFlagsOf(userFlags);
+  const flags = [...given.tags, ...mode, ...(goWork ? [] : [`-modfile=${copy}`])];
   const GOWORK = goWork === undefined ? "off" : isVendored ? goWork : copy;
   const run = ([command = "", ...args]: readonly string[], variables: NodeJS.ProcessEnv = {}): Promise<string> =>
     go.ask({ folder, variables: { GOWORK, ...variables } }, command, ...flags, ...args);
   return {
+    flags: given,
     run,
     list: async (args, variables) => packagesInOutput(await run(["list", ...listFlags, ...args], variables)),
     async moveOutOfCache({ Path: path, Version: version, Dir: cached }) {

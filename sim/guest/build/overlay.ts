@@ -104,17 +104,13 @@ export function overlayHash(): string {
   return hash.digest("hex");
 }
 
-/**
- * Returns the path of the file for `-overlay`.
- *
- * @param work a module with a `vendor` folder. An overlay cannot add files to the module cache
- */
-export function writeOverlay({ goRoot, work }: { readonly goRoot: string; readonly work: string }): string {
+/** @param work a module with a `vendor` folder. An overlay cannot add files to the module cache */
+export function etcdOverlay({ goRoot, work }: { readonly goRoot: string; readonly work: string }): Overlay {
   const overlay = new Overlay({ goRoot, work });
   const vendor = join(work, "vendor");
   overlay.addFiles(join(overlayFolder, "modules"), (path) => join(vendor, path));
   for (const edit of moduleEdits) overlay.apply(vendor, edit);
-  return overlay.write();
+  return overlay;
 }
 
 /** The packages to which a folder such as `overlay/modules` adds files. */

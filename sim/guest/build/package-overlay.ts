@@ -21,6 +21,19 @@ const libraryEdits: readonly Edit[] = [
   { file: "syscall/syscall_wasip1.go", pattern: /^func (Kill|Getrlimit)\(/gm, replacement: "func wasi$1(" },
   { file: "syscall/syscall_wasip1.go", pattern: /return "wasip1", nil/, replacement: "return simHostname(), nil" },
   { file: "syscall/net_wasip1.go", pattern: /^func SetsockoptInt\(/m, replacement: "func wasiSetsockoptInt(" },
+  { file: "testing/testing.go", pattern: /^\tfn\(t\)$/m, replacement: "\tt.simBegin(); fn(t)" },
+  { file: "testing/testing.go", pattern: /^func \(t \*T\) report\(\) \{/m, replacement: "$& t.simEnd()" },
+  { file: "testing/fuzz.go", pattern: /^func \(f \*F\) report\(\) \{/m, replacement: "$& f.simEnd()" },
+  {
+    file: "testing/example.go",
+    pattern: /^func .* processRunResult\(.*\{/m,
+    replacement: "$& simTest(eg.Name, simBegan)",
+  },
+  {
+    file: "testing/benchmark.go",
+    pattern: /^func \(b \*B\) run1\(.*\{/m,
+    replacement: "$& b.simBegin(); defer b.simEnd()",
+  },
   { file: "time/zoneinfo_wasip1.go", pattern: /\[\]string\{\}/, replacement: '[]string{"/usr/share/zoneinfo/"}' },
 ];
 

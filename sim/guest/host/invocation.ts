@@ -1,18 +1,24 @@
 /*
- * The calls with which a user's program asks for its arguments, its variables and its address. See `package-overlay/std`.
+ * The calls with which a user's program asks for its arguments, its variables and its address, and reports its
+ * tests. See `package-overlay/std`.
  */
 import type { Guest } from "./guest.ts";
 import type { HostCalls } from "./wasm.ts";
+
+/** See `package-overlay/std/testing`. */
+const testEvents = ["began", "skipped", "hadSubtests"] as const;
+export type TestEvent = (typeof testEvents)[number];
 
 export interface Invocation {
   /** The name of the program comes first. */
   readonly words: readonly string[];
   readonly variables: ReadonlyMap<string, string>;
+  readonly onTest: (name: string, event: TestEvent) => void;
 }
 
 /** @param raise sends a signal to the process */
 export function invocationCalls(
-  { words, variables }: Invocation,
+  { words, variables, onTest }: Invocation,
   { memory, machine }: Guest,
   raise: (signal: number) => void,
 ): HostCalls {
@@ -29,5 +35,7 @@ export function invocationCalls(
       copy(variables.get(memory.text(nameAt, nameLength)), at, size),
     own_ip: () => machine.ip,
     raise,
+    test: (nameAt: number, nameLength: number, event: 0 | 1 | 2) =>
+      onTest(memory.text(nameAt, nameLength), testEvents[event]),
   };
 }

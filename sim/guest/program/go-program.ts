@@ -32,7 +32,7 @@ export function programOf(built: BuiltPackage): Program {
 export function invocationOf(
   built: BuiltPackage,
   { args, env, hostname }: { readonly args: readonly string[]; readonly env: Variables; readonly hostname: string },
-): Invocation {
+): Omit<Invocation, "onTest"> {
   const { folder, isTest } = built;
   const own = { HOSTNAME: hostname, PWD: isTest ? folder : process.cwd() };
   const variables = Object.entries({ ...env, ...own }).flatMap(([name, value]) =>

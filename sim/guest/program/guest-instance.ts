@@ -12,6 +12,7 @@ import { HostError } from "../../../scenarios/program/run-errors.ts";
 import type { BuiltPackage } from "../build/build-package.ts";
 import type { Machine } from "../host/guest.ts";
 import { heapBytesMax } from "../host/instance.ts";
+import type { Invocation } from "../host/invocation.ts";
 import { type GuestProcess, sigterm } from "../host/process.ts";
 import { placeOf } from "../host/stalls.ts";
 import { Endpoint } from "./endpoint.ts";
@@ -37,6 +38,7 @@ interface Surroundings {
   readonly random: Random;
   readonly members: readonly string[];
   readonly urls: readonly string[];
+  readonly onTest: Invocation["onTest"];
 }
 
 const lineLengthMax = 2_000;
@@ -49,18 +51,20 @@ export class GuestInstance implements TargetProcess {
   readonly #options: InstanceOptions;
   readonly #machine: Machine;
   readonly #random: Random;
+  readonly #onTest: Invocation["onTest"];
   readonly #endpoints: readonly Endpoint[];
   #process: GuestProcess | undefined;
   #isEnding = false;
   #lacksMemory = false;
 
-  constructor(options: InstanceOptions, { machine, random, members, urls }: Surroundings) {
+  constructor(options: InstanceOptions, { machine, random, members, urls, onTest }: Surroundings) {
     const { name, isSilent, onEvent } = options;
     const transport = listingOwnUrls(options.transport, { members, urls });
     const onMalformed = (): void => onEvent("output", otherProtocol);
     this.#options = options;
     this.#machine = machine;
     this.#random = random;
+    this.#onTest = onTest;
     this.clients = new Set([name]);
     this.#endpoints = members.map(
       (_name, member) => new Endpoint({ machine, member, transport, onMalformed, isSilent: () => isSilent(member) }),
@@ -79,7 +83,7 @@ export class GuestInstance implements TargetProcess {
     this.state = "running";
     this.incarnation += 1;
     onEvent("started", "");
-    const invocation = invocationOf(built, { args, env, hostname: machine.name });
+    const invocation = { ...invocationOf(built, { args, env, hostname: machine.name }), onTest: this.#onTest };
     const random = this.#random.fork(`start/${this.incarnation}`);
     const onExit = (code: number): void => this.#exited(code);
     this.#process = programOf(built).start({ machine, invocation, random, onOutput, onExit, onLine: this.#print }, 0);

@@ -5,8 +5,10 @@
 import type { Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
+import type { BuiltPackage } from "../build/build-package.ts";
 import { Clock } from "../host/clock.ts";
 import { Disk } from "../host/disk.ts";
 import { isTrap } from "../host/host-errors.ts";
@@ -16,6 +18,7 @@ import { nsPerUs, Timeline } from "../host/timeline.ts";
 import { portOf } from "./endpoint.ts";
 import { GuestInstance, type InstanceOptions } from "./guest-instance.ts";
 import { HostFiles } from "./host-files.ts";
+import { TestTally } from "./test-tally.ts";
 
 const firstIp = 0x0a00_0201;
 const link = { minDelayNs: 50 * nsPerUs, maxDelayNs: 300 * nsPerUs, lossPpm: 0, bytesPerSecond: 0 };
@@ -34,6 +37,8 @@ export class Guests {
   readonly #network: Network;
   readonly #disk: Disk;
   readonly #all: GuestInstance[] = [];
+  readonly #packages = new Set<BuiltPackage>();
+  readonly #tests = new Map<string, TestTally>();
 
   constructor({ seed, members }: { readonly seed: number; readonly members: readonly string[] }) {
     const { timeline } = this;
@@ -73,9 +78,16 @@ export class Guests {
     };
     this.files.append("/etc", "hosts", Buffer.from(`${ipText(ip)} ${name}\n`));
     const random = this.#random.fork(`process/${options.name}`);
-    const guest = new GuestInstance(options, { machine, random, members: this.#members, urls: this.urls });
+    const onTest = this.#tallyOf(options).note;
+    const guest = new GuestInstance(options, { machine, random, members: this.#members, urls: this.urls, onTest });
+    this.#packages.add(options.built);
     this.#all.push(guest);
     return guest;
+  }
+
+  /** The files, flags and tests of the packages that this run has left out. */
+  get untested(): readonly Untested[] {
+    return [...this.#packages, ...this.#tests.values()].flatMap(({ untested }) => untested);
   }
 
   /** Runs the next event. @throws HostError */
@@ -100,5 +112,13 @@ export class Guests {
   /** Frees the instances for the next run. */
   close(): void {
     for (const guest of this.#all) guest.remove();
+  }
+
+  /** Instances of one command share a tally, because a fault may kill one before its first test. */
+  #tallyOf({ built, args }: InstanceOptions): TestTally {
+    const command = [built.written, ...args].join(" ");
+    const tally = this.#tests.get(command) ?? new TestTally(command);
+    if (built.isTest) this.#tests.set(command, tally);
+    return tally;
   }
 }

@@ -1,0 +1,31 @@
+/*
+ * Sorts the flags in a user's GOFLAGS. Source: `go help environment`, and `go help build`.
+ */
+import type { Untested } from "../../../scenarios/findings/untested.ts";
+
+export interface GoFlags {
+  /** For each command of Go. */
+  readonly tags: readonly string[];
+  /** The value of `-ldflags`. */
+  readonly linker: string;
+  readonly dropped: readonly Untested[];
+}
+
+/** The build obeys these, or they change neither the program nor the choice of its tests. */
+const accepted = ["tags", "ldflags", "mod", "modcacherw", "buildvcs", "trimpath", "vet", "a", "p", "v", "x", "work"];
+const ofTests = ["run", "skip", "count", "short", "timeout", "failfast", "parallel", "shuffle"];
+
+const nameOf = (flag: string): string => flag.replace(/^--?|=.*/gs, "");
+
+export function goFlagsOf(text: string): GoFlags {
+  const flags = (text.match(/'[^']*'|"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/^(['"])(.*)\1$/s, "$2"));
+  const reasonOf = (flag: string): string =>
+    `the build for virtual time drops ${flag} from GOFLAGS; ${ofTests.includes(nameOf(flag)) ? "give it after the package" : "it works in real time"}`;
+  return {
+    tags: flags.filter((flag) => nameOf(flag) === "tags"),
+    linker: flags.findLast((flag) => nameOf(flag) === "ldflags")?.replace(/^[^=]*=?/, "") ?? "",
+    dropped: flags
+      .filter((flag) => !accepted.includes(nameOf(flag)))
+      .map((flag) => ({ kind: "flag", name: flag, reason: reasonOf(flag) })),
+  };
+}

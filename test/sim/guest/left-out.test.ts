@@ -1,0 +1,55 @@
+/*
+ * What a Go package lacks in virtual time, decided without Go: flags, tests and files.
+ */
+import { expect, test } from "vitest";
+import { goFlagsOf } from "../../../sim/guest/build/go-flags.ts";
+import type { Listed } from "../../../sim/guest/build/listed-packages.ts";
+import type { ModuleCopy } from "../../../sim/guest/build/module-copy.ts";
+import { OwnFiles } from "../../../sim/guest/build/own-files.ts";
+import { TestTally } from "../../../sim/guest/program/test-tally.ts";
+
+test("tags and the linker's flags are passed on, and each flag that changes something else is named", () => {
+  const { tags, linker, dropped } = goFlagsOf("-mod=mod -tags=a,b '-ldflags=-X main.version=1' -race --run=One");
+  expect({ tags, linker }).toEqual({ tags: ["-tags=a,b"], linker: "-X main.version=1" });
+  expect(dropped).toMatchObject([
+    { name: "-race" },
+    { name: "--run=One", reason: expect.stringMatching(/after the package/) },
+  ]);
+});
+
+test.each([
+  ["one passes and one skips", "A began, B began, B skipped", ["B"]],
+  ["all skip", "A began, A skipped", ["A", ". required"]],
+  ["all subtests skip", "A began, A/1 began, A/1 skipped, A hadSubtests", ["A/1", ". required"]],
+  ["no subtest matches", "A began, A hadSubtests", [". required"]],
+])("the tests that are listed if %s", (_name, events, listed) => {
+  const tally = new TestTally(".");
+  for (const [name = "", event] of events.split(", ").map((each) => each.split(" ")))
+    tally.note(name, event as "began");
+  expect(tally.untested.map(({ name, isRequired }) => (isRequired ? `${name} required` : name))).toEqual(listed);
+});
+
+function ownFiles(onLinux: Partial<Listed>, onWasm: Partial<Listed>): Promise<OwnFiles> {
+  const folder = process.cwd();
+  const listed = { ImportPath: "a.test/lib", Name: "lib", Dir: folder, Module: { Path: "a.test/lib", Main: true } };
+  const list: ModuleCopy["list"] = async ([flag]) => [{ ...listed, ...(flag === "-deps" ? onLinux : onWasm) }];
+  return OwnFiles.of({ written: ".", folder, isTest: true }, { list } as ModuleCopy, new Set());
+}
+
+test("a package gives up only the test file that does not compile, and then its other files of Linux", async () => {
+  const own = await ownFiles(
+    { GoFiles: ["a_linux.go"], TestGoFiles: ["a_test.go", "b_linux_test.go", "c_linux_test.go"] },
+    { GoFiles: ["a_other.go"], TestGoFiles: ["a_test.go"] },
+  );
+  const leftOutAfter = (output: string) => own.retreat(output) && own.leftOut.map(({ name }) => name);
+  expect(own.leftOut).toEqual([]);
+  expect(leftOutAfter("./b_linux_test.go:3:1: undefined: syscall.EpollWait")).toEqual(["b_linux_test.go"]);
+  expect(leftOutAfter("./a_linux.go:3:1: undefined: syscall.EpollWait")).toEqual(["b_linux_test.go", "a_linux.go"]);
+  expect(leftOutAfter("another error")).toEqual(["b_linux_test.go", "c_linux_test.go", "a_linux.go"]);
+  expect(own.retreat("another error")).toBe(false);
+});
+
+test("files with cgo or assembly are named from the start", async () => {
+  const own = await ownFiles({ CgoFiles: ["c.go"], SFiles: ["sum_amd64.s"] }, { GoFiles: ["pure.go"] });
+  expect(own.leftOut).toMatchObject([{ name: "c.go", isRequired: true }, { name: "sum_amd64.s" }]);
+});

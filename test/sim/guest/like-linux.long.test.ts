@@ -1,0 +1,129 @@
+/*
+ * A Go package in virtual time has the files, flags and tests that it has on Linux, or its run says what it lacks. A
+ * failure of the simulator is never the program's.
+ */
+import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { run } from "../../../run-job.ts";
+import { builtProgram } from "../../kit/build.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { buildMsMax, whyNoGo } from "./go.ts";
+
+afterEach(() => vi.unstubAllEnvs());
+
+const client = readFileSync(join(import.meta.dirname, "programs/etcd/etcd.go"), "utf8");
+const moduleOf = (files: { readonly [name: string]: string }): string =>
+  temporaryFolder({ "go.mod": "module a.test/lib\ngo 1.24\n", "etcd.go": client, ...files });
+const testFile = (name: string, body: string, imports = ""): string =>
+  `package etcd\nimport ("testing"; ${imports})\nfunc Test${name}(t *testing.T) { New().Put("key", "", 0); ${body} }\n`;
+const optionsIn = (folder: string): string[] => [
+  ..."--seeds 1 --faults none --jobs 1 --out".split(" "),
+  join(folder, "out"),
+];
+const runIn = (folder: string, options: readonly string[], ...command: readonly string[]) =>
+  printedBy(() => run([...optionsIn(folder), ...options, "--", ...command]));
+
+const program = `package main
+import ("bytes"; "errors"; "io"; "log"; "net/http"; "os"; "syscall"; "time"; etcd "a.test/lib")
+var version string
+var kept [][]byte
+func depth(n int) int { if n == 0 { return 0 }; return 1 + depth(n-1) }
+func must(ok bool, what any) { if !ok { log.Fatal(what) } }
+func main() {
+	etcd.New().Put("key", "", 0)
+	switch os.Args[1] {
+	case "offsets":
+		file, _ := os.CreateTemp("", "tail")
+		_, err := file.Seek(-4096, io.SeekEnd)
+		must(errors.Is(err, syscall.EINVAL), err)
+		must(errors.Is(file.Truncate(-1), syscall.EINVAL), "truncated")
+		must(version == "1.2", "no version")
+	case "hoard":
+		for { kept = append(kept, make([]byte, 256<<20)) }
+	case "recurse":
+		depth(1_000_000)
+	case "half-close":
+		var protocols http.Protocols
+		protocols.SetUnencryptedHTTP2(true)
+		client := http.Client{Transport: &http.Transport{Protocols: &protocols}, Timeout: 8 * time.Second}
+		reply, err := client.Post(os.Args[2]+"/etcdserverpb.Lease/LeaseKeepAlive", "application/grpc", bytes.NewReader([]byte{0, 0, 0, 0, 2, 8, 7}))
+		must(err == nil, err)
+		_, err = io.ReadAll(reply.Body)
+		must(err == nil, err)
+	}
+}`;
+
+const noGo = whyNoGo();
+
+describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
+  test("the tests for Linux and Unix run under their own names, and those for other systems do not", async () => {
+    const folder = moduleOf({
+      "lock_linux_test.go": testFile("Linux", 't.Error("on Linux")'),
+      "signal_test.go": `//go:build unix\n\n${testFile("Unix", 't.Error("on Unix")')}`,
+      "other_test.go": `//go:build !linux\n\n${testFile("Other", 't.Error("elsewhere")')}`,
+    });
+    const { code, stderr } = await runIn(folder, [], folder);
+    expect(stderr).toMatch(/lock_linux_test\.go:3: on Linux.*signal_test\.go:5: on Unix/s);
+    expect(stderr).not.toContain("elsewhere");
+    expect(code).toBe(1);
+  });
+
+  test("a file that cannot be compiled leaves no verdict unless it is ignored, and skips and flags are listed", async () => {
+    const folder = moduleOf({
+      "plain_test.go": testFile("Plain", ""),
+      "skip_test.go": testFile("Skips", 't.Skip("no database")'),
+      "poll_linux_test.go": testFile("Poll", "syscall.EpollCreate(1)", '"syscall"'),
+    });
+    vi.stubEnv("GOFLAGS", "-race");
+    const strict = await runIn(folder, [], folder);
+    expect(strict.stdout).toMatch(/^unknown .*^untested file \S*poll_linux_test\.go: Linux compiles it/ms);
+    expect(strict.stdout).toMatch(/^untested test TestSkips: /m);
+    expect(strict.stdout).toMatch(/^untested flag: .*-race/m);
+    expect(strict.code).toBe(1);
+    expect(await runIn(folder, ["--ignore", "files"], folder)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("poll_linux"),
+    });
+    const skipped = await runIn(folder, ["--ignore", "files"], folder, "-run", "Skips");
+    expect(skipped).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining("no test ran, because all were skipped"),
+    });
+    const none = await runIn(folder, [], folder, "-run", "Nothing");
+    expect(none).toMatchObject({ code: 2, stderr: expect.stringContaining("no test ran, because none matches") });
+  });
+
+  test.for([
+    ["offsets", 0, /^tested/],
+    ["hoard", 3, /instance 1 needs more than 512 MiB/],
+    ["recurse", 3, /WebAssembly stops .* calls cannot nest as deeply.*main\.depth/s],
+  ] as const)("the program %s gets exit code %i", async ([name, code, text]) => {
+    const folder = moduleOf({ "main/main.go": program });
+    vi.stubEnv("GOFLAGS", "'-ldflags=-X main.version=1.2'");
+    expect(await runIn(folder, [], join(folder, "main"), name)).toMatchObject({
+      code,
+      stderr: expect.stringMatching(text),
+    });
+  });
+
+  test.skipIf(process.platform !== "linux")("a limit on addresses is explained, and is no violation", () => {
+    const folder = moduleOf({ "main/main.go": program });
+    const command = [process.execPath, builtProgram, "run", ...optionsIn(folder), "--", join(folder, "main"), "none"];
+    const { status, stderr } = spawnSync("sh", ["-c", 'ulimit -v 8000000; exec "$@"', "sh", ...command], {
+      encoding: "utf8",
+    });
+    expect({ status, stderr }).toEqual({
+      status: 3,
+      stderr: expect.stringContaining('remove the limit of "ulimit -v"'),
+    });
+  });
+
+  test("a stock etcd ends a stream that the program has half closed", async () => {
+    const folder = moduleOf({ "main/main.go": program });
+    const ended = await runIn(folder, ["--target", "etcd@3.7.5"], join(folder, "main"), "half-close", "{endpoint}");
+    expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/^holds /) });
+  });
+});
