@@ -21,7 +21,7 @@ import type { Job } from "./chaos/program/processes/job.ts";
 import { unfilledPlaceholder } from "./chaos/program/processes/launch.ts";
 import { realWorld } from "./chaos/program/real-world.ts";
 import { RunPool } from "./chaos/program/run-pool.ts";
-import { realRunner } from "./chaos/program/trial-runner.ts";
+import { confirming, realRunner } from "./chaos/program/trial-runner.ts";
 import { UncaughtErrors } from "./chaos/program/uncaught.ts";
 import { TrialThreads } from "./chaos/program/virtual/threads.ts";
 import { runVerb } from "./reports/cli/command.ts";
@@ -32,8 +32,10 @@ import { exitCodes, UsageError } from "./reports/exit-code.ts";
 import { requireWritableDirectory } from "./reports/files/output.ts";
 import type { Packages } from "./run-go.ts";
 import { MisuseError } from "./scenarios/program/misuse.ts";
-import { allSituations, linesOfSituations } from "./scenarios/program/program-checks.ts";
-import { asksForFaults, hidesWrites } from "./scenarios/program/seeds/seed-plans.ts";
+import { allSituations, type ProgramChecks } from "./scenarios/program/program-checks.ts";
+import { demandsOf, noDemands, ProgramTally } from "./scenarios/program/program-tally.ts";
+import { programRuleNames } from "./scenarios/program/rules/concern.ts";
+import { hidesWrites } from "./scenarios/program/seeds/seed-plans.ts";
 import { defaultJobs } from "./sim/campaign/default-jobs.ts";
 import { goPackageOf } from "./sim/guest/build/go-package.ts";
 import { onBuilds, type Settings, settingsOf } from "./sim/program/options.ts";
@@ -64,9 +66,10 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
   const uncaught = new UncaughtErrors();
   const supervisor = new Supervisor();
   let threads: TrialThreads<Packages> | undefined;
+  const name = nameOf(main === undefined ? words : [main.folder, ...words.slice(1)]);
+  const printer = new RunPrinter(flags, { name, command: faultlineLine(["run", ...argv]) });
+  const tally = new ProgramTally(checksOf(flags));
   try {
-    const name = nameOf(main === undefined ? words : [main.folder, ...words.slice(1)]);
-    const printer = new RunPrinter(flags, { name, command: faultlineLine(["run", ...argv]) });
     const scratch = supervisor.temporaryDirectory("faultline-run-");
     const job = await jobOf(words, flags, scratch);
     // In a script for an earlier release, such a word is plain text.
@@ -75,8 +78,8 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     const signal = AbortSignal.any([interruption.signal, uncaught.signal]);
     const settings = settingsOfFlags(flags, options, signal);
     if (main === undefined) {
-      const runner = realRunner(await realWorld(settings), settings.randomOf);
-      return await runCampaign(job, flags, { printer, scratch, signal, settings, runner, jobs: flags.jobs });
+      const runner = confirming(realRunner(await realWorld(settings), settings.randomOf));
+      return await runCampaign(job, flags, { printer, tally, scratch, signal, settings, runner, jobs: flags.jobs });
     }
     const { prepareGo } = await import("./run-go.ts");
     const { packages, builds } = await prepareGo({ main, job, flags, argv, signal });
@@ -84,15 +87,19 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     threads = new TrialThreads(packages, cores);
     // Results come in order, so each thread has a second run to go on with.
     const world = { settings: onBuilds(settings, builds), runner: threads.run, jobs: 2 * cores };
-    return await runCampaign(job, flags, { printer, scratch, signal, ...world });
+    return await runCampaign(job, flags, { printer, tally, scratch, signal, ...world });
   } catch (error) {
-    if (interruption.signal.aborted) return exitCodes.interrupted;
+    if (interruption.signal.aborted) {
+      const work = tally.workOf(noDemands);
+      return printer.printEnd({ ...work, reached: tally.reached, wasInterrupted: true });
+    }
     uncaught.signal.throwIfAborted();
     if (error instanceof MisuseError) throw new UsageError(error.message);
     if (!(error instanceof ClusterError) || error.name === "OptionError") throw error;
     process.stderr.write(`faultline: ${error.message}\n`);
     return exitCodes.broken;
   } finally {
+    printer.flush();
     await threads?.close();
     await supervisor.close();
     uncaught.close();
@@ -100,12 +107,18 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
   }
 }
 
+const checksOf = ({ checks: enforced = [], ignore: ignored = [] }: RunFlags): ProgramChecks => ({
+  enforced,
+  areNamed: enforced !== programRuleNames,
+  ignored,
+});
+
 function settingsOfFlags(flags: RunFlags, { target, faults }: WorldOptions, signal: AbortSignal): Settings {
   const { members, out, faultsS } = flags;
   return settingsOf({ seeds: seedListOf(flags), members, faults, out, signal, target, faultsForMs: faultsS * 1_000 });
 }
 
-interface CampaignParts extends Pick<CampaignOptions, "runner" | "scratch" | "signal"> {
+interface CampaignParts extends Pick<CampaignOptions, "runner" | "tally" | "scratch" | "signal"> {
   readonly printer: RunPrinter;
   readonly settings: Settings;
   /** The runs at a time; undefined: as many as are safe. */
@@ -113,10 +126,11 @@ interface CampaignParts extends Pick<CampaignOptions, "runner" | "scratch" | "si
 }
 
 async function runCampaign(job: Job, flags: RunFlags, parts: CampaignParts): Promise<number> {
-  const { printer, scratch, signal, settings, runner, jobs } = parts;
-  const { faults, shrinkS, recoverS, checks: enforced = [], ignore: ignored = [] } = flags;
+  const { printer, tally, scratch, signal, settings, runner, jobs } = parts;
+  const { faults, shrinkS, recoverS } = flags;
   const { faultsMs } = job;
-  const checks = { enforced, ignored };
+  const checks = checksOf(flags);
+  const { ignored } = checks;
   const plans = { ...settings, memberFlags: flags.memberFlag ?? [] };
   if (hidesWrites(plans)) {
     printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
@@ -134,6 +148,7 @@ async function runCampaign(job: Job, flags: RunFlags, parts: CampaignParts): Pro
     seeds: settings.seeds,
     aims: settings.aimed ?? (faults.length > 0 && !namesSeed && !ignored.includes(allSituations)),
     checks,
+    tally,
     observing: {
       ignored,
       recoverMs: recoverS === undefined ? undefined : recoverS * 1_000,
@@ -156,9 +171,9 @@ async function runCampaign(job: Job, flags: RunFlags, parts: CampaignParts): Pro
   // A rule or a check of the store judges only the history of its own run.
   if (pool.hasOverlapped && failure?.cause !== undefined)
     printer.printNote("runs overlapped; if their commands share a port or a file, give --jobs 1");
-  const { lessons, situations } = campaign;
-  const lines = lessons === undefined ? [] : linesOfSituations(lessons, situations, checks);
-  return printer.printEnd(failure, lines, asksForFaults(settings) && settings.aimed === undefined);
+  if (failure === undefined) signal.throwIfAborted();
+  const work = tally.workOf(failure === undefined ? demandsOf(settings) : noDemands);
+  return printer.printEnd({ ...work, failure, reached: tally.reached });
 }
 
 async function jobOf(words: readonly string[], flags: RunFlags, scratch: string): Promise<Job> {

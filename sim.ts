@@ -3,10 +3,11 @@
  * file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
  */
 
-import type { Environment, SimulatedRun } from "./sim/program/campaign.ts";
+import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/campaign.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Program } from "./sim/program/simulation.ts";
 
+export type { Untested } from "./scenarios/findings/untested.ts";
 export { at } from "./scenarios/plan/timeline.ts";
 export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/program/faults.ts";
 export { MisuseError } from "./scenarios/program/misuse.ts";
@@ -27,7 +28,7 @@ export type {
   Simulation,
   SpawnOptions,
 } from "./sim/program/simulation.ts";
-export type { Program, SimulatedRun, SimulateOptions };
+export type { Program, SimulatedRun, SimulatedRuns, SimulateOptions };
 
 async function load(): Promise<typeof simulate> {
   const [{ simulateIn }, { withServices }, { etcdVersion, storageVersionOf }] = await Promise.all([
@@ -46,6 +47,7 @@ async function load(): Promise<typeof simulate> {
     },
     explain: async (failure, out) => (await import("./reports/files/program-failure.ts")).explain(failure, out),
     writeReport: async (run, place) => (await import("./reports/files/program-failure.ts")).writeReport(run, place),
+    linesOfUntested: async (untested) => (await import("./reports/explain/untested-text.ts")).linesOfUntested(untested),
     async discardLogs(run) {
       if (run.memberLogs !== undefined) (await import("./chaos/program/real-world.ts")).discardLogs(run);
     },
@@ -68,13 +70,13 @@ let loading: Promise<typeof simulate> | undefined;
  * });
  * @returns the runs, in the order of their seeds
  * @throws SimulationFailure when the program throws, or an invariant or a check does not hold in a seed
- * @throws MisuseError when the options are wrong, or when the program leaves virtual time even without faults
+ * @throws MisuseError when the options are wrong, when the verdict is unknown, or when the program leaves virtual time even without faults
  * @throws HostError when the simulator cannot run a Go package, for example for lack of memory
  */
 export async function simulate<Result, Fixture = unknown>(
   options: SimulateOptions<Fixture>,
   program: Program<Result, Fixture>,
-): Promise<readonly SimulatedRun<Result>[]> {
+): Promise<SimulatedRuns<Result>> {
   loading ??= load();
   return (await loading)(options, program);
 }

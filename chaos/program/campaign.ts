@@ -10,10 +10,9 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
-import type { Aim, Lessons } from "../../scenarios/program/aim/lessons.ts";
-import type { SituationResult } from "../../scenarios/program/aim/situation-maker.ts";
+import type { Aim } from "../../scenarios/program/aim/lessons.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
-import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import {
   type AimedRunName,
   aimedSeed,
@@ -22,8 +21,9 @@ import {
   wantedAims,
 } from "../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
+import type { ProgramTally } from "../../scenarios/program/program-tally.ts";
 import type { Use } from "../../scenarios/program/rules/activity.ts";
-import { CommandFailed, HostError, MembersFailed } from "../../scenarios/program/run-errors.ts";
+import { CommandFailed, HostError } from "../../scenarios/program/run-errors.ts";
 import type { Observation, ObserverSettings, Purpose } from "../../scenarios/program/run-observer.ts";
 import { type PlanSettings, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import { shrinkRealRun } from "../../scenarios/program/shrink-real-run.ts";
@@ -40,7 +40,7 @@ import { ClusterError } from "../cluster/cluster-error.ts";
 import type { Job } from "./processes/job.ts";
 import { discardLogs } from "./real-world.ts";
 import type { PooledRun, RunPool } from "./run-pool.ts";
-import type { TrialRunner } from "./trial-runner.ts";
+import { obstacleOf, type TrialRunner } from "./trial-runner.ts";
 
 export interface CampaignOptions {
   readonly job: Job;
@@ -49,6 +49,8 @@ export interface CampaignOptions {
   /** False: only the seeds run. A name: only the calm run and that one. */
   readonly aims: boolean | AimedRunName;
   readonly checks: ProgramChecks;
+  /** Receives what each run has tested. */
+  readonly tally: ProgramTally;
   readonly observing: ObserverSettings;
   readonly runner: TrialRunner;
   readonly pool: RunPool;
@@ -73,17 +75,12 @@ export interface FinishedRun {
   readonly counts: boolean;
   /** The number of faults that began. */
   readonly faults: number;
-  /** False: its faults came after the last call of the command, so they tested nothing. */
-  readonly metFaults: boolean;
   readonly warnings: readonly ProgramFailure[];
 }
 
-type Trial = JudgedTrial & Pick<FinishedRun, "faults" | "metFaults"> & { readonly observation: Observation };
+type Trial = JudgedTrial & Pick<FinishedRun, "faults"> & { readonly observation: Observation };
 
 export class Campaign {
-  /** Undefined until a calm run has passed. */
-  lessons: Lessons | undefined;
-  readonly situations: SituationResult[] = [];
   readonly #options: CampaignOptions;
   #failed: { readonly failure: Failure; readonly aimed: AimedRunName | undefined } | undefined;
   /** What the program has used in the seeds, and in the calm run. */
@@ -152,42 +149,45 @@ export class Campaign {
 
   /** Makes the calm run, and returns the runs that follow from it. */
   async #aimedRuns(only?: AimedRunName): Promise<readonly PooledRun[]> {
-    const { plans, checks } = this.#options;
+    const { plans, checks, tally } = this.#options;
     const calm = await this.#runTrial(aimedSeed, [], { type: "calm", kinds: plans.kinds, awaits: [...this.#uses] });
     this.#calmUses = calm.observation.uses;
     this.#finish(calm, calmRun);
-    this.lessons = calm.failure === undefined ? calm.observation.lessons : undefined;
-    if (this.lessons === undefined) return [];
-    const reason = this.lessons.leftOut.find(({ situation }) => situation === only)?.reason;
+    const lessons = calm.failure === undefined ? calm.observation.lessons : undefined;
+    tally.lessons = lessons;
+    if (lessons === undefined) return [];
+    const reason = lessons.leftOut.find(({ situation }) => situation === only)?.reason;
     if (reason !== undefined) throw new MisuseError(`the situation ${only} does not apply: ${reason}`);
-    const isNew = (aim: Aim): boolean => !this.situations.some(({ situation }) => situation === aim.situation);
-    return wantedAims(this.lessons, checks, only)
+    const isNew = (aim: Aim): boolean => !tally.situations.some(({ situation }) => situation === aim.situation);
+    return wantedAims(lessons, checks, only)
       .filter(isNew)
       .map((aim) => async () => {
         const run = (): Promise<Trial> => this.#runTrial(aimedSeed, [], { type: "situation", ...aim });
         let trial = await run();
         // Real timing can make a run miss its situation by chance.
-        const hasMissed = trial.failure === undefined && trial.warnings.length === 0 && trial.run.verdict === "unknown";
+        const hasMissed =
+          trial.failure === undefined && trial.warnings.length === 0 && trial.observation.situation?.miss !== undefined;
         if (hasMissed && checks.enforced.length > 0) {
           discardLogs(trial.run);
           trial = await run();
         }
-        const { situation = { situation: aim.situation, miss: "the program failed first" } } = trial.observation;
-        this.situations.push(
-          trial.failure && situation.miss ? { ...situation, miss: "the program failed first" } : situation,
-        );
+        const { observation, failure } = trial;
+        const isReached = observation.situation !== undefined && observation.situation.miss === undefined;
+        const situation = { situation: aim.situation, miss: "the program failed first" };
+        if (failure !== undefined && !isReached) trial = { ...trial, observation: { ...observation, situation } };
         this.#finish(trial, aim.situation);
       });
   }
 
-  #finish({ run, failure, warnings, faults, metFaults }: Trial, aimed: AimedRunName | undefined): void {
-    const { checks, plans, pool, onRun } = this.#options;
+  #finish({ run, failure, warnings, faults, observation }: Trial, aimed: AimedRunName | undefined): void {
+    const { checks, plans, pool, tally, onRun } = this.#options;
     const counts = aimed === undefined || checks.enforced.length > 0;
+    tally.add(observation, { counts, run });
     if (failure !== undefined && counts) {
       // After a run has passed, the command line is right. A start that then fails is the program's, and needs a report.
       const isMisuse = failure.cause instanceof MisuseError && !this.#hasPassed;
       if (isMisuse || this.#failed !== undefined) discardLogs(run);
-      if (isMisuse) throw failure.cause;
+      if (isMisuse) throw new MisuseError([failure.text, ...omissionsOf(run)].join("\n"));
       this.#failed ??= { failure, aimed };
       pool.end();
       return;
@@ -196,7 +196,7 @@ export class Campaign {
     const selection = aimed ?? selectionOf(plans, run.seed, undefined);
     const found = failure === undefined ? warnings : [failure];
     const explained = found.map((warning) => unshrunk(warning, selection, aimed));
-    onRun({ run, aimed, selection, counts, faults, metFaults, warnings: explained });
+    onRun({ run, aimed, selection, counts, faults, warnings: explained });
     discardLogs(run);
     if (!counts && (failure !== undefined || warnings.some(({ concern }) => concern !== undefined))) pool.end();
   }
@@ -237,25 +237,25 @@ export class Campaign {
     const awaitsRecovery = purpose.type === "situation" || checks.enforced.length > 0;
     const plan = planOf(plans, seed, faults);
     const request = { job, purpose, observing, awaitsRecovery, probes: pool.needsProbe, faults, directory, plan };
-    const { shares, faultsMet, ...done } = await runner(request, signal);
+    const result = await runner(request, signal);
+    const { shares, ...done } = result;
     const { run } = done;
     pool.learn(shares);
-    const { outcome } = done;
-    if (signal.aborted || ("error" in outcome && !isAboutTheRun(outcome.error))) {
+    const obstacle = obstacleOf(result);
+    if (signal.aborted || obstacle !== undefined) {
       discardLogs(run);
-      signal.throwIfAborted();
-      if ("error" in outcome) throw outcome.error;
+      throw signal.aborted ? signal.reason : obstacle?.error;
     }
     const judged = judgeTrial({ ...done, run: { ...run, plan: planOf(plans, seed, done.faults) } }, checks, describe);
-    return { ...judged, observation: done.observation, faults: done.made.length, metFaults: faultsMet > 0 };
+    return { ...judged, observation: done.observation, faults: done.made.length };
   }
 }
 
-/** Any other error is a failure of Faultline, of the machine or of the command line, and never a violation. */
-const isAboutTheRun = (error: unknown): boolean =>
-  error instanceof CommandFailed ||
-  error instanceof MembersFailed ||
-  (error instanceof MisuseError && !(error instanceof PlanError));
+/** A Go package makes no call if all its tests are skipped or left out. */
+const omissionsOf = ({ untested = [] }: RunResult): string[] =>
+  untested.flatMap(({ kind, name, reason }) =>
+    kind === "test" || kind === "file" ? `untested ${kind} ${name}: ${reason}` : [],
+  );
 
 function describe(error: unknown): ErrorDescription {
   const text = messageOf(error);

@@ -41,7 +41,7 @@ export interface CommandTrial {
   readonly signal: AbortSignal;
 }
 
-export type CommandResult = TrialResult<undefined> & Pick<CommandRun, "shares" | "faultsMet">;
+export type CommandResult = TrialResult<undefined> & Pick<CommandRun, "shares">;
 
 /** The pause before an instance or a repeated helper starts again. */
 const againMs = 1_000;
@@ -53,8 +53,6 @@ const steadyMs = 3_000;
 export class CommandRun {
   /** What the commands would share with another run, such as "listens on port 8080". */
   shares: string | undefined;
-  /** The number of faults that an instance can have noticed. Those after the last call of a command hit nothing. */
-  faultsMet = 0;
   readonly #trial: CommandTrial;
   readonly #job: Job;
   readonly #cluster: CommandCluster;
@@ -87,6 +85,7 @@ export class CommandRun {
       later: waits.later,
       networks: commands.networks,
       spared: commands.spared,
+      helpers: commands.spared,
       processes: commands.instances,
       compact: () => operator.compact(),
       refuse: (problem) => waits.fail(new MisuseError(problem)),
@@ -110,7 +109,6 @@ export class CommandRun {
     const startEpochMs = Date.now();
     this.#probeRepeatedly();
     await this.#phases().catch(this.#waits.fail);
-    if (this.#firstRunning() !== undefined) this.#noteFaultsMet();
     if (this.#trial.probes) this.shares ??= this.#commands.findShared() ?? changedHere(startEpochMs);
     this.#endedMs = this.#cluster.nowMs();
     signal.removeEventListener("abort", abort);
@@ -131,7 +129,7 @@ export class CommandRun {
     const endedMs = this.#endedMs - zeroMs;
     const observed = this.#observer.resultOf(run.history, endedMs);
     const made = observed.made.map((fault) => ({ ...fault, atMs: fault.atMs - zeroMs }));
-    return { ...observed, outcome, run, endedMs, made, shares: this.shares, faultsMet: this.faultsMet };
+    return { ...observed, outcome, run, endedMs, made, shares: this.shares };
   }
 
   #probeRepeatedly(): void {
@@ -140,12 +138,8 @@ export class CommandRun {
     if (this.shares === undefined) this.#waits.later(probeEveryMs, () => this.#probeRepeatedly());
   }
 
-  readonly #noteFaultsMet = (): void => {
-    this.faultsMet = this.#faults.made.length;
-  };
-
   async #phases(): Promise<void> {
-    const { signal, awaitsRecovery } = this.#trial;
+    const { signal, awaitsRecovery, purpose } = this.#trial;
     const { beside, during, then } = this.#job.helpers;
     signal.throwIfAborted();
     await this.#setUp();
@@ -155,6 +149,10 @@ export class CommandRun {
       companions.push(await this.#commands.startHelper("beside", line, { number: position + 1 }));
     }
     await this.#untilReady();
+    if (purpose.type === "comparison") {
+      await this.#waits.until(() => this.#firstRunning() === undefined, purpose.forMs);
+      return;
+    }
     const endChecks = during === undefined ? undefined : await this.#checkRepeatedly(during);
     await this.#untilFaultsAreOver();
     this.#observer.stop();
@@ -208,7 +206,7 @@ export class CommandRun {
     for (let instance = 1; instance <= this.#job.instances; instance++) {
       const name = `instance ${instance}`;
       const onExit = (failure: string | undefined): void => this.#exited(name, failure);
-      await this.#commands.addInstance({ name, instance, onCall, onCallEnd: this.#noteFaultsMet, onExit });
+      await this.#commands.addInstance({ name, instance, onCall, onExit });
     }
     for (const instance of this.#commands.instances.values()) instance.restart();
   }

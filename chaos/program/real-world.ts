@@ -5,7 +5,7 @@
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { worstVerdict } from "../../scenarios/check/verdict.ts";
+import { faultsCheck } from "../../scenarios/findings/run-verdict.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { type ProgramCluster, progressClient } from "../../scenarios/program/program-cluster.ts";
@@ -72,12 +72,11 @@ export async function realWorld(options: RealOptions): Promise<RealWorld> {
       if (options.signal?.aborted) rmSync(logs, { recursive: true });
       throw error;
     });
-    // A short program can skip all faults of one seed, so the verdict of all seeds counts the faults.
-    const checks = run.checks.filter(({ name }) => name !== "faults");
-    const verdict = worstVerdict(checks.map((check) => check.verdict));
-    if (!hasReturned || verdict !== "holds") return { ...run, checks, verdict, memberLogs: logs };
+    // `judgeTrial` drops the check of the faults.
+    const isFine = run.checks.every(({ name, verdict }) => verdict === "holds" || name === faultsCheck);
+    if (!hasReturned || !isFine) return { ...run, memberLogs: logs };
     rmSync(logs, { recursive: true });
-    return { ...run, checks, verdict };
+    return run;
   };
 }
 

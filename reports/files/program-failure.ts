@@ -66,15 +66,30 @@ export function writeReport(
     test = currentTest(),
   }: { readonly selection: string; readonly out: string; readonly test?: TestName },
 ): string {
-  const repeat = repeatOf(run, selection, test);
-  // The hash separates tests of the same name in different files, and different plans of one seed.
-  const hash = createHash("sha256").update(repeat).digest("hex").slice(0, 4);
-  const first = resolve(out, fileNameOf(`${test.name.slice(0, 60)} ${hash} ${selection.replace(/:.*/, "")}`));
+  const first = reportPathOf(
+    out,
+    { name: test.name, command: repeatOf(run, selection, test) },
+    selection.replace(/:.*/, ""),
+  );
   let path = first;
   for (let copy = 2; written.has(path); copy++) path = `${first}-${copy}`;
   written.add(path);
-  writeRun(path, { ...run, ...originOf(selection), scenario: test.name, repeat });
+  writeRun(path, namedRun(run, selection, test));
   return join(path, "report.html");
+}
+
+/** The run as reports name it. */
+export const namedRun = (run: RunResult, selection: string, test: TestName): RunResult => ({
+  ...run,
+  ...originOf(selection),
+  scenario: test.name,
+  repeat: repeatOf(run, selection, test),
+});
+
+/** The hash separates tests of the same name in different files, and different plans of one seed. */
+export function reportPathOf(out: string, { name, command }: TestName, last: string): string {
+  const hash = createHash("sha256").update(command).digest("hex").slice(0, 4);
+  return resolve(out, fileNameOf(`${name.slice(0, 60)} ${hash} ${last}`));
 }
 
 const repeatOf = ({ tested }: RunResult, selection: string, { command }: TestName): string =>

@@ -38,6 +38,7 @@ export class FaultDriver {
   #armedEpoch = 0;
   #isHealed = false;
   #aloneUntilMs = 0;
+  #refusesAll = false;
 
   constructor(targets: FaultTargets) {
     this.#targets = targets;
@@ -121,6 +122,11 @@ export class FaultDriver {
     this.#targets.moments.clear();
   }
 
+  /** No further fault is made, not even one that the program asks for. */
+  refuseAll(): void {
+    this.#refusesAll = true;
+  }
+
   /** Ends all faults. */
   heal(): void {
     const { cluster, networks } = this.#targets;
@@ -145,6 +151,7 @@ export class FaultDriver {
 
   /** Returns false if the fault does not apply, and has left no trace. */
   #make(planned: ProgramFault, message?: Message): boolean {
+    if (this.#refusesAll) return false;
     const { atMs, fault, forMs } = planned;
     const { cluster } = this.#targets;
     const found = "process" in fault ? this.#processes.nameOf(fault, message?.client) : undefined;

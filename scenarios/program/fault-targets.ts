@@ -33,6 +33,8 @@ export interface FaultTargets {
   readonly networks: ReadonlyMap<string, ClientNetwork>;
   /** Clients that only a fault with their name affects. */
   readonly spared: ReadonlySet<string>;
+  /** Clients whose calls are not those of the program, such as the command of `--then`. */
+  readonly helpers: ReadonlySet<string>;
   readonly processes: ReadonlyMap<string, TargetProcess>;
   readonly moments: Moments;
   readonly later: Later;

@@ -4,13 +4,14 @@
 import { standardChecks } from "../plan/checks.ts";
 import type { RunResult } from "../run.ts";
 import type { Aim, Lessons } from "./aim/lessons.ts";
-import type { SituationResult } from "./aim/situation-maker.ts";
 import { isSituationName, type SituationName, situationNames, situations } from "./aim/situations.ts";
 import { type ProgramRule, programRuleNames } from "./rules/concern.ts";
 
 export interface ProgramChecks {
   /** The rules that fail a run. With any of them, the verdict also needs the situations. Other findings are warnings. */
   readonly enforced: readonly ProgramRule[];
+  /** The user has listed them, instead of asking for all. Each must then have something to judge. */
+  readonly areNamed: boolean;
   readonly ignored: readonly string[];
 }
 
@@ -29,12 +30,16 @@ export const aimedSeed = 1;
 /** In the list of ignored names: no calm run and no situation. */
 export const allSituations = "situations";
 
+/** In that list: a Go package may lack files that it has on Linux. */
+export const allFiles = "files";
+
 /** The checks of the store that a program's history gets. */
 export const storeCheckNames: readonly string[] = [...standardChecks, "locks"];
 export const ignorableNames: readonly string[] = [
   ...programRuleNames,
   ...situationNames,
   allSituations,
+  allFiles,
   ...storeCheckNames,
 ];
 
@@ -43,34 +48,4 @@ export function wantedAims({ aims }: Lessons, checks: ProgramChecks, only: Aimed
   const isWanted = (name: SituationName): boolean =>
     !checks.ignored.includes(name) && (checks.enforced.length > 0 || !("isVariant" in situations[name]));
   return aims.filter(({ situation }) => (only === undefined ? isWanted(situation) : situation === only));
-}
-
-/** One line for each situation: whether it was reached, or why it does not apply. */
-export function linesOfSituations(
-  { aims, leftOut }: Lessons,
-  results: readonly SituationResult[],
-  { ignored }: ProgramChecks,
-): string[] {
-  const line = (word: string, text: string): string => `${word.padEnd(12)} ${text}`;
-  const names = (word: string, some: readonly { readonly situation: string }[]): string[] =>
-    some.length === 0 ? [] : [line(word, some.map(({ situation }) => situation).join(", "))];
-  const untried = aims.filter((aim) => !results.some(({ situation }) => situation === aim.situation));
-  return [
-    ...names(
-      "reached",
-      results.filter(({ miss }) => miss === undefined),
-    ),
-    ...results.flatMap(({ situation, miss }) =>
-      miss === undefined ? [] : line("not reached", `${situation}: ${miss}`),
-    ),
-    ...names(
-      "not tried",
-      untried.filter(({ situation }) => !ignored.includes(situation)),
-    ),
-    ...names(
-      "ignored",
-      untried.filter(({ situation }) => ignored.includes(situation)),
-    ),
-    ...leftOut.map(({ situation, reason }) => line("left out", `${situation}: ${reason}`)),
-  ];
 }

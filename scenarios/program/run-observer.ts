@@ -10,17 +10,24 @@ import { SituationMaker, type SituationResult } from "./aim/situation-maker.ts";
 import type { FaultDriver, MadeFault } from "./fault-driver.ts";
 import type { FaultTargets } from "./fault-targets.ts";
 import { mayHaveDuration, type ProgramFault } from "./faults.ts";
+import { type FaultsMet, faultsMetBy, lastCallMsOf } from "./faults-met.ts";
 import type { Operator } from "./operator.ts";
 import { Activity, type Use } from "./rules/activity.ts";
-import type { Concern, Evidence } from "./rules/concern.ts";
+import { type CalmUse, calmUsesOf, isByDesign } from "./rules/calm-use.ts";
+import type { Concern, Evidence, ProgramRule } from "./rules/concern.ts";
 import { finalConcerns, openConcerns } from "./rules/concerns.ts";
+import { judgedRules } from "./rules/judged-rules.ts";
 import { mayRenewExpired } from "./rules/lease-rules.ts";
 import type { Call } from "./rules/records.ts";
 import type { ProgramFaultKind } from "./seeds/program-faults.ts";
 
-/** "seed": the faults of a plan. "calm": no faults, to learn which of the situations with these kinds apply. */
+/**
+ * "seed": the faults of a plan. "calm": no faults, to learn which of the situations with these kinds apply. "comparison": not
+ * even the program's own faults, for that long, to learn which leases and watches it ends by itself.
+ */
 export type Purpose =
   | { readonly type: "seed" }
+  | { readonly type: "comparison"; readonly forMs: number }
   | {
       readonly type: "calm";
       readonly kinds: readonly ProgramFaultKind[];
@@ -32,6 +39,8 @@ export type Purpose =
 export interface ObserverSettings extends Pick<Scene, "ttlMsMax" | "outageMs">, Pick<Evidence, "recoverMs"> {
   /** The names of the rules that are switched off, among others. */
   readonly ignored: readonly string[];
+  /** What the program does without faults, if that is known. */
+  readonly calm?: readonly CalmUse[] | undefined;
 }
 
 export interface Observation {
@@ -39,7 +48,15 @@ export interface Observation {
   readonly findings: readonly Concern[];
   /** The rules that it did not keep at its end, when its time to recover had not passed. */
   readonly suspicions: readonly Concern[];
+  /** The rules that could have failed. */
+  readonly judged: readonly ProgramRule[];
+  readonly hasAwaitedRecovery: boolean;
+  /** Whether an instance has called the store. */
+  readonly hasCalled: boolean;
+  readonly faultsMet: FaultsMet;
   readonly uses: readonly Use[];
+  /** Only in a comparison. */
+  readonly calm?: readonly CalmUse[];
   readonly lessons?: Lessons;
   readonly situation?: SituationResult;
 }
@@ -63,6 +80,9 @@ const stepMs = 100;
 const judgeEveryMs = 500;
 /** After the healing, a program needs some time to show a wrong reaction. */
 const observationMsMin = 5_000;
+
+/** A program that fails or ends closes its watches and leases in this time. */
+const lastMomentsMs = 1_000;
 
 /** On a busy machine, slow calls delay the start of a program. */
 const slowCallMs = 1_000;
@@ -132,7 +152,8 @@ export class RunObserver {
   /** Call this when the faults of a seed would begin. */
   start(): void {
     const { purpose, targets } = this.#options;
-    if (purpose.type === "seed") return;
+    if (purpose.type === "comparison") this.#options.faults.refuseAll();
+    if (purpose.type === "seed" || purpose.type === "comparison") return;
     if (purpose.type === "calm") this.#learner = new Learner(this.#scene);
     else this.#maker = new SituationMaker(purpose, this.#scene);
     this.#isAiming = true;
@@ -175,7 +196,7 @@ export class RunObserver {
 
   /** @param history of the finished run, whose times a world may have shifted. The program ended at `endedMs` */
   resultOf(history: readonly HistoryEvent[], endedMs: number): Observed {
-    const { purpose, settings, faults } = this.#options;
+    const { purpose, settings, faults, targets } = this.#options;
     const activity = new Activity(this.#instanceOf).read(history, this.#end?.length);
     const instances = activity.instances.filter(({ name }) => this.#end?.running.includes(name));
     const evidence = { activity, instances, nowMs: endedMs, recoverMs: settings.recoverMs };
@@ -184,7 +205,12 @@ export class RunObserver {
     const observation = {
       findings,
       suspicions: concerns.filter(({ dueMs }) => dueMs > endedMs),
+      judged: judgedRules(evidence),
+      hasAwaitedRecovery: this.#hasRecovered,
+      hasCalled: Number.isFinite(lastCallMsOf(targets)),
+      faultsMet: faultsMetBy(faults.made, history, targets),
       uses: [...activity.uses],
+      ...(purpose.type === "comparison" && { calm: calmUsesOf(activity, endedMs - lastMomentsMs) }),
       ...(purpose.type === "calm" && this.#learner ? { lessons: this.#learner.lessons(purpose.kinds) } : undefined),
     };
     if (this.#maker === undefined) return { observation, faults: faults.begun, made: faults.made };
@@ -248,7 +274,8 @@ export class RunObserver {
   }
 
   #wanted(concerns: readonly Concern[]): Concern[] {
-    return concerns.filter(({ rule }) => !this.#options.settings.ignored.includes(rule));
+    const { ignored, calm = [] } = this.#options.settings;
+    return concerns.filter((concern) => !ignored.includes(concern.rule) && !isByDesign(concern, calm));
   }
 
   readonly #instanceOf = (client: string): string | undefined => {

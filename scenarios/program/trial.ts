@@ -1,13 +1,16 @@
 /*
  * The result of one run of a program, and the decision whether and how it has failed.
  */
-import { type CheckResult, unknownResult, type Violation, worstVerdict } from "../check/verdict.ts";
+import { type CheckResult, lackingResult, runCompleteCheck, unknownResult, type Violation } from "../check/verdict.ts";
 import { causeOf } from "../findings/causes.ts";
+import { faultsCheck, verdictOfRun } from "../findings/run-verdict.ts";
+import { sumUntested, type Untested } from "../findings/untested.ts";
 import type { RunResult } from "../run.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { ProgramFault } from "./faults.ts";
-import { type AimedRunName, allSituations, type ProgramChecks } from "./program-checks.ts";
+import { type AimedRunName, allFiles, allSituations, type ProgramChecks } from "./program-checks.ts";
 import { type ProgramFailure, programCheck } from "./program-failure.ts";
+import { missedSituation } from "./program-tally.ts";
 import { type Concern, programRules } from "./rules/concern.ts";
 import { MembersFailed } from "./run-errors.ts";
 import type { Observation } from "./run-observer.ts";
@@ -36,7 +39,7 @@ export interface Failure extends Omit<TrialResult<unknown>, "outcome" | "observa
 }
 
 export interface JudgedTrial {
-  /** The run with its verdict. It is unknown if it missed its situation. */
+  /** The run with its verdict. It is unknown if it missed its situation, left out a file, or ran no test and no call. */
   readonly run: RunResult;
   /** Undefined: the program returned, and all checks that count hold. */
   readonly failure: Failure | undefined;
@@ -64,15 +67,21 @@ export function judgeTrial(
 ): JudgedTrial {
   const { findings, suspicions, situation } = observation;
   const stopped = "error" in outcome && outcome.error instanceof MembersFailed ? outcome.error : undefined;
-  const run = withChecks(whole, [
-    ...whole.checks.filter(({ name }) => !ignored.includes(name)),
-    ...(stopped === undefined ? [] : [unknownResult("program-complete", 0, stopped.message)]),
-  ]);
+  // The verdict of all seeds counts the faults, because a short program can skip all of one seed.
+  const ofMembers = whole.checks.filter(({ name }) => name !== faultsCheck);
+  const counted = ofMembers.filter(({ name }) => !ignored.includes(name));
+  if (stopped !== undefined && counted.every(({ verdict }) => verdict === "holds"))
+    counted.push(unknownResult(runCompleteCheck, 0, stopped.message));
+  const untested = sumUntested([...leftOutOf(whole, ignored), ...observation.faultsMet.unnoticed]);
+  const withChecks = (checks: readonly CheckResult[]): RunResult => ({
+    ...whole,
+    ...verdictOfRun({ checks, history: whole.history, untested }),
+  });
   const ofProgram = (described: ErrorDescription, cause: unknown, concern: Concern | undefined): Failure => {
     const [detail = ""] = described.text.split("\n");
     const violations = [{ ...described, calls: [], watches: [] }];
     const own: CheckResult = { name: programCheck, verdict: "violated", detail, violations, judged: 1 };
-    const failed = withChecks(run, [own, ...run.checks]);
+    const failed = withChecks([own, ...counted]);
     return { ...rest, text: described.text, cause, run: failed, ...(concern && { concern }) };
   };
   const ofRule = (concern: Concern): Failure => {
@@ -83,28 +92,35 @@ export function judgeTrial(
       concern,
     );
   };
-  const ofStore = (checked: RunResult): Failure | undefined => {
-    const check = checked.checks.find(({ verdict }) => verdict !== "holds" && verdict === checked.verdict);
+  const ofStore = (checks: readonly CheckResult[]): Failure | undefined => {
+    const check =
+      checks.find(({ verdict }) => verdict === "violated") ?? checks.find(({ verdict }) => verdict === "unknown");
     const text = `the check ${check?.name} is ${check?.verdict}: ${check?.violations[0]?.text ?? check?.detail}`;
-    return check && { ...rest, text, cause: undefined, run: checked };
+    return check && { ...rest, text, cause: undefined, run: withChecks(checks) };
   };
   const broken = findings.find(({ rule }) => enforced.includes(rule));
   const failure =
     "error" in outcome && stopped === undefined
       ? ofProgram(describe(outcome.error), outcome.error, findings[0] ?? suspicions.find(isTelling))
-      : (ofStore(run) ?? (broken && ofRule(broken)));
+      : (ofStore(counted) ?? (broken && ofRule(broken)));
   if (failure !== undefined) return { run: failure.run, failure, warnings: [] };
-  const warnings = [...findings.map(ofRule), ...[ofStore(whole) ?? []].flat()];
-  if (situation?.miss === undefined) return { run, failure, warnings };
+  const warnings = [...findings.map(ofRule), ...[ofStore(ofMembers) ?? []].flat()];
+  const idle = observation.hasCalled ? [] : [lackingResult(programCheck, "the program never called the store")];
+  if (situation?.miss === undefined) return { run: withChecks([...counted, ...idle]), failure, warnings };
   const missed = unknownResult(allSituations, 0, `${situation.situation} was not reached: ${situation.miss}`);
-  return { run: withChecks(run, [...run.checks, missed]), failure, warnings };
+  const run = withChecks([...counted, missed]);
+  const named = { ...missedSituation(situation.situation, situation.miss), isRequired: true } as const;
+  const renamed = run.untested?.map((entry) => (entry.name === allSituations ? named : entry)) ?? [];
+  return { run: { ...run, untested: renamed }, failure, warnings };
 }
 
-const withChecks = (run: RunResult, checks: readonly CheckResult[]): RunResult => ({
-  ...run,
-  checks,
-  verdict: worstVerdict(checks.map(({ verdict }) => verdict)),
-});
+/** What the world has left out. The entries about checks follow again from the checks that count. */
+const leftOutOf = ({ untested = [] }: RunResult, ignored: readonly string[]): Untested[] =>
+  untested
+    .filter(({ kind }) => kind !== "check")
+    .map(({ isRequired, ...entry }) =>
+      isRequired && !(entry.kind === "file" && ignored.includes(allFiles)) ? { ...entry, isRequired } : entry,
+    );
 
 /** A lease that only waits for its next renewal explains nothing. */
 const isTelling = ({ rule, expiry }: Concern): boolean => rule !== "leased-key-lost" || expiry !== undefined;

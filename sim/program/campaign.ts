@@ -5,11 +5,11 @@
 
 import { assert, type Request } from "../../core/index.ts";
 import { causeOf } from "../../scenarios/findings/causes.ts";
-import { faultTallyOf } from "../../scenarios/findings/fault-tally.ts";
-import { judge } from "../../scenarios/findings/judgement.ts";
+import { type Judgement, judge, type Problem, testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { Lessons } from "../../scenarios/program/aim/lessons.ts";
-import type { SituationResult } from "../../scenarios/program/aim/situation-maker.ts";
 import type { Transport } from "../../scenarios/program/calls/transport.ts";
+import { CalmComparison } from "../../scenarios/program/calm-comparison.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
 import {
@@ -17,20 +17,14 @@ import {
   aimedSeed,
   allSituations,
   calmRun,
-  linesOfSituations,
   wantedAims,
 } from "../../scenarios/program/program-checks.ts";
 import { type ProgramFailure, seedVariable } from "../../scenarios/program/program-failure.ts";
+import { demandsOf, noDemands, ProgramTally } from "../../scenarios/program/program-tally.ts";
 import { HostError } from "../../scenarios/program/run-errors.ts";
 import type { Purpose } from "../../scenarios/program/run-observer.ts";
 import { basicFaultKinds, programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
-import {
-  asksForFaults,
-  faultsOf,
-  planOf,
-  selectedFaultsOf,
-  selectionOf,
-} from "../../scenarios/program/seeds/seed-plans.ts";
+import { faultsOf, planOf, selectedFaultsOf, selectionOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import {
   type Failure,
   hasSameCause,
@@ -52,7 +46,7 @@ import { seedsMax } from "./seeds.ts";
 import { type Rerun, shrinkFailure } from "./shrink-failure.ts";
 import { runSimulated } from "./simulated-run.ts";
 
-/** A run in which the program returned and all checks hold. */
+/** A run in which the program returned and no check failed. It is unknown if the program never called the store. */
 export interface SimulatedRun<Result = unknown> extends RunResult {
   /** The value that the program returned. */
   readonly result: Result;
@@ -67,6 +61,11 @@ export interface SimulatedRun<Result = unknown> extends RunResult {
   /** With the option `reportAll`: the path of report.html. */
   readonly report?: string;
 }
+
+/** The runs in their order, and all that none of them has tested. */
+export type SimulatedRuns<Result = unknown> = readonly SimulatedRun<Result>[] & {
+  readonly untested: readonly Untested[];
+};
 
 /** The parts of `simulate` that are outside sim/. The entry point provides them. */
 export interface Environment {
@@ -85,6 +84,7 @@ export interface Environment {
     run: RunResult,
     place: { readonly selection: string; readonly out: string },
   ) => Promise<string>;
+  readonly linesOfUntested: (untested: readonly Untested[]) => Promise<readonly string[]>;
   /** Removes the logs of real members. */
   readonly discardLogs: (run: RunResult) => Promise<void>;
 }
@@ -106,51 +106,60 @@ export class Campaign<Result> {
   readonly #runs: SimulatedRun<Result>[] = [];
   /** The rules and checks that have given a warning. Each is printed once. */
   readonly #warned = new Set<string | undefined>();
-  #faultsMade = 0;
+  readonly #comparison = new CalmComparison();
+  readonly #tally: ProgramTally;
   #hasEndedDuringFaults = false;
 
   constructor(options: CampaignOptions<Result>) {
     this.#options = options;
     this.#settings = options.settings;
+    this.#tally = new ProgramTally(options.settings.checks);
   }
 
   /** @throws SimulationFailure, or MisuseError also if the verdict is unknown */
-  async run(): Promise<readonly SimulatedRun<Result>[]> {
-    const settings = this.#settings;
-    const { checks, aimed, isRepeat } = settings;
+  async run(): Promise<SimulatedRuns<Result>> {
+    const { checks, aimed, isRepeat } = this.#settings;
     const aims =
       aimed !== undefined || (checks.enforced.length > 0 && !isRepeat && !checks.ignored.includes(allSituations));
-    const situations = aims ? await this.#runSituations() : [];
+    if (aims) await this.#runSituations();
     await this.#runSeeds();
-    const faultsMade = this.#faultsMade;
-    const needsFaults = asksForFaults(settings) && aimed === undefined;
-    // A program that outlasts the faults has met all that can hit it. Released versions accept it, so it only gets a warning.
-    const isTooShort = needsFaults && this.#hasEndedDuringFaults;
-    if (needsFaults && !isTooShort && faultsMade === 0)
-      process.stderr.write("simulate: warning: no seed made a fault, because none found a client or process to hit\n");
-    const { verdict, problems } = judge({ runs: this.#runs, ...(isTooShort ? { faultsMade } : undefined) });
-    if (verdict === "holds") return this.#runs;
-    const reason = problems[0]?.text ?? "a situation that applies was not reached; the option ignore leaves it out";
-    throw new MisuseError([`the verdict is unknown: ${reason}`, ...situations].join("\n"));
+    const runs = this.#runs;
+    const demands = demandsOf(this.#settings);
+    const judgement = judge({ runs, ...this.#tally.workOf(demands) });
+    const { verdict, untested } = judgement;
+    if (verdict !== "holds") {
+      const [first] = untested.filter(({ isRequired }) => isRequired);
+      const reason = `the verdict is unknown: ${judgement.problems[0]?.text ?? first?.reason}`;
+      if (this.#isAccepted(judgement)) process.stderr.write(`simulate: warning: ${reason}\n`);
+      else throw new MisuseError([reason, ...(await this.#options.environment.linesOfUntested(untested))].join("\n"));
+    }
+    // Not enumerable, so that the result still equals a plain list of its runs.
+    return Object.defineProperty(Object.assign(runs, { untested }), "untested", { enumerable: false });
   }
 
-  /** Returns one line for each situation. */
-  async #runSituations(): Promise<readonly string[]> {
+  /**
+   * Released versions accept two programs that test too little, so these only get a warning: one that uses virtual time
+   * without the store, and one that outlasts the faults and so has met all that can hit it.
+   */
+  #isAccepted({ failed, problems }: Judgement): boolean {
+    const isHarmless = ({ name }: Problem): boolean => name === "faults" && !this.#hasEndedDuringFaults;
+    return failed.every(testedTooLittle) && problems.every(isHarmless);
+  }
+
+  async #runSituations(): Promise<void> {
     const { checks, aimed, kinds } = this.#settings;
     const purpose = { type: "calm", kinds: kinds.length > 0 ? kinds : programFaultKinds } as const;
     const calm = await this.#runOrThrow(aimedSeed, [], purpose);
     const { lessons } = calm.observation;
     assert(lessons !== undefined, "a calm run that has passed has learned");
+    this.#tally.lessons = lessons;
     await this.#keep(calm, { situation: calmRun, leftOut: lessons.leftOut });
     const reason = lessons.leftOut.find(({ situation }) => situation === aimed)?.reason;
     if (reason !== undefined) throw new MisuseError(`the situation ${aimed} does not apply: ${reason}`);
-    const results: SituationResult[] = [];
     for (const aim of wantedAims(lessons, checks, aimed)) {
       const done = await this.#runOrThrow(aimedSeed, [], { type: "situation", ...aim });
-      results.push(...[done.observation.situation ?? []].flat());
       await this.#keep(done, { situation: aim.situation });
     }
-    return linesOfSituations(lessons, results, checks);
   }
 
   async #runSeeds(): Promise<void> {
@@ -181,7 +190,7 @@ export class Campaign<Result> {
     }
     const report = reportAll ? { report: await environment.writeReport(run, { selection, out }) } : undefined;
     await environment.discardLogs(run);
-    this.#faultsMade += faultTallyOf(run.history).made;
+    this.#tally.add(done.observation, { counts: true, run });
     this.#hasEndedDuringFaults ||= done.endedMs < this.#settings.faultsForMs;
     const history = this.#runs.length < histories ? run.history : [];
     const warnings = done.warnings.map(({ text }) => text);
@@ -197,7 +206,10 @@ export class Campaign<Result> {
     const explained =
       aimed === undefined ? await this.#shrunk(failure) : { ...unshrunk(failure, aimed, aimed), cause: failure.cause };
     const { environment } = this.#options;
-    const { message, report } = await environment.explain(explained, this.#settings.out);
+    this.#tally.add(done.observation, { counts: true, run: failure.run });
+    const { untested } = judge({ runs: [...this.#runs, explained.run], ...this.#tally.workOf(noDemands) });
+    const listed = { ...explained, run: { ...explained.run, untested } };
+    const { message, report } = await environment.explain(listed, this.#settings.out);
     await environment.discardLogs(explained.run);
     throw new SimulationFailure(message, {
       seed: explained.run.seed,
@@ -212,22 +224,49 @@ export class Campaign<Result> {
     faults: readonly ProgramFault[],
     purpose: Purpose = { type: "seed" },
   ): Promise<Finished<Result>> {
-    const { environment, code, real } = this.#options;
-    const { limitMs, signal, checks, observing } = this.#settings;
-    const { withServices, release } = environment;
-    signal?.throwIfAborted();
+    const { checks, observing } = this.#settings;
     const awaitsRecovery = purpose.type === "situation" || checks.enforced.length > 0;
-    const plan = planOf(this.#settings, seed, faults);
-    const trial = { ...code, plan, faults, purpose, observing, awaitsRecovery, limitMs, signal, withServices };
-    const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
-    signal?.throwIfAborted();
-    if ("error" in done.outcome && done.outcome.error instanceof UnbuiltPackage) {
-      await compilePackage(done.outcome.error.path, signal);
-      return this.#runTrial(seed, faults, purpose);
+    const asked = { faults, purpose, observing, awaitsRecovery };
+    const first = await this.#runProgram(seed, asked);
+    const runs = [first.run];
+    const steps = this.#comparison.confirmed(first);
+    let step = steps.next();
+    while (!step.done) {
+      const { purpose: comparing, calm } = step.value;
+      const withoutFaults = comparing && { purpose: comparing, faults: [] };
+      const further = await this.#runProgram(seed, { ...asked, observing: { ...observing, calm }, ...withoutFaults });
+      runs.push(further.run);
+      step = steps.next(further);
     }
-    if ("error" in done.outcome && done.outcome.error instanceof HostError) throw done.outcome.error;
+    const done = step.value;
+    for (const other of runs) if (other !== done.run) await this.#options.environment.discardLogs(other);
     const run = { ...done.run, plan: planOf(this.#settings, seed, done.faults) };
     return { ...done, ...judgeTrial({ ...done, run }, checks, describeThrown) };
+  }
+
+  async #runProgram(
+    seed: number,
+    asked: Pick<Trial<Result>, "faults" | "purpose" | "observing" | "awaitsRecovery">,
+  ): Promise<TrialResult<Result>> {
+    const { environment, code, real } = this.#options;
+    const { limitMs, signal } = this.#settings;
+    const { withServices, release } = environment;
+    signal?.throwIfAborted();
+    const trial = {
+      ...code,
+      ...asked,
+      plan: planOf(this.#settings, seed, asked.faults),
+      limitMs,
+      signal,
+      withServices,
+    };
+    const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real));
+    signal?.throwIfAborted();
+    const error = "error" in done.outcome ? done.outcome.error : undefined;
+    if (error instanceof HostError) throw error;
+    if (!(error instanceof UnbuiltPackage)) return done;
+    await compilePackage(error.path, signal);
+    return this.#runProgram(seed, asked);
   }
 
   readonly #rerun: Rerun = async (seed, faults = selectedFaultsOf(this.#settings, seed)) =>

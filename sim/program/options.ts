@@ -64,7 +64,7 @@ export interface SimulateOptions<Fixture = unknown> {
    * precede the seeds, and `heal()` waits for the program's recovery. Default: their findings are warnings.
    */
   readonly checks?: "all" | readonly ProgramRule[];
-  /** Names of rules, situations and checks of the store that do not count. "situations" stands for all of these. */
+  /** Names of rules, situations and checks of the store that do not count. Also "situations" for all, and "files". */
   readonly ignore?: readonly string[];
   /** The time in which a program must keep the rules again after the healing. Default: 30,000, or a longer TTL. */
   readonly recoverMs?: number;
@@ -171,7 +171,7 @@ export function settingsOf(options: SimulateOptions): Settings {
     shrink,
     out,
     reportAll,
-    checks: { enforced: checks === "all" ? programRuleNames : checks, ignored },
+    checks: { enforced: checks === "all" ? programRuleNames : checks, areNamed: checks !== "all", ignored },
     // A lease must be able to expire twice within the time limit, and the program must recover.
     observing: { ignored, recoverMs, ttlMsMax: Math.floor(limitMs / 4), outageMs },
     budgetMs: budgetMs ?? Number.POSITIVE_INFINITY,

@@ -99,6 +99,8 @@ export class ProgramRun<Result> {
       later,
       networks: this.#clients.networks,
       spared: this.#clients.spared,
+      // The program may go on with the clients of its set-up.
+      helpers: new Set(),
       processes: this.#processes.all,
       compact: () => this.#operator.compact(),
       refuse: (problem) => this.fail(new PlanError(problem)),
@@ -157,7 +159,7 @@ export class ProgramRun<Result> {
 
   /** Without users and set-up, nothing is awaited before the program starts. */
   async #run(): Promise<void> {
-    const { prepare, userRequests, faults } = this.#trial;
+    const { prepare, userRequests, faults, purpose } = this.#trial;
     if (userRequests.length > 0) {
       const problem = await new Promise<string | undefined>((done) => this.#operator.sendAll(userRequests, done));
       if (problem !== undefined) throw new Error(`options.users: ${problem}`);
@@ -168,6 +170,7 @@ export class ProgramRun<Result> {
     this.#clients.endSetup();
     this.#faults.arm(faults);
     this.#observer.start();
+    if (purpose.type === "comparison") later(purpose.forMs, () => this.fail(new Error("the comparison is over")));
     const running = program();
     if (!this.isOver) this.#faults.start();
     const result = await running;
@@ -177,6 +180,8 @@ export class ProgramRun<Result> {
 
   #heal(mayRepair: boolean, done: () => void): void {
     const observer = this.#observer;
+    // The run with faults was still waiting here when its finding was due.
+    if (this.#trial.purpose.type === "comparison" && this.#trial.awaitsRecovery) return;
     observer.untilSituationIsOver(() => {
       if (mayRepair && !this.isOver) {
         observer.stop();

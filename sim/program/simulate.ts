@@ -4,7 +4,7 @@
 
 import { messageOf } from "../../core/text.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import { Campaign, type Environment, type SimulatedRun } from "./campaign.ts";
+import { Campaign, type Environment, type SimulatedRuns } from "./campaign.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { compileEtcd } from "./go/packages.ts";
 import { onBuilds, type SimulateOptions, settingsOf } from "./options.ts";
@@ -22,7 +22,7 @@ export async function simulateIn<Result, Fixture>(
   environment: Environment,
   options: SimulateOptions<Fixture>,
   program: Program<Result, Fixture>,
-): Promise<readonly SimulatedRun<Result>[]> {
+): Promise<SimulatedRuns<Result>> {
   if (typeof program !== "function") {
     throw new MisuseError("the program is missing; write simulate({ seeds: 100 }, async ({ connect }) => { … })");
   }

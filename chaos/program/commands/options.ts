@@ -124,7 +124,7 @@ export function runCommand(): Command {
     .option("--checks <RULES>", "all, or a list of the rules below: fail for them, and require the situations", rulesOf)
     .option(
       "--ignore <NAMES>",
-      "a list of rules, situations (or: situations) and checks of the store that do not count",
+      "a list of rules, situations (or: situations) and checks of the store that do not count; files: a Go package may lack files of Linux",
       ignoredOf,
     )
     .addOption(flag("--seeds", `the first failure ends them (default: ${seedsDefault})`))
@@ -185,7 +185,7 @@ export function runCommand(): Command {
     )
     .addOption(flag("--out").default(defaultOut))
     .option("--report-all", "write a report of each run, also if it passes")
-    .addOption(flag("--json", "one object for each run that counts"))
+    .addOption(flag("--json", "one object for each run that counts; the last has the field command"))
     .addHelpText("after", help);
 }
 

@@ -1,15 +1,24 @@
 /*
  * Prints the runs of `faultline run`, writes their reports, and gives the exit code. Standard output has the runs that
- * count. With --json it has nothing else.
+ * count. With --json it has nothing else, so the last of them carries the result of the whole command.
  */
 
 import { dirname } from "node:path";
 import { exitCodes } from "../../../reports/exit-code.ts";
-import { exitCodeOfJudgement, headlineOf, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
-import { explain, type TestName, writeReport } from "../../../reports/files/program-failure.ts";
+import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
+import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
+import {
+  exitCodeOfJudgement,
+  headlineOf,
+  jsonOfRun,
+  linesOfJudgement,
+  linesOfProblems,
+} from "../../../reports/explain/verdict.ts";
+import { writeCampaign } from "../../../reports/files/campaign.ts";
+import { explain, namedRun, reportPathOf, type TestName, writeReport } from "../../../reports/files/program-failure.ts";
+import { summaryOf } from "../../../reports/files/run-directory.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
-import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
-import { type JudgedRun, judge } from "../../../scenarios/findings/judgement.ts";
+import type { Work } from "../../../scenarios/findings/judgement.ts";
 import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
 import { type AimedRunName, originOf } from "../../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../../scenarios/program/program-failure.ts";
@@ -18,15 +27,22 @@ import type { FinishedRun } from "../campaign.ts";
 import { discardLogs } from "../real-world.ts";
 import type { RunFlags } from "./options.ts";
 
+export interface Ending extends Pick<Work, "faultsMade" | "untested" | "wasInterrupted"> {
+  readonly failure?: ProgramFailure | undefined;
+  /** The names of the situations. */
+  readonly reached: readonly string[];
+}
+
 const note = (text: string): void => void process.stderr.write(`${text}\n`);
 
 export class RunPrinter {
   readonly #flags: RunFlags;
   readonly #test: TestName;
-  readonly #judged: JudgedRun[] = [];
+  readonly #counted: ListedRun[] = [];
   /** The causes of the warnings so far. Each is explained once. */
   readonly #warned = new Set<string | undefined>();
-  #faultsMade = 0;
+  /** The JSON of the newest run, which may be the last. */
+  #pending: object | undefined;
   #hasNamedTarget = false;
 
   constructor(flags: RunFlags, test: TestName) {
@@ -34,7 +50,7 @@ export class RunPrinter {
     this.#test = test;
   }
 
-  readonly printRun = ({ run, aimed, selection, counts, faults, metFaults, warnings }: FinishedRun): void => {
+  readonly printRun = ({ run, aimed, selection, counts, faults, warnings }: FinishedRun): void => {
     const { out, reportAll, json } = this.#flags;
     if (!this.#hasNamedTarget) note(`tested   ${testedText(testedOf(run))}`);
     this.#hasNamedTarget = true;
@@ -42,8 +58,7 @@ export class RunPrinter {
     const texts = warnings.map(({ text }) => text);
     const word = warnings.length > 0 && !counts ? "warning" : run.verdict;
     if (counts || !json) this.#print(run, { aimed, word, faults, report, warnings: texts });
-    if (counts) this.#count(run);
-    if (counts && metFaults) this.#faultsMade += faultTallyOf(run.history).made;
+    if (counts) this.#count(run, selection, report);
     if (report !== undefined && !json) this.#say(`  report ${report}`);
     for (const warning of warnings) {
       const cause = causeOf(warning.run);
@@ -56,49 +71,65 @@ export class RunPrinter {
   readonly printNote = (text: string): void => note(`note     ${text}`);
 
   /** @returns the exit code */
-  printEnd(failure: ProgramFailure | undefined, situations: readonly string[], asksForFaults: boolean): number {
-    const explained = failure && explain(failure, this.#flags.out, this.#test);
-    if (failure !== undefined) {
-      discardLogs(failure.run);
-      this.#count(failure.run);
-      this.#print(failure.run, {
-        aimed: failure.aimed,
-        word: failure.run.verdict,
-        faults: failure.made.length,
-        report: explained?.report,
-        warnings: [],
-      });
-    }
-    const faultsMade = this.#faultsMade;
-    const judgement = judge({ runs: this.#judged, ...(asksForFaults && !failure ? { faultsMade } : undefined) });
+  printEnd({ failure, reached, ...work }: Ending): number {
+    const { json, reportAll, out } = this.#flags;
+    if (failure !== undefined) this.#count(failure.run, failure.selection, undefined);
+    const campaign = judgeCampaign({ ...work, runs: this.#counted });
+    const { judgement } = campaign;
+    const message = failure && this.#printFailure(failure, campaign);
     // The repeat of a warning has no run that counts.
-    const isJudged = this.#judged.length > 0;
-    for (const line of [...situations, ...(isJudged ? linesOfProblems(judgement) : [])]) this.#say(line);
-    if (explained !== undefined) {
-      const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
-      note(`\n${explained.message}${failure?.run.world === "real" ? caveat : ""}`);
-    } else if (judgement.failed.length > 0) {
+    const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
+    if (reached.length > 0) this.#say(`reached  ${reached.join(", ")}`);
+    if (isJudged) for (const line of json ? linesOfProblems(judgement) : linesOfJudgement(judgement)) this.#say(line);
+    if (message !== undefined) note(`\n${message}`);
+    else if (judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired)) {
       this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
     }
-    if (this.#warned.size > 0) {
-      const remedy =
-        this.#flags.checks === undefined ? "; with --checks all, findings about the program fail the command" : "";
-      this.#say(
-        `warning  ${this.#warned.size} ${this.#warned.size === 1 ? "finding does" : "findings do"} not count${remedy}`,
-      );
-    }
+    this.#printWarnings();
+    // The report of a failure has the whole list already.
+    const needsPage = failure === undefined && this.#counted.length > 0 && (reportAll || judgement.verdict !== "holds");
+    const page = needsPage ? writeCampaign(reportPathOf(out, this.#test, "all"), campaign) : undefined;
+    if (page !== undefined && !json) this.#say(`overview ${page}`);
+    const { verdict, untested } = judgement;
+    if (json && isJudged)
+      this.#pending = { ...(this.#pending ?? { verdict }), command: { verdict, untested, page: page ?? null } };
     return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
   }
 
-  #count({ seed, world, checks, verdict }: RunResult): void {
-    this.#judged.push({ scenario: this.#test.name, seed, world, checks, verdict });
+  /** Call this last, also after an error. */
+  flush(): void {
+    if (this.#pending !== undefined) process.stdout.write(`${JSON.stringify(this.#pending)}\n`);
+    this.#pending = undefined;
+  }
+
+  /** Returns its explanation. */
+  #printFailure(failure: ProgramFailure, { judgement: { untested } }: JudgedCampaign): string {
+    const { run, aimed, made } = failure;
+    const { message, report } = explain({ ...failure, run: { ...run, untested } }, this.#flags.out, this.#test);
+    discardLogs(run);
+    this.#print(run, { aimed, word: run.verdict, faults: made.length, report, warnings: [] });
+    const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
+    return `${message}${run.world === "real" ? caveat : ""}`;
+  }
+
+  #printWarnings(): void {
+    const { size } = this.#warned;
+    const remedy =
+      this.#flags.checks === undefined ? "; with --checks all, findings about the program fail the command" : "";
+    if (size > 0) this.#say(`warning  ${size} ${size === 1 ? "finding does" : "findings do"} not count${remedy}`);
+  }
+
+  #count(run: RunResult, selection: string, report: string | undefined): void {
+    const summary = summaryOf(namedRun(run, selection, this.#test));
+    this.#counted.push({ summary, directory: report && dirname(report) });
   }
 
   #print(run: RunResult, { aimed, word, faults, report, warnings }: Line): void {
     const named = { ...run, ...originOf(aimed), scenario: this.#test.name };
     if (this.#flags.json) {
       const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
-      process.stdout.write(`${JSON.stringify({ ...jsonOfRun(named, report && dirname(report)), ...more })}\n`);
+      this.flush();
+      this.#pending = { ...jsonOfRun(named, report && dirname(report)), ...more };
       return;
     }
     this.#say(`${headlineOf(named, word)}, ${faults} ${faults === 1 ? "fault" : "faults"}`);

@@ -7,7 +7,7 @@ import type { Random } from "../../../core/index.ts";
 import { messageOf, shellWord } from "../../../core/text.ts";
 import { ClientNetwork } from "../../../scenarios/program/calls/client-network.ts";
 import { recording } from "../../../scenarios/program/calls/recording.ts";
-import type { Status, Transport } from "../../../scenarios/program/calls/transport.ts";
+import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandOutput } from "../../../scenarios/program/command-output.ts";
 import { MisuseError, PlanError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
@@ -39,9 +39,8 @@ interface Launch {
   readonly instance: number;
   /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
   readonly onExit: (failure: string | undefined) => void;
-  /** Called before each of its calls, and at the end of the call. */
+  /** Called before each of its calls. */
   readonly onCall?: () => void;
-  readonly onCallEnd?: () => void;
 }
 
 /** A shell ends with these codes if it cannot find or execute a program. */
@@ -140,12 +139,13 @@ export class Commands {
     return this.spared.has(name) ? `the command of --${name.replace(/ \d+$/, "")}` : name;
   }
 
-  async #launch({ name, words, instance, onExit, onCall, onCallEnd }: Launch): Promise<Launched> {
+  async #launch({ name, words, instance, onExit, onCall }: Launch): Promise<Launched> {
     const { job, directory, cluster, launcher, moments, waits } = this.#options;
     const isHelper = this.spared.has(name);
     const network = new ClientNetwork({
       members: cluster.connect("program"),
       later: waits.later,
+      nowMs: cluster.nowMs,
       observerOf: (path) => moments.observerOf(name, path),
     });
     this.networks.set(name, network);
@@ -157,7 +157,7 @@ export class Commands {
       surroundings: { ...job, instance, directory, ports: this.#ports },
       transport: withServices((head, listener) => {
         onCall?.();
-        return reportingEnd(recorded, onCallEnd)(head, listener);
+        return recorded(head, listener);
       }),
       isSilent: (member) => network.isCutOff || cluster.isPaused(member),
       isServer: job.areServers && !isHelper,
@@ -173,21 +173,6 @@ export class Commands {
     return launched;
   }
 }
-
-const reportingEnd =
-  (transport: Transport, onEnd = (): void => {}): Transport =>
-  (head, listener) => {
-    const end = (status: Status): void => {
-      onEnd();
-      listener.end(status);
-    };
-    const call = transport(head, { message: listener.message, end });
-    const cancel = (reason: string): void => {
-      onEnd();
-      call.cancel(reason);
-    };
-    return { ...call, cancel };
-  };
 
 async function portsOf(
   { portNames, instances }: Job,

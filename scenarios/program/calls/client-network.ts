@@ -19,6 +19,7 @@ import {
 interface NetworkOptions {
   readonly members: Transport;
   readonly later: Later;
+  readonly nowMs: () => number;
   readonly observerOf: (path: string) => CallObserver | undefined;
 }
 
@@ -36,6 +37,8 @@ interface Flow {
 const refusalMs = 5;
 
 export class ClientNetwork {
+  /** The last time at which a fault of this network met a call. */
+  lastDisturbedMs = Number.NEGATIVE_INFINITY;
   readonly #options: NetworkOptions;
   /** Calls that have not ended for the client. */
   readonly #flows = new Set<Flow>();
@@ -50,6 +53,7 @@ export class ClientNetwork {
   #delayMs = 0;
   #losesReply = false;
   #isObserving = false;
+  #lastEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: NetworkOptions) {
     this.#options = options;
@@ -64,10 +68,16 @@ export class ClientNetwork {
     return this.#state === "cutOff";
   }
 
+  /** The last time at which the client had an open call. */
+  get lastCallMs(): number {
+    return this.#flows.size > 0 ? this.#options.nowMs() : this.#lastEndMs;
+  }
+
   readonly open = (head: CallHead, listener: CallListener): OpenCall => {
     const observer = this.#options.observerOf(head.path);
     const flow: Flow = { head, listener, observer, call: undefined, isDropped: false };
     this.#flows.add(flow);
+    if (this.#state !== "connected") this.#noteDisturbance();
     if (this.#state === "disconnected" && head.member !== this.#exception)
       this.#options.later(refusalMs, () => this.#end(flow, refusedStatus));
     else this.#carry(() => this.#connect(flow));
@@ -77,7 +87,7 @@ export class ClientNetwork {
       cancel: (reason) => {
         flow.observer = undefined;
         // The cancellation follows a held request, so a call can take effect after its deadline.
-        if (this.#flows.delete(flow)) this.#carry(() => flow.call?.cancel(reason));
+        if (this.#remove(flow)) this.#carry(() => flow.call?.cancel(reason));
       },
     };
   };
@@ -85,12 +95,14 @@ export class ClientNetwork {
   /** Holds all messages, as TCP does while packets are lost. */
   cutOff(): void {
     this.#state = "cutOff";
+    this.#noteDisturbance();
   }
 
   /** @param except the position of a member that stays reachable; -1: none */
   disconnect(except = -1): void {
     this.#exception = except;
     this.#state = "disconnected";
+    this.#noteDisturbance();
     // A break at a message must also lose the messages behind it.
     if (!this.#isObserving) this.#release();
     for (const flow of [...this.#flows]) if (flow.head.member !== except) this.#drop(flow);
@@ -146,6 +158,7 @@ export class ClientNetwork {
       if (!this.#flows.has(flow)) return;
       if (this.#losesReply && isUnary) {
         this.#losesReply = false;
+        this.#noteDisturbance();
         for (const other of [...this.#flows]) if (other.head.member === flow.head.member) this.#drop(other);
         return;
       }
@@ -183,6 +196,7 @@ export class ClientNetwork {
   #carry(deliver: () => void): void {
     if (this.#delayMs === 0 && this.#delayed.length === 0) this.#arrive(deliver);
     else {
+      this.#noteDisturbance();
       this.#delayed.push(deliver);
       // Each timer takes the oldest message, so a change of the delay keeps their order.
       this.#options.later(this.#delayMs, () => this.#arrive(this.#delayed.shift() ?? deliver));
@@ -206,6 +220,16 @@ export class ClientNetwork {
   }
 
   #end(flow: Flow, status: Status): void {
-    if (this.#flows.delete(flow)) flow.listener.end(status);
+    if (this.#remove(flow)) flow.listener.end(status);
+  }
+
+  /** Returns false if the call has ended before. */
+  #remove(flow: Flow): boolean {
+    if (this.#flows.has(flow)) this.#lastEndMs = this.#options.nowMs();
+    return this.#flows.delete(flow);
+  }
+
+  #noteDisturbance(): void {
+    if (this.#flows.size > 0) this.lastDisturbedMs = this.#options.nowMs();
   }
 }

@@ -10,6 +10,7 @@ import type {
   RoleEvent,
   WatchOpenEvent,
 } from "../../history/history.ts";
+import { Disturbances } from "./disturbances.ts";
 import { accessesOf, directoryOf } from "./key-ranges.ts";
 import { Leases } from "./leases.ts";
 import type { Call, Change, Instance, Watch } from "./records.ts";
@@ -22,6 +23,9 @@ export type Use = "leased keys" | "watches";
 
 export class Activity {
   readonly leases = new Leases();
+  readonly disturbances = new Disturbances();
+  /** Also those that have ended. */
+  readonly everyInstance: Instance[] = [];
   readonly calls = new Map<number, Call>();
   readonly changes: Change[] = [];
   readonly faults: FaultEvent[] = [];
@@ -64,9 +68,10 @@ export class Activity {
     else if (event.type === "watchReply" || event.type === "watchEnd") this.#onWatch(event);
     else if (event.type === "fault" && event.result === "done") this.#onFault(event);
     else if (event.type === "role" && event.role === "leader") this.#onLeader(event);
+    else if (event.type === "role" && event.role !== "follower") this.disturbances.noteMember(event.member, event.atMs);
     else if (event.type === "program" && (event.kind === "killed" || event.kind === "exited")) {
       const instance = this.#instances.get(event.caller);
-      if (instance !== undefined) instance.hasEnded = true;
+      if (instance !== undefined) instance.endedMs = event.atMs;
       this.#instances.delete(event.caller);
     }
   }
@@ -75,7 +80,8 @@ export class Activity {
     const name = client === undefined ? undefined : this.#instanceOf(client);
     if (client === undefined || name === undefined) return undefined;
     const last = { client, member };
-    const instance = this.#instances.get(name) ?? { name, calls: [], watches: [], last, hasEnded: false };
+    const instance: Instance = this.#instances.get(name) ?? { name, calls: [], watches: [], last };
+    if (!this.#instances.has(name)) this.everyInstance.push(instance);
     this.#instances.set(name, instance);
     instance.last = last;
     this.#noteHabit("calls", instance, atMs);
@@ -151,6 +157,7 @@ export class Activity {
   }
 
   #onFault(event: FaultEvent): void {
+    this.disturbances.noteFault(event, this.#instanceOf(event.detail) ?? event.detail);
     if (event.fault === "healAll") this.healedMs = event.atMs;
     else {
       this.faults.push(event);

@@ -36,6 +36,14 @@ export type ProgramRule = keyof typeof programRules;
 export const isProgramRule = (name: string): name is ProgramRule => Object.hasOwn(programRules, name);
 export const programRuleNames = Object.keys(programRules).filter(isProgramRule);
 
+export interface Subject {
+  /** "lock": the leased key of a lock. "restart": a watch that is opened again. "refusal": a request and its error. */
+  readonly kind: "key" | "lock" | "watch" | "restart" | "refusal";
+  readonly key: string;
+  /** The instance has lacked it since then. */
+  readonly sinceMs: number;
+}
+
 /** A rule that an instance does not keep at the moment. It becomes a finding if it lasts until `dueMs`. */
 export interface Concern {
   readonly rule: ProgramRule;
@@ -46,6 +54,8 @@ export interface Concern {
   /** The ids of the calls and watches that show it. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];
+  /** What a run without faults must also end, or be refused, to show that the program means to. */
+  readonly subject?: Subject;
   /** The expiry of the lease that it is about. */
   readonly expiry?: { readonly atMs: number; readonly text: string };
 }

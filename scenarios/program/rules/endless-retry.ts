@@ -54,10 +54,24 @@ export function endlessRetries({ activity, instances, nowMs, recoverMs = recover
           dueMs: isEndless ? nowMs : Number.POSITIVE_INFINITY,
           calls: [...first.calls, ...last.calls],
           watches: [...first.watches, ...last.watches],
+          subject: { kind: "refusal", key: refusalKindOf(last), sinceMs: first.atMs },
         },
       ];
     });
   });
+}
+
+/** Revisions and the ids of leases differ between two runs. */
+const refusalKindOf = ({ request, refusal }: Attempt): string => `${request} ${refusal}`.replace(/\d+/g, "");
+
+/** The kinds of requests that the instance has repeated in spite of their refusal. */
+export function repeatedRefusalsOf(instance: Instance): string[] {
+  const counts = new Map<string, number>();
+  for (const attempt of attemptsOf(instance)) {
+    const kind = refusalKindOf(attempt);
+    if (attempt.refusal !== undefined) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+  }
+  return [...counts].flatMap(([kind, count]) => (count >= refusalsMin ? kind : []));
 }
 
 function* attemptsOf({ calls, watches }: Instance): Generator<Attempt> {

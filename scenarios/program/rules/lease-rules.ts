@@ -2,7 +2,7 @@
  * The rules `leased-key-lost` and `expired-lease-renewed`.
  */
 import { quoteBytes } from "../../history/operation-text.ts";
-import { type Concern, type Evidence, recoveryMs, secondsText } from "./concern.ts";
+import { type Concern, type Evidence, recoveryMs, type Subject, secondsText } from "./concern.ts";
 import { accessesOf, directoryOf } from "./key-ranges.ts";
 import type { Lease, LeasedKey, Leases } from "./leases.ts";
 import type { Call } from "./records.ts";
@@ -12,19 +12,19 @@ const staleRenewalsMin = 3;
 const staleRenewalsMs = 5_000;
 
 /**
- * A key counts if its instance kept the lease alive until a fault, and has not renewed it since the healing. A key that
+ * A key counts if its instance kept the lease alive until a fault stopped that, and has not renewed it since the healing. A key that
  * another instance has taken over does not count: its former holder may watch it and wait. Nor does a key that the
  * instance wrote as the holder of a lock that it has lost.
  */
 export function lostKeys({ activity, instances, nowMs, recoverMs }: Evidence): Concern[] {
-  const { leases, healedMs, faults } = activity;
+  const { leases, healedMs, faults, disturbances } = activity;
   const [firstFault] = faults;
   if (healedMs === undefined || firstFault === undefined) return [];
   return [...leases.keys.values()].flatMap((held): Concern[] => {
     const { key, lease, instance, write } = held;
     const metFault = lease.renewedMs <= healedMs && lease.renewedMs + lease.ttlMs > firstFault.atMs;
     if (!lease.isKept || !metFault || !instances.includes(instance) || hasTriedAgain(held, leases)) return [];
-    if (leases.hasLostAny(held.locks, instance, nowMs)) return [];
+    if (leases.hasLostAny(held.locks, instance, nowMs) || !disturbances.hasStoppedRenewal(lease, instance)) return [];
     const sinceMs = Math.max(healedMs, leases.expiryMsOf(lease));
     const state =
       nowMs < sinceMs
@@ -39,11 +39,18 @@ export function lostKeys({ activity, instances, nowMs, recoverMs }: Evidence): C
         dueMs: sinceMs + (recoverMs ?? Math.max(recoveryMs, lease.ttlMs)),
         calls: idsOf([write.call, instance.calls.findLast(({ event }) => event.operation.op === "leaseKeepAlive")]),
         watches: waiting.slice(-1).map(({ open }) => open.watch),
+        subject: subjectOf(held, sinceMs),
         ...(nowMs < sinceMs ? undefined : { expiry: expiryOf(lease, leases) }),
       },
     ];
   });
 }
+
+const subjectOf = ({ key, lock }: LeasedKey, sinceMs: number): Subject => ({
+  kind: lock === undefined ? "key" : "lock",
+  key,
+  sinceMs,
+});
 
 /** An attempt counts even if its comparison fails, because another instance may hold the lock. */
 function hasTriedAgain({ key, lease, instance }: LeasedKey, leases: Leases): boolean {
@@ -59,13 +66,14 @@ function hasTriedAgain({ key, lease, instance }: LeasedKey, leases: Leases): boo
   );
 }
 
-export function staleRenewals({ activity: { leases }, instances, nowMs }: Evidence): Concern[] {
+export function staleRenewals({ activity: { leases, disturbances }, instances, nowMs }: Evidence): Concern[] {
   return [...leases.all.values()].flatMap((lease): Concern[] => {
     const [told, ...later] = lease.staleRenewals;
     const last = later.at(-1);
     const instance = told?.instance;
     if (told === undefined || last === undefined || instance === undefined || !instances.includes(instance)) return [];
     if (nowMs - last.event.atMs > Math.max(lease.ttlMs, staleRenewalsMs)) return [];
+    if (!disturbances.hasStoppedRenewal(lease, instance)) return [];
     const lastsLong = last.event.atMs - (told.returned?.atMs ?? 0) >= staleRenewalsMs;
     const held = lease.keys.findLast(({ releasedBy }) => releasedBy === undefined);
     const successor = held?.replacedBy?.access.op === "put" ? held.replacedBy.call : undefined;
@@ -80,6 +88,7 @@ export function staleRenewals({ activity: { leases }, instances, nowMs }: Eviden
         dueMs: later.length >= staleRenewalsMin && lastsLong ? nowMs : Number.POSITIVE_INFINITY,
         calls: idsOf([held?.write.call, successor, told, last]),
         watches: [],
+        ...(held && { subject: subjectOf(held, told.event.atMs) }),
         expiry: expiryOf(lease, leases),
       },
     ];

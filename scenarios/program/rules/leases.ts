@@ -17,6 +17,8 @@ export interface Lease {
   readonly grant: Call;
   /** The last time at which a member granted or renewed it. */
   renewedMs: number;
+  /** The member of its last grant or keep-alive. */
+  member: string;
   /** The last call or reply that may have renewed it. */
   touchedMs: number;
   /** The program has tried to keep it alive. Other leases are meant to expire. */
@@ -47,6 +49,8 @@ const expiryDelayMs = 3_000;
 
 export class Leases {
   readonly all = new Map<string, Lease>();
+  /** The leases whose ids were granted again. */
+  readonly replaced: Lease[] = [];
   /** The keys that were neither given up nor replaced, in the order of their writes. Their leases may have expired. */
   readonly keys = new Map<string, LeasedKey>();
   /** All keys that ever belonged to a lock. */
@@ -66,7 +70,7 @@ export class Leases {
   /** The keys that running instances hold now. */
   heldAt(nowMs: number): readonly LeasedKey[] {
     return [...this.keys.values()].filter(
-      ({ lease, instance }) => !instance.hasEnded && nowMs < this.expiryMsOf(lease),
+      ({ lease, instance }) => instance.endedMs === undefined && nowMs < this.expiryMsOf(lease),
     );
   }
 
@@ -101,6 +105,7 @@ export class Leases {
     if (lease === undefined) return;
     if (operation.op === "leaseKeepAlive") {
       lease.isKept = true;
+      lease.member = call.event.member;
       lease.touchedMs = atMs;
       if (lease.staleRenewals.length > 0) lease.staleRenewals.push(call);
     } else if (operation.op === "leaseGrant") {
@@ -153,8 +158,10 @@ export class Leases {
   }
 
   #granted(grant: Call, { lease: id, ttlSeconds }: { lease: string; ttlSeconds: number }, atMs: number): void {
+    const earlier = this.all.get(id);
+    if (earlier !== undefined) this.replaced.push(earlier);
     const times = { ttlMs: ttlSeconds * 1_000, renewedMs: atMs, touchedMs: atMs };
-    this.all.set(id, { id, grant, ...times, keys: [], isKept: false, staleRenewals: [] });
+    this.all.set(id, { id, grant, member: grant.event.member, ...times, keys: [], isKept: false, staleRenewals: [] });
   }
 
   #leaseOf(operation: Operation): Lease | undefined {

@@ -11,7 +11,7 @@ export interface Instance {
   readonly watches: Watch[];
   /** The client and the member of its last call or watch. */
   last: { readonly client: string; readonly member: string };
-  hasEnded: boolean;
+  endedMs?: number;
 }
 
 export interface Call {

@@ -1,6 +1,7 @@
 /*
  * The rule `unfenced-write`. Each write gets the lock's key that its instance had when it sent the call. The rule is
- * broken when a write with an older key overwrites one with a newer key, after the older key has expired.
+ * broken when a write with an older key overwrites one with a newer key, after the older key has expired. A
+ * fault must have reached the former holder between its taking of the lock and that write.
  *
  * The history does not say which keys a lock protects. A key counts as protected if instances write it only while they
  * have a key of that lock, and no two of them take turns while both are in its queue.
@@ -37,7 +38,10 @@ export function unfencedWrites(activity: Activity, logOf: () => readonly (LogEnt
       const pair = overwrittenSuccessor(writes, keys, expiries);
       if (pair === undefined) return [];
       const [successor, stale] = pair;
-      const { instance, lease, lock = "" } = stale.held;
+      const { instance, lease, lock = "", write } = stale.held;
+      const untilMs = stale.call.returned?.atMs ?? Number.POSITIVE_INFINITY;
+      if (!activity.disturbances.hasReached(instance, lease.member, { fromMs: write.call.event.atMs, untilMs }))
+        return [];
       return [
         {
           rule: "unfenced-write",
@@ -52,6 +56,10 @@ export function unfencedWrites(activity: Activity, logOf: () => readonly (LogEnt
     }),
   );
 }
+
+/** Whether an instance has written another key while it had the key of a lock. */
+export const hasGuardedWrite = ({ changes, leases }: Activity): boolean =>
+  changes.some(({ call }) => heldAt(call, leases.ofLocks) !== undefined);
 
 /** Avoids the cost of the log for most runs: a holder must have had a successor, and time for its lease to expire. */
 function mayHaveLost(held: LeasedKey, keys: readonly LeasedKey[], { faults }: Activity): boolean {

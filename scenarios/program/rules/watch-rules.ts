@@ -1,5 +1,5 @@
 /*
- * The rules `watch-lost` and `watch-skips-changes`. They judge only watches that the program did not close itself.
+ * The rules `watch-lost` and `watch-skips-changes`. They judge only watches that ended after a fault, and not by the program.
  */
 import { quoteBytes } from "../../history/operation-text.ts";
 import type { Activity } from "./activity.ts";
@@ -10,13 +10,13 @@ import type { Call, Change, Instance, Watch } from "./records.ts";
 /** A program that has read a range so often after the end of its watch polls it. */
 const pollsMin = 3;
 
-const interruptedWatches = ({ watches }: Instance): Watch[] =>
-  watches.filter(({ isEstablished, end }) => isEstablished && end !== undefined && end.how !== "closed");
+export const interruptedWatches = ({ disturbances }: Activity, instances: readonly Instance[]): Watch[] =>
+  instances.flatMap(({ watches }) => watches.filter((watch) => disturbances.hasInterrupted(watch)));
 
 export function lostWatches({ activity, instances, nowMs, recoverMs = recoveryMs }: Evidence): Concern[] {
   const { healedMs } = activity;
   if (healedMs === undefined) return [];
-  return instances.flatMap(interruptedWatches).flatMap((watch): Concern[] => {
+  return interruptedWatches(activity, instances).flatMap((watch): Concern[] => {
     const { open, instance, end } = watch;
     if (end === undefined || instance.watches.some((other) => replaces(other, watch))) return [];
     if (isTemporary(watch, activity) || readsOf(instance, open, end.atMs).length >= pollsMin) return [];
@@ -32,6 +32,7 @@ export function lostWatches({ activity, instances, nowMs, recoverMs = recoveryMs
         dueMs: sinceMs + recoverMs,
         calls: [],
         watches: [...new Set([open.watch, attempt.open.watch])],
+        subject: { kind: "watch", key: open.key, sinceMs },
       },
     ];
   });
@@ -76,7 +77,7 @@ function readsOf({ calls }: Instance, range: Keys, sinceMs: number): number[] {
 export function skippedChanges({ activity, instances, recoverMs = recoveryMs }: Evidence): Concern[] {
   const { healedMs, changes } = activity;
   if (healedMs === undefined) return [];
-  return instances.flatMap(interruptedWatches).flatMap((watch): Concern[] => {
+  return interruptedWatches(activity, instances).flatMap((watch): Concern[] => {
     const { open, instance, end, nextRevision } = watch;
     const isNext = (other: Watch): boolean =>
       other.isEstablished && other.open.atMs >= (end?.atMs ?? 0) && other !== watch && isSameRange(other.open, open);
@@ -96,6 +97,7 @@ export function skippedChanges({ activity, instances, recoverMs = recoveryMs }: 
         dueMs: Math.max(healedMs, next.open.atMs) + recoverMs,
         calls: [skipped.call.event.id],
         watches: [open.watch, next.open.watch],
+        subject: { kind: "restart", key: open.key, sinceMs: next.open.atMs },
       },
     ];
   });

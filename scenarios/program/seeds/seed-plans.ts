@@ -109,6 +109,3 @@ export function planOf(settings: PlanSettings, seed: number, faults: readonly Pr
     checks: hidesWrites(settings) ? ["replicas", "progress"] : storeCheckNames,
   };
 }
-
-/** Whether the verdict needs at least one fault in all seeds together. A user's own fault may wait in vain by design. */
-export const asksForFaults = ({ kinds, selected }: PlanSettings): boolean => kinds.length > 0 && selected?.length !== 0;

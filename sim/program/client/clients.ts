@@ -103,6 +103,7 @@ export class Clients {
       new ClientNetwork({
         members: outside(() => cluster.connect("program")),
         later,
+        nowMs: cluster.nowMs,
         observerOf: (path) => moments.observerOf(name, path),
       });
     this.networks.set(name, network);

@@ -4,7 +4,6 @@
 
 import { assert } from "../../../core/index.ts";
 import { callsByPath } from "../../../core/wire/calls.ts";
-import { worstVerdict } from "../../../scenarios/check/verdict.ts";
 import { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/program/calls/transport.ts";
@@ -71,7 +70,7 @@ export class EtcdMembers implements VirtualMembers {
         isOpen = false;
         call.cancel();
       };
-      return { send: call.send, halfClose: () => {}, cancel };
+      return { send: call.send, halfClose: () => isOpen && call.halfClose(), cancel };
     };
   };
 
@@ -114,10 +113,7 @@ export class EtcdMembers implements VirtualMembers {
         const obstacle = advance(world);
         world.obstacle ??= obstacle;
       }
-      const result = resultOfWorld(world, performance.now() - this.#startedMs);
-      // A short program can skip all faults of one seed, so the verdict of all seeds counts the faults.
-      const checks = result.checks.filter(({ name }) => name !== "faults");
-      return { ...result, checks, verdict: worstVerdict(checks.map(({ verdict }) => verdict)) };
+      return resultOfWorld(world, performance.now() - this.#startedMs);
     } finally {
       world.close();
     }

@@ -50,13 +50,14 @@ export class Stage {
     this.#guests?.timeline.moveTo(timeUs);
   }
 
-  /** Ends the Go programs, heals the cluster, and checks the history. */
+  /** Ends the Go programs, heals the cluster, and checks the history. `judgeTrial` gives the final verdict. */
   finish(): RunResult {
     const guests = this.#guests;
     guests?.close();
     const run = this.cluster.finish();
     if (guests === undefined) return run;
+    const untested = [...(run.untested ?? []), ...guests.untested];
     const { digest, events } = guests.timeline;
-    return { ...run, digest: hashOf(`${run.digest} ${digest}`), events: (run.events ?? 0) + events };
+    return { ...run, digest: hashOf(`${run.digest} ${digest}`), events: (run.events ?? 0) + events, untested };
   }
 }

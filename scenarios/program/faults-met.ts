@@ -1,0 +1,54 @@
+/*
+ * Which faults a program can have noticed. The others were made, but have tested nothing.
+ */
+import { countsAsFault } from "../findings/fault-tally.ts";
+import type { Untested } from "../findings/untested.ts";
+import type { FaultEvent, HistoryEvent } from "../history/history.ts";
+import type { MadeFault } from "./fault-driver.ts";
+import type { FaultTargets } from "./fault-targets.ts";
+
+export interface FaultsMet {
+  readonly count: number;
+  /** Skipped faults are in neither field. */
+  readonly unnoticed: readonly Untested[];
+}
+
+type Clients = Pick<FaultTargets, "networks" | "helpers">;
+
+/** Negative and infinite if the program has made no call. */
+export const lastCallMsOf = ({ networks, helpers }: Clients): number =>
+  Math.max(...[...networks].flatMap(([name, { lastCallMs }]) => (helpers.has(name) ? [] : lastCallMs)));
+
+/** @param made with the times of the networks */
+export function faultsMetBy(made: readonly MadeFault[], history: readonly HistoryEvent[], targets: Clients): FaultsMet {
+  const lastCallMs = lastCallMsOf(targets);
+  const events = new Map<string, FaultEvent[]>();
+  for (const event of history.toReversed()) {
+    if (event.type === "fault")
+      events
+        .set(event.fault, events.get(event.fault) ?? [])
+        .get(event.fault)
+        ?.push(event);
+  }
+  const unnoticed: Untested[] = [];
+  let count = 0;
+  for (const { fault, atMs } of made) {
+    const name = fault.fault;
+    // Faults of one name are recorded in the order in which they began.
+    const event = events.get(name)?.pop();
+    if (
+      event?.result !== "done" ||
+      !countsAsFault(name, false) ||
+      name === "restartProcess" ||
+      name === "resumeProcess"
+    )
+      continue;
+    const network = "client" in fault ? targets.networks.get(event.detail) : undefined;
+    if (atMs > (network?.lastCallMs ?? lastCallMs)) {
+      unnoticed.push({ kind: "fault", name, reason: "it began after the program's last call" });
+    } else if (network !== undefined && atMs > network.lastDisturbedMs) {
+      unnoticed.push({ kind: "fault", name, reason: "its client made no call meanwhile" });
+    } else count += 1;
+  }
+  return { count, unnoticed };
+}

@@ -1,0 +1,115 @@
+/*
+ * What all runs of one `faultline run` or `simulate` have tested together, as `judge` needs it.
+ */
+import type { Work } from "../findings/judgement.ts";
+import type { Untested } from "../findings/untested.ts";
+import type { RunResult } from "../run.ts";
+import type { Lessons } from "./aim/lessons.ts";
+import type { SituationResult } from "./aim/situation-maker.ts";
+import { type SituationName, situationNames } from "./aim/situations.ts";
+import { type AimedRunName, allSituations, calmRun, type ProgramChecks, storeCheckNames } from "./program-checks.ts";
+import { isProgramRule, type ProgramRule, programRuleNames } from "./rules/concern.ts";
+import { lackOf } from "./rules/judged-rules.ts";
+import type { Observation } from "./run-observer.ts";
+import type { PlanSettings } from "./seeds/seed-plans.ts";
+
+interface Demands {
+  readonly needsFaults: boolean;
+  readonly needsRules: boolean;
+}
+
+/** For a command that a failure or a signal has ended. */
+export const noDemands: Demands = { needsFaults: false, needsRules: false };
+
+/** A user's own fault may wait in vain by design, and the repeat of a run without faults can test no rule. */
+export function demandsOf({
+  kinds,
+  selected,
+  aimed,
+}: PlanSettings & { readonly aimed?: AimedRunName | undefined }): Demands {
+  const needsRules = selected?.length !== 0 && aimed !== calmRun;
+  return { needsFaults: needsRules && kinds.length > 0 && aimed === undefined, needsRules };
+}
+
+export class ProgramTally {
+  /** Undefined until a calm run has passed. */
+  lessons: Lessons | undefined;
+  readonly situations: SituationResult[] = [];
+  /** The faults that the program can have noticed, in the runs that count. */
+  faultsMet = 0;
+  readonly #checks: ProgramChecks;
+  readonly #listed = new Set<string>();
+  readonly #judged = new Set<ProgramRule>();
+
+  constructor(checks: ProgramChecks) {
+    this.#checks = checks;
+  }
+
+  /** @param counts false: the run can only warn */
+  add(
+    { judged, faultsMet, situation }: Observation,
+    { counts, run }: { readonly counts: boolean; readonly run: RunResult },
+  ): void {
+    for (const { kind, name } of (counts && run.untested) || []) if (kind === "situation") this.#listed.add(name);
+    for (const rule of judged) this.#judged.add(rule);
+    if (counts) this.faultsMet += faultsMet.count;
+    if (situation !== undefined) this.situations.push(situation);
+  }
+
+  get reached(): readonly SituationName[] {
+    return this.situations.flatMap(({ situation, miss }) => (miss === undefined ? situation : []));
+  }
+
+  workOf({ needsFaults, needsRules }: Demands): Pick<Work, "faultsMade" | "untested"> {
+    const untested = [...this.#ofRules(needsRules), ...this.#ofSituations(), ...this.#ofIgnoredChecks()];
+    return { untested, ...(needsFaults && { faultsMade: this.faultsMet }) };
+  }
+
+  #ofRules(needsRules: boolean): Untested[] {
+    const { enforced, areNamed, ignored } = this.#checks;
+    const wanted = programRuleNames.filter((rule) => !ignored.includes(rule));
+    const idle = wanted.filter((rule) => !this.#judged.has(rule));
+    const entries = idle.map(
+      (name): Untested => ({
+        kind: "check",
+        name,
+        reason: lackOf(name),
+        ...(needsRules && areNamed && enforced.includes(name) && { isRequired: true }),
+      }),
+    );
+    if (!needsRules || areNamed || enforced.length === 0 || idle.length < wanted.length) return entries;
+    const reason =
+      "no rule had anything to judge; the program must use the store during a fault, and reach the healing";
+    return [{ kind: "check", name: "any rule", reason, isRequired: true }, ...entries];
+  }
+
+  /** An unknown run lists its missed situation itself. */
+  #ofSituations(): Untested[] {
+    const { enforced, ignored } = this.#checks;
+    const { lessons } = this;
+    const entryOf = (name: string, reason: string): Untested => ({ kind: "situation", name, reason });
+    if (lessons === undefined) {
+      const unasked = enforced.length === 0 ? ", because no rule was asked for" : "";
+      return [entryOf("all", ignored.includes(allSituations) ? "ignored" : `not tried${unasked}`)];
+    }
+    return situationNames.flatMap((name) => {
+      const result = this.situations.find(({ situation }) => situation === name);
+      if (result !== undefined)
+        return result.miss === undefined || this.#listed.has(name) ? [] : missedSituation(name, result.miss);
+      const lack = lessons.leftOut.find(({ situation }) => situation === name)?.reason;
+      return entryOf(name, lack !== undefined ? `left out: ${lack}` : ignored.includes(name) ? "ignored" : "not tried");
+    });
+  }
+
+  #ofIgnoredChecks(): Untested[] {
+    return [...new Set(this.#checks.ignored)]
+      .filter((name) => isProgramRule(name) || storeCheckNames.includes(name))
+      .map((name) => ({ kind: "setting", name, reason: `the check ${name} is ignored` }));
+  }
+}
+
+export const missedSituation = (name: SituationName, miss: string): Untested => ({
+  kind: "situation",
+  name,
+  reason: `not reached: ${miss}`,
+});
