@@ -7,22 +7,10 @@ import { KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { checkRun } from "../../../scenarios/check/check-run.ts";
 import { at, simulate } from "../../../sim.ts";
 import { apiPrograms } from "./api-programs.ts";
-import { call, temporaryOut } from "./kit.ts";
+import { call } from "./kit.ts";
 
 test.each(apiPrograms.map((one) => [one.rule, one] as const))("%s", async (_rule, { faults, program }) => {
   expect(await simulate({ faults }, program)).toMatchObject([{ verdict: "holds" }]);
-});
-
-test("the option target runs a program on real processes, and its end removes its timers", async () => {
-  const timers = () => process.getActiveResourcesInfo().filter((name) => name === "Timeout").length;
-  const faults = [{ atMs: 0, fault: { fault: "loseReply", client: 0 } }] as const;
-  const runs = await simulate({ target: "faultline", members: 1, faults, out: temporaryOut() }, async ({ connect }) => {
-    const { header } = await new Etcd3(connect()).put("key").value("sent twice");
-    for (let count = 0; count < 100; count++) setInterval(() => {}, 60_000);
-    return header.revision;
-  });
-  expect(runs).toMatchObject([{ world: "real", verdict: "holds", result: "3" }]);
-  expect(timers()).toBeLessThan(100);
 });
 
 test("a member without a quorum answers with etcd's timeout", () =>

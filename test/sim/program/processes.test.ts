@@ -178,9 +178,10 @@ test("a plan kills and pauses processes by name, and heal repairs both", async (
 });
 
 test("generated faults leave a process alone that has done its work", async () => {
-  const runs = await simulate({ ...one, seeds: 5, faults: ["processCrashes"] }, async ({ spawn, sleep }) => {
+  const runs = await simulate({ ...one, seeds: 5, faults: ["processCrashes"] }, async ({ connect, spawn, sleep }) => {
     const all = [spawn("done", () => {}), spawn("busy", () => void setInterval(() => {}, 1_000))];
     await sleep(20_000);
+    await new Etcd3(connect()).get("key");
     return all.map(({ incarnation }) => incarnation);
   });
   expect(new Set(runs.map(({ result }) => result[0]))).toEqual(new Set([1]));

@@ -2,6 +2,7 @@
  * Seeds that users have kept from release 9586b32, in which "all" meant the five basic kinds.
  */
 import { createHash } from "node:crypto";
+import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { basicFaultKinds } from "../../../scenarios/program/seeds/program-faults.ts";
 import { faultsOf } from "../../../scenarios/program/seeds/seed-plans.ts";
@@ -32,7 +33,16 @@ test("a named seed still shows its bug, and its repeat command does too", async 
 });
 
 test("a named seed returns the same run as in a search, which runs each seed once", async () => {
-  const program = vi.fn(({ sleep }) => sleep(5_000));
+  const program = vi.fn(({ connect, sleep }) =>
+    Promise.all([
+      sleep(5_000),
+      void new Etcd3(connect())
+        .watch()
+        .key("key")
+        .create()
+        .catch(() => {}),
+    ]),
+  );
   const searched = await simulate({ seeds: 3, faults: "all" }, program);
   expect(program).toHaveBeenCalledTimes(3);
   const named = await simulate({ seeds: [1, 2, 3], faults: "all" }, program);

@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type Program, type ProgramFault, simulate } from "../../../sim.ts";
+import { repetitions } from "../../kit/repetitions.ts";
 import { failureOf, temporaryOut } from "./kit.ts";
 import {
   candidate,
@@ -23,31 +24,37 @@ import {
 const checked = { checks: "all", progress: false } as const;
 const twice = <Item>(item: Item): [Item, Item] => [item, item];
 
-test.each([
+const buggy: [string, string, Program][] = [
   ["leased-key-lost", "holder-cut-off", running(registration("stops"))],
-  ["leased-key-lost", "waiter-cut-off", running(...twice(candidate({ isRepaired: false })))],
-  ["leased-key-lost", "waiter-cut-off", running(...twice(withFixedLease({ writesAgain: false })))],
   ["expired-lease-renewed", "holder-cut-off", running(registration("renews"))],
   ["endless-retry", "holder-cut-off", running(registration("reuses"))],
   ["watch-lost", "members-down", running(follower("stops"))],
   ["watch-skips-changes", "(?:members-down|watcher-away)", running(follower("continuesFromNow"), writer)],
-  ["endless-retry", "watcher-away", running(follower("repeatsRevision"), writer)],
   ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false })))],
+  // `npm test` has one program for each rule.
+  ["leased-key-lost", "waiter-cut-off", running(...twice(candidate({ isRepaired: false })))],
+  ["leased-key-lost", "waiter-cut-off", running(...twice(withFixedLease({ writesAgain: false })))],
+  ["endless-retry", "watcher-away", running(follower("repeatsRevision"), writer)],
   ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false, everyMs: 10_000 })))],
   ["unfenced-write", "holder-cut-off", running(...twice(checksThenWrites))],
   ["leased-key-lost", "holder-cut-off", running(withTwoLeases)],
   ["expired-lease-renewed", "holder-cut-off", running(...twice(deafHolder))],
-])("%s is found in the situation %s, with evidence of the instance that it names", async (rule, situation, program) => {
-  const { message, faults } = await failureOf(checked, program);
-  const [, instance] = new RegExp(`^${rule}: (p\\d) .*\nusual repair: `).exec(message) ?? [];
-  expect(message).toMatch(new RegExp(`^ +[\\d.]+ s >(?:call|watch) +${instance}: `, "m"));
-  expect(message).toMatch(new RegExp(`FAULTLINE_SEED=${situation} `));
-  expect(faults.length).toBeLessThanOrEqual(3);
-});
+];
+
+test.each(buggy.slice(0, repetitions({ short: 6, full: buggy.length })))(
+  "%s is found in the situation %s, with evidence of the instance that it names",
+  async (rule, situation, program) => {
+    const { message, faults } = await failureOf(checked, program);
+    const [, instance] = new RegExp(`^${rule}: (p\\d) .*\nusual repair: `).exec(message) ?? [];
+    expect(message).toMatch(new RegExp(`^ +[\\d.]+ s >(?:call|watch) +${instance}: `, "m"));
+    expect(message).toMatch(new RegExp(`FAULTLINE_SEED=${situation} `));
+    expect(faults.length).toBeLessThanOrEqual(3);
+  },
+);
 
 const ofLeases = ["holder-cut-off", "members-down", "reply-lost", "holder-paused", "cut-off-with-member"];
 
-test.each([
+const correct: [string, Program, string[]][] = [
   ["a registration", running(registration("registers")), ofLeases],
   ["an election", running(...twice(candidate({ isRepaired: true }))), ["waiter-cut-off", ...ofLeases]],
   ["a fenced leader", running(...twice(leader({ isFenced: true }))), ofLeases],
@@ -56,18 +63,27 @@ test.each([
     running(follower("lists"), writer),
     ["members-down", "watcher-away", "reply-lost", "cut-off-with-member"],
   ],
-])("%s without a bug reaches its situations, and passes them and mixed faults", async (_name, program, reached) => {
-  const runs = await simulate({ ...checked, seeds: 2, faults: "all" }, program);
-  expect(runs.map(({ situation }) => situation)).toEqual(["calm", ...reached, undefined, undefined]);
-  expect((runs[0]?.leftOut?.length ?? 0) + reached.length).toBe(7);
-  expect(runs.flatMap(({ warnings }) => warnings)).toEqual([]);
-});
+];
+
+test.each(correct.slice(0, repetitions({ short: 1, full: correct.length })))(
+  "%s without a bug reaches its situations, and passes them and mixed faults",
+  async (_name, program, reached) => {
+    const runs = await simulate({ ...checked, seeds: 2, faults: "all" }, program);
+    expect(runs.map(({ situation }) => situation)).toEqual(["calm", ...reached, undefined, undefined]);
+    expect((runs[0]?.leftOut?.length ?? 0) + reached.length).toBe(7);
+    expect(runs.flatMap(({ warnings }) => warnings)).toEqual([]);
+  },
+);
 
 test("a lease that the program never renews may expire, and a watch that it closes is not missed", async () => {
   const program = running(async (etcd, _name, sleep) => {
     await etcd.lease(30, { autoKeepAlive: false }).put("event").value("").exec();
     await (await etcd.watch().prefix("once/").create()).cancel();
-    await sleep(600_000);
+    for (; ; await sleep(5_000))
+      await etcd
+        .get("event")
+        .string()
+        .catch(() => undefined);
   });
   const runs = await simulate({ ...checked, ignore: ["reply-lost"] }, program);
   expect(runs.map(({ situation }) => situation)).toContain("holder-cut-off");
@@ -150,7 +166,7 @@ test("a program that ends before its situation has no verdict, and the error lis
   const short: Program = (simulation) =>
     running(registration("registers"))({ ...simulation, heal: async () => {} }, undefined);
   await expect(simulate(checked, short)).rejects.toThrow(
-    /^the verdict is unknown.*\nnot reached +holder-cut-off: the program ended too early.*\nleft out +waiter-cut-off: no instance waits/s,
+    /^the verdict is unknown.*\nuntested situation holder-cut-off: not reached: the program ended too early.* waiter-cut-off: left out: no instance waits/s,
   );
 });
 

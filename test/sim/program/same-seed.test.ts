@@ -4,6 +4,7 @@
 import { Etcd3 } from "etcd3";
 import { expect, test } from "vitest";
 import { type Program, simulate } from "../../../sim.ts";
+import { repetitions } from "../../kit/repetitions.ts";
 
 /** Returns a log of everything that the program observed, with simulated times. */
 const program: Program = async ({ connect, sleep }) => {
@@ -47,12 +48,12 @@ const program: Program = async ({ connect, sleep }) => {
 };
 
 test("equal seeds give equal results and digests", async () => {
-  const options = { seeds: 3, members: 3, faults: "all" } as const;
+  const options = { seeds: repetitions({ short: 2, full: 3 }), members: 3, faults: "all" } as const;
   const first = await simulate(options, program);
   const second = await simulate(options, program);
   expect(first.map(({ result }) => result)).toEqual(second.map(({ result }) => result));
   expect(first.map(({ digest }) => digest)).toEqual(second.map(({ digest }) => digest));
-  expect(new Set(first.map(({ digest }) => digest)).size, "different seeds differ").toBe(3);
+  expect(new Set(first.map(({ digest }) => digest)).size, "different seeds differ").toBe(options.seeds);
 });
 
 test("the standard checks cover the calls of the program", async () => {

@@ -10,7 +10,7 @@ const key = (text: string): Buffer => Buffer.from(text);
 const deadline = () => ({ deadline: Date.now() + 5_000 });
 const nothing = (): undefined => undefined;
 
-type Service = (etcd: Etcd3, name: string, sleep: Simulation["sleep"]) => Promise<unknown>;
+export type Service = (etcd: Etcd3, name: string, sleep: Simulation["sleep"]) => Promise<unknown>;
 
 /** Runs each service as a process for 20 s, and heals. */
 export const running =

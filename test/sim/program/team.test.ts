@@ -24,8 +24,9 @@ test("the set-up runs before the first fault, and generated faults spare its cli
   };
   const faults = ["lostReplies", "criticalMoments", "slowClients"] as const;
   const runs = await simulate({ ...one, seeds: 4, faults, setup }, async ({ connect, sleep }, admin) => {
-    connect("app");
+    const app = new Etcd3(connect("app"));
     await sleep(5_000);
+    await app.get("key");
     return admin.get("key").string();
   });
   expect(runs.map(({ result }) => result)).toEqual(Array(4).fill("value"));

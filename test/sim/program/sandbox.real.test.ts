@@ -85,7 +85,7 @@ test("a loop that polls the clock is named with its place", async () => {
   const polls = simulate(one, () => {
     for (const endMs = Date.now() + 1_000; Date.now() < endMs; );
   });
-  await expect(polls).rejects.toThrow(/without waiting at .*sandbox\.test\.ts:\d+.*sleep in loops/);
+  await expect(polls).rejects.toThrow(/without waiting at .*sandbox\.real\.test\.ts:\d+.*sleep in loops/);
 });
 
 test.each([{}, { auth: { username: "user", password: "word" } }])("a client %j fails after its run", async (more) => {

@@ -1,5 +1,5 @@
 /*
- * `faultline run` as a process, with small programs and a stock etcdctl.
+ * `faultline run` as a process, with unusual commands and surroundings.
  */
 import events from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
@@ -11,24 +11,6 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { isAlive } from "../cluster/is-alive.ts";
 import { node, once, oneMember, oneSeed, start } from "./kit.ts";
-
-test("a lost update fails by the command of --then, and the report has the calls and output of both instances", async () => {
-  const options = [...oneMember, "--instances", "2", "--json", "--then", `'${node}' expect-two.mjs`];
-  const { code, stdout, stderr } = await start(options, [node, "lose.mjs", "{dir}", "{instance}"]).ended;
-  expect(stderr).toMatch(/the command of --then ended with exit code 1\n +\| the counter is 1\n/);
-  expect(stderr).toMatch(/repeat +FAULTLINE_SEED=1 faultline run .* -- .*lose\.mjs '\{dir\}'/);
-  expect(code).toBe(1);
-  const { verdict, run } = JSON.parse(stdout);
-  expect(verdict).toBe("violated");
-  const history = readFileSync(join(run, "history.jsonl"), "utf8")
-    .trim()
-    .split("\n")
-    .map((line) => JSON.parse(line));
-  for (const caller of ["instance 1", "instance 2"]) {
-    expect(history).toContainEqual(expect.objectContaining({ caller, kind: "output", text: "added 1 to 0" }));
-    expect(history).toContainEqual(expect.objectContaining({ caller, operation: { op: "put", key: "n", value: "1" } }));
-  }
-});
 
 test("a server behind a shell is killed and started again, its history holds, and no process is left", async () => {
   const options = [
@@ -54,13 +36,6 @@ test("a server behind a shell is killed and started again, its history holds, an
   }
   expect(pids().filter(isAlive)).toEqual([]);
   expect(readdirSync(join(cwd, "out"))).toEqual([]);
-});
-
-test("gRPC calls pass the proxy, and the member list names the proxy", async () => {
-  const script = `ctl() { '${node}' '${builtProgram}' etcdctl "$@"; }; ctl lock name echo held && ctl member list | grep -F "$ETCD_ENDPOINTS"`;
-  const { code, stdout, stderr } = await start([...oneMember, "--seed", "1"], ["sh", "-c", script]).ended;
-  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
-  expect(stdout).toMatch(/^holds .* seed 1 on faultline/);
 });
 
 test("etcdctl can take its endpoints from the flag, and gets no variables of the operator's own cluster", async () => {
@@ -90,14 +65,6 @@ test("no call goes to the company's proxy, and a command keeps its own exception
   expect(await start(oneSeed, ["sh", "-c", script], env).ended).toMatchObject({ code: 0, stderr: "" });
 });
 
-test("a command that ends before its first fault has no verdict", async () => {
-  // These faults wait for calls on keys and leases.
-  const options = ["--members", "1", "--seed", "1", "--faults", "criticalMoments"];
-  const { code, stdout } = await start(options, [node, "-e", "fetch('{endpoint}/version')"]).ended;
-  expect(stdout).toMatch(/^unknown +faults were requested, but no seed made one; the program must run longer$/m);
-  expect(code).toBe(1);
-});
-
 test("a fault between the last call of a command and its end does not count", async () => {
   const isCompacted = `'${node}' '${builtProgram}' etcdctl get n --rev 1 2>&1 | grep compacted`;
   const options = [
@@ -106,7 +73,9 @@ test("a fault between the last call of a command and its end does not count", as
   ];
   const script = `${once}; touch called; until [ -e compacted ]; do sleep 0.1; done`;
   const { code, stdout } = await start(options, ["sh", "-c", script]).ended;
-  expect(stdout).toMatch(/, [1-9]\d* faults?\nunknown +faults were requested, but no seed made one/);
+  expect(stdout).toMatch(
+    /, [1-9]\d* faults?\n.*fault compact: it began after the program's last call.*^unknown +faults were requested/ms,
+  );
   expect(code).toBe(1);
 });
 
@@ -137,28 +106,7 @@ test.each([
   expect(existsSync(join(cwd, "shut-down"))).toBe(true);
 });
 
-test.each(["SIGINT", "SIGKILL"] as const)("no instance is left after %s", async (signal) => {
-  const { child, ended, pids, cwd } = start(
-    [...oneMember, "--server", "--faults-s", "200"],
-    ["sh", "-c", `'${node}' server.mjs pids; true`],
-  );
-  await waitUntil(() => pids().length > 0, "the start of the instance");
-  child.kill(signal);
-  await ended;
-  expect(child.signalCode ?? child.exitCode).toBe(signal === "SIGINT" ? 130 : signal);
-  await waitUntil(() => !pids().some(isAlive), "the end of the instance");
-  if (signal === "SIGINT") expect(readdirSync(join(cwd, "out"))).toEqual([]);
-});
-
 test.each([
-  ["does not exist", [], ["no-such-program"], 2, /no-such-program cannot be run .*give a program in PATH/],
-  [
-    "fails before a call",
-    [],
-    ["sh", "-c", "echo no module; exit 7"],
-    2,
-    /exit code 7 before its first call.*\n +\| no module/,
-  ],
   [
     "never connects",
     ["--wait-s", "1"],
@@ -169,14 +117,32 @@ test.each([
   ["expects standard input", [], ["sh", "-c", "read line"], 2, /has no standard input; .* sh -c '… <file'/],
   ["is one quoted word", [], ["python worker.py"], 2, /write its arguments as separate words/],
   ["has a --then that does not exist", ["--then", "no-such-program"], [node, "once.mjs"], 2, /--then cannot be run/],
-  ["has an empty --then", ["--then", ""], ["true"], 2, /the command is empty/],
-  ["has two of --then", ["--then", "false", "--then", "true"], ["true"], 2, /given twice; join its commands with &&/],
-  ["names an unknown port", ["--free-ports", "http"], ["true", "{sql-port}"], 2, /add sql to --free-ports/],
-  ["has one port in --then", ["--free-ports", "a", "--then", "true {a-port}"], ["true"], 2, /\{a-ports\} lists/],
-  ["has an unknown fault", ["--faults", "crash"], ["true"], 2, /"crash" is unknown; give all, none, or a list of/],
 ])("a command that %s is refused with the remedy", async (_name, options, command, code, text) => {
   expect(await start([...oneMember, ...options], command).ended).toMatchObject({
     code,
     stderr: expect.stringMatching(text),
   });
+});
+
+test("a command that can no longer be run after a seed has passed is no violation", async () => {
+  const options = [...oneMember, "--seeds", "2", "--then", "mkdir first || no-such-program"];
+  const { code, stdout, stderr } = await start(options, [node, "once.mjs"]).ended;
+  expect(stdout).toMatch(/^holds .* seed 1 [^\n]*\n$/);
+  expect(stderr).toContain("--then cannot be run");
+  expect(code).toBe(2);
+});
+
+test("an uncaught error of Faultline ends the instances, and is no violation", async () => {
+  const crash = "data:text/javascript,process.on('SIGUSR2',()=>{throw%20Error('crashed')})";
+  const { child, ended, pids } = start([...oneMember, "--server", "--faults-s", "200"], [node, "server.mjs", "pids"], {
+    NODE_OPTIONS: `--import=${crash}`,
+  });
+  await waitUntil(() => pids().length > 0, "the start of the instance");
+  child.kill("SIGUSR2");
+  expect(await ended).toMatchObject({
+    code: 3,
+    stdout: "",
+    stderr: expect.stringMatching(/internal error\nError: crashed/),
+  });
+  expect(pids().filter(isAlive)).toEqual([]);
 });

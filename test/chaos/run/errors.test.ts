@@ -1,0 +1,25 @@
+/*
+ * Whose failure an error is, also after it has come from another thread.
+ */
+import { expect, test } from "vitest";
+import { ClusterError } from "../../../chaos/cluster/cluster-error.ts";
+import type { CommandResult } from "../../../chaos/program/command-run.ts";
+import { obstacleOf } from "../../../chaos/program/trial-runner.ts";
+import { received, sendable } from "../../../chaos/program/virtual/threads.ts";
+import { MisuseError, PlanError } from "../../../scenarios/program/misuse.ts";
+import { CommandFailed, HostError, MembersFailed } from "../../../scenarios/program/run-errors.ts";
+
+test.each([
+  [new CommandFailed("instance 1 ended", "instance ended"), CommandFailed, true],
+  [new MembersFailed("no quorum"), MembersFailed, true],
+  [new MisuseError("no call"), MisuseError, true],
+  [new PlanError("cannot be run"), PlanError, false],
+  [new ClusterError("no member starts"), ClusterError, false],
+  [new HostError("no memory"), HostError, false],
+  [new RangeError("out of range"), HostError, false],
+])("%s keeps its meaning between threads", (error, kind, getsVerdict) => {
+  const result = { outcome: { error } } as CommandResult;
+  const arrived = received(structuredClone(sendable(result)));
+  expect(arrived.outcome).toEqual({ error: expect.any(kind) });
+  expect([result, arrived].map((each) => obstacleOf(each) === undefined)).toEqual([getsVerdict, getsVerdict]);
+});
