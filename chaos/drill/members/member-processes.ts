@@ -10,6 +10,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
+import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/member-log.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
 import {
   type EndedProcess,
@@ -198,11 +199,14 @@ export class MemberProcesses extends LocalMembers {
 
   #factsOf({ name, exitCode }: ProcessEnd): EndedProcess {
     const log = this.lastLog(name);
+    // Faultline's member ends with one of these codes because of its disk, and in its start also with the system's error.
+    const mayBeDisk =
+      exitCode === exitCodes.disk || exitCode === exitCodes.failed || noSpaceLine.test(crashReasonIn(log) ?? "");
     return {
       ...this.#timesOf(name).ended(),
       log,
       failedAtMs: this.disks.failedAtMs(name, log),
-      reportsBug: this.setup.hasFaultPoints === true && exitCode !== exitCodes.disk && exitCode !== exitCodes.failed,
+      reportsBug: this.setup.hasFaultPoints === true && !mayBeDisk,
       hasFailpoints: this.#failpointAddresses.has(name),
       hasJoined: this.#joinedAmong.has(name),
     };

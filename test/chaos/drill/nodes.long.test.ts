@@ -131,7 +131,7 @@ describe("three nodes with the operator's data", () => {
       `m3 kill -CONT ${pid}`,
       "m3 : flush",
     ]);
-    expect(run.history.filter((event) => event.type === "fault" && event.result === "skipped")).toMatchObject([
+    expect(run.history.filter((it) => it.type === "fault" && it.result === "skipped" && !it.withdraws)).toMatchObject([
       { fault: "wipeDisk", detail: "on your own nodes a drill only kills, pauses and cuts links" },
       { fault: "removeMember" },
       { fault: "killAll", detail: expect.stringContaining("has no commands kill and start for n1, n2, n3") },
