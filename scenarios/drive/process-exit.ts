@@ -40,12 +40,12 @@ export const stopsWithinMs = 5_000;
 /** After the repair, only an exit that was already in progress is legal. */
 export const exitTakesMsMax = 1_000;
 
-export function reasonOfExit(process: EndedProcess): ExitReason {
-  if (process.isRemoved === true) return "removal";
-  if (process.hasFailpoints === true && hasFailpointPanic(process.log)) return "failpoint";
-  const ranMs = process.reportsBug === true ? Number.POSITIVE_INFINITY : ranSinceFailureMs(process);
-  if (ranMs <= (process.isDiskRepaired ? exitTakesMsMax : stopsWithinMs)) return "disk";
-  if (process.hasJoined === true && prematureJoin.test(crashReasonIn(process.log) ?? "")) return "prematureJoin";
+export function reasonOfExit(ended: EndedProcess): ExitReason {
+  if (ended.isRemoved === true) return "removal";
+  if (ended.hasFailpoints === true && hasFailpointPanic(ended.log)) return "failpoint";
+  const ranMs = ended.reportsBug === true ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
+  if (ranMs <= (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs)) return "disk";
+  if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(ended.log) ?? "")) return "prematureJoin";
   return ranMs <= stopsWithinMs ? "slowExit" : "crash";
 }
 

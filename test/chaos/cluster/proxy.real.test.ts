@@ -120,6 +120,7 @@ describe.skipIf(!hasSocketTable())("a proxy in front of a member", () => {
     await waitUntil(() => a.received.includes("still heard"), "the other way");
     await passedOn();
     expect(echo.received).toEqual(["before"]);
+    expect(links.stoppedChunks).toBe(1);
   });
 
   test("a cut of the reply direction forwards requests and loses the replies", async () => {

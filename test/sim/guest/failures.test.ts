@@ -91,6 +91,6 @@ test("a database that outgrows its mapping is a limit of the simulation, and no 
   const lines = [
     '{"level":"fatal","msg":"failed to commit tx","error":"truncate /data/member/snap/db: File too large"}',
   ];
-  const end = new LogReader(() => 0, undefined).endOf("n1", { code: 1, reason: undefined, lines });
-  expect(end).toEqual({ type: "limit", text: expect.stringMatching(/^the database of n1 needs more than 256 MiB/) });
+  const limit = new LogReader(() => 0, undefined).limitOf("n1", { code: 1, reason: "crash", wasAsked: false, lines });
+  expect(limit).toMatch(/^the database of n1 needs more than 256 MiB/);
 });
