@@ -79,7 +79,7 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
   "a failure of a small scope ends it, is shrunk, is shown in a cluster, and becomes a known failure",
   async (bug) => {
     const [out, known] = [temporaryFolder({}), temporaryFolder({})];
-    const args = `--scope store --jobs 1 --json --out ${out} --known ${known}`.split(" ");
+    const args = `--scope store --jobs 1 --shrink-s 280 --json --out ${out} --known ${known}`.split(" ");
     const runs: { verdict: string; run: string }[] = [];
     const { code } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
       copy.run(args, 280_000, (line) => runs.push(JSON.parse(line))),
@@ -125,7 +125,7 @@ test("runs that end at a limit of recovery or undo a loss are marked and counted
 test.each(readBugs().filter(({ name }) => name === "pre-votes-count-as-votes"))(
   "the shrunk failure of a small scope is shown in a whole cluster",
   async (bug) => {
-    const args = `--scope raft --jobs 1 --out ${temporaryFolder({})}`.split(" ");
+    const args = `--scope raft --jobs 1 --shrink-s 280 --out ${temporaryFolder({})}`.split(" ");
     const { errors } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
       copy.run(args, 280_000, () => {}),
     );
