@@ -36,8 +36,7 @@ export const whyNotPossible = (fault: Fault, capabilities: Capabilities): string
 /** The abilities in one line, without their methods and reasons. */
 export function capabilitySummary(capabilities: Capabilities, shown: readonly Ability[] = abilityNames): string {
   const titles = shown.filter((it) => "how" in capabilities[it]).map((it) => abilities[it].title);
-  const lacking = shown.length - titles.length;
-  return `${titles.join(", ") || "none"}${lacking === 0 ? "" : `; for the other ${lacking}, see --probe`}`;
+  return `${titles.join(", ") || "none"}${titles.length === shown.length ? "" : "; --probe explains the others"}`;
 }
 
 /** One line of text for each ability. */

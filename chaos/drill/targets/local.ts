@@ -54,7 +54,7 @@ async function start(setup: LocalSetup, options: ClusterOptions, create: Create)
   const processes = new MemberProcesses(setup, { ...options, onEnd });
   let unsupported: readonly UnsupportedFile[] = [];
   const refusal = (text: string, file: UnsupportedFile): RecurringError =>
-    new RecurringError(`${text}\n${unsupportedFileText(file, setup.withoutDiskFaults)}`);
+    new RecurringError(`${unsupportedFileText(file, setup.withoutDiskFaults)}\n${text}`);
   let cluster: Cluster | undefined;
   const close = async () => {
     await cluster?.close();

@@ -1,7 +1,7 @@
 /*
  * The process that runs a store file, and one drill of a real Redis.
  */
-import { readFileSync, realpathSync } from "node:fs";
+import { chmodSync, readFileSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -12,6 +12,7 @@ import { at } from "../../../scenarios/plan/timeline.ts";
 import { whyNoRedis } from "../../kit/redis.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
+import { root } from "../../tidy/sources.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 import { drill, storeFile } from "./store-files.ts";
 
@@ -89,6 +90,21 @@ describe("a store file", () => {
     const value = [...paths, "own", join(folder, "lib/a.js"), pathToFileURL(join(folder, "lib/c"))].join();
     expect(await host.ask(waitMsMax, "read", 0, "k")).toEqual({ value });
   });
+});
+
+test.each([
+  ["1.13.9", undefined],
+  ["1.14.0", -1],
+  ["2.0.0", -1],
+])("the example for Consul %s sets the port grpc_tls to %s", async (version, port) => {
+  const bin = temporaryFolder({ consul: `#!/bin/sh\necho Consul v${version}` });
+  chmodSync(join(bin, "consul"), 0o755);
+  vi.stubEnv("PATH", bin);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const example = join(root, "chaos/drill/targets/store/examples/consul.ts");
+  const { host, folder } = await hostOf({ "s.ts": `export { default } from ${JSON.stringify(example)};` });
+  await host.require(waitMsMax, "prepare", 0);
+  expect(JSON.parse(readFileSync(join(folder, "config.json"), "utf8")).ports.grpc_tls).toBe(port);
 });
 
 test.skipIf(whyNoRedis() !== undefined)(`one Redis keeps each write across a crash ${whyNoRedis() ?? ""}`, async () => {

@@ -48,7 +48,9 @@ export default store({
     const request = { key, consistent: true };
     const found = await consul.kv.get(request);
     // No value is written twice, so after any change the key no longer has the expected one.
-    return found?.Value === expected && consul.kv.set({ key, value, cas: found?.ModifyIndex ?? 0 });
+    if (found?.Value !== expected) return false;
+    // This client returns undefined for Consul's answer `false`.
+    return (await consul.kv.set({ key, value, cas: found?.ModifyIndex ?? 0 })) === true;
   },
   remove: (consul, key) => consul.kv.del(key),
   isNotDone: ({ code }) => code === "ECONNREFUSED",
