@@ -103,25 +103,22 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
       return { code, stderr, ...json, ...runIn(json.run) };
     };
 
-  const linkFaults: readonly PlannedFault[] = [
-    { atMs: 200, fault: { fault: "isolate", target: "n1" } },
-    { atMs: 1_400, fault: { fault: "healNetwork" } },
-    { atMs: 1_600, fault: { fault: "clogLinks", target: "n2" } },
-    { atMs: 2_000, fault: { fault: "healNetwork" } },
-    { atMs: 2_200, fault: { fault: "cutOneWay", from: "n1", to: "n2" } },
-    {
-      atMs: 2_200,
-      fault: {
-        fault: "linkLaw",
-        law: { minDelayMs: 5, maxDelayMs: 20, lossPpm: 20_000, duplicatePpm: 0, reorderPpm: 0 },
-      },
-    },
-    { atMs: 2_900, fault: { fault: "healNetwork" } },
+  /** The links of n1 stay cut until the others have acknowledged a write, so that the cuts stop data on any machine. */
+  const core = ["n2", "n3"];
+  const linkFaults = [
+    now.isolate("n1"),
+    at(200).cutOneWay({ from: "n2", to: "n3" }),
+    at(200).links({ minDelayMs: 5, maxDelayMs: 20, lossPpm: 20_000, duplicatePpm: 0, reorderPpm: 0 }),
+    at(1_400).clogLinks("n2"),
   ];
+  /** At least one of these begins a term, which every member writes to its disk. */
+  const newTerm = [now.transferLeader("n2"), now.transferLeader("n3")];
 
   test("link faults drop packets, and all checks hold", async () => {
     const links = execFileSync("ip", ["-oneline", "link"], { encoding: "utf8" });
-    const run = await withNamespaces("faultline")(patientPlanOf({ load: "all", faults: linkFaults, safetyMs: 3_000 }));
+    const run = await withNamespaces("faultline")(
+      patientPlanOf({ load: "all", faults: linkFaults, safetyMs: 2_000, core }),
+    );
     expect(run.faults.filter(({ result }) => result !== "done")).toEqual([]);
     expect(run.faults.map(({ detail }) => detail)).toContain("delay 5..20 ms by a proxy, 20000 ppm of packets lost");
     expect(failedChecks(run)).toEqual([]);
@@ -132,7 +129,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
   });
 
   test.skipIf(whyNoStockEtcd !== undefined)("link faults drop packets of a stock etcd", async () => {
-    const run = await withNamespaces("etcd")(patientPlanOf({ faults: linkFaults, safetyMs: 3_000 }));
+    const run = await withNamespaces("etcd")(patientPlanOf({ faults: linkFaults, safetyMs: 2_000, core }));
     expect(run.faults.filter(({ result }) => result !== "done")).toEqual([]);
     expect(failedChecks(run)).toEqual([]);
 
@@ -157,7 +154,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
   });
 
   test("a member's disk is filled completely, and all checks hold", async () => {
-    const faults = [at(200).fillDisk("n1"), at(2_000).mendDisk("n1"), at(2_000).disarmAlarms()];
+    const faults = [now.fillDisk("n1"), ...newTerm, at(2_000).mendDisk("n1"), at(2_000).disarmAlarms()];
     const run = await withNamespaces("faultline")(patientPlanOf({ load: "all", faults, safetyMs: 2_200 }));
     expect(run.faults[0]?.detail).toMatch(/^its disk is full: the last \d{8,} bytes were written$/);
     expect(failedChecks(run)).toEqual([]);
@@ -170,13 +167,13 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     process.getuid?.() === 0 &&
     spawnSync("setpriv", [...asOtherUser.slice(1), "test", "-r", builtProgram]).status === 0;
   test.skipIf(!canRunAsOtherUser())("an ordinary user's drill runs as root of a user namespace", async () => {
-    const faults = [at(200).isolate("n1"), at(400).fillDisk("n2")];
+    const faults = [now.isolate("n1"), now.fillDisk("n2"), ...newTerm];
     const out = join(directory, "out");
     mkdirSync(out);
     for (const path of [directory, temporary, out]) chmodSync(path, 0o777);
     const asUser = withNamespaces("faultline", (command) => [...asOtherUser, ...command]);
-    const run = await asUser(patientPlanOf({ faults, safetyMs: 1_000 }));
-    expect(run.faults.filter(({ result }: FaultRow) => result !== "done")).toEqual([]);
+    const run = await asUser(patientPlanOf({ faults, safetyMs: 1_000, core }));
+    expect(run.faults.slice(0, 2)).toMatchObject(["isolate", "fillDisk"].map((fault) => ({ fault, result: "done" })));
     expect(run.verdict).toBe("holds");
     nothingIsLeft();
   });

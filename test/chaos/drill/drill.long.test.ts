@@ -16,7 +16,7 @@ import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 import { etcdTarget, failedChecks, leadersOf, ownTarget } from "./drill-plan.ts";
 import { patientPlanOf } from "./patient-plan.ts";
 import type { Stage } from "./scripted-drill.ts";
-import { drill, faultsIn, now, scriptedDrill } from "./scripted-drill.ts";
+import { drill, faultsIn, now, scriptedDrill, waitForProbes } from "./scripted-drill.ts";
 
 const resultsOf = (run: RunResult) => faultsIn(run).map(({ fault, result }) => `${fault} ${result}`);
 const detailsOf = (run: RunResult, faults: RegExp) =>
@@ -118,6 +118,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
   });
 
   test("a member that refuses an empty disk late is replaced, and its end is no violation", async () => {
+    waitForProbes();
     const run = await scriptedDrill(patientPlanOf(), refusingEtcd({ afterSeconds: 6 }), async (stage) => {
       await stage.make(now.wipeDisk(await stage.follower()));
       await stage.written();

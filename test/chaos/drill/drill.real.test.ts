@@ -26,6 +26,7 @@ test("with TLS on every port, a leader is isolated and its successor killed unde
       expect(readdirSync(temporary)).not.toEqual([]);
       const first = await stage.leader();
       await stage.make(now.isolate(first.member));
+      await stage.written();
       const second = await stage.leader(first);
       await stage.make(now.healNetwork(), now.kill(second.member));
       await stage.leader(second);

@@ -15,7 +15,7 @@ import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 import { whyNoFuse } from "./disk/why.ts";
 import { type Drilled, drillPlanOf, etcdTarget, failedChecks, ownTarget } from "./drill-plan.ts";
 import { patientPlanOf } from "./patient-plan.ts";
-import { drill, faultsIn, now, scriptedDrill } from "./scripted-drill.ts";
+import { drill, faultsIn, now, scriptedDrill, waitForProbes } from "./scripted-drill.ts";
 
 const madeIn = (run: Pick<Drilled, "history">): string[] =>
   faultsIn(run).flatMap(({ fault, result }) => (result === "done" ? fault : []));
@@ -105,11 +105,10 @@ describe.skipIf(whyNotHere !== undefined)(`a sole stock etcd ${whyNotHere ?? ""}
     // The server runs in a session of its own, as in a container, and ends with this script.
     const server = stockEtcd.binary;
     writeFileSync(binary, `#!/bin/sh\nsetsid setpriv --pdeathsig KILL ${server} "$@" &\nwait\n`, { mode: 0o755 });
-    const plan = drillPlanOf([at(200).pause("n1"), at(400).resume("all")], 500, 1);
-    // One answer that takes 100 ms looks like an effect, and a slower plan does not extend that limit.
-    await expect
-      .poll(async () => (await drill(plan, etcdTarget(binary))).checks.find(({ name }) => name === "faults")?.detail)
-      .toContain("pause had no effect on n1");
+    waitForProbes();
+    const plan = patientPlanOf({ voters: 1, faults: [now.pause("n1"), now.resume("all")], safetyMs: 100 });
+    const { checks } = await drill(plan, etcdTarget(binary));
+    expect(checks.find(({ name }) => name === "faults")?.detail).toContain("pause had no effect on n1");
   });
 });
 
@@ -118,7 +117,8 @@ test.skipIf(whyNoFuse !== undefined)(
   async () => {
     const afterDefragment = now.interrupt({ after: "defragmentFinished", by: "pause", forMs: 50 });
     const atSync = now.interrupt({ after: "logSyncStarted", by: "powerLoss", count: 3, forMs: 0 });
-    const afterElection = now.interrupt({ after: "leaderElected", by: "slowDisk", forMs: 20 });
+    // The disk stays slow until a write has met it.
+    const afterElection = now.interrupt({ after: "leaderElected", by: "slowDisk", forMs: waitMsMax });
     const run = await scriptedDrill(
       patientPlanOf({ voters: 1, load: "all" }),
       ownTarget,

@@ -29,6 +29,8 @@ export interface PatientOptions {
   readonly faults?: readonly PlannedFault[];
   /** Default: until the test ends the faults or the drill. */
   readonly safetyMs?: number;
+  /** The members that are healed first. Cuts of the others last until these have acknowledged a write. Default: all. */
+  readonly core?: readonly string[];
 }
 
 const withLastingLease = (call: PlannedCall): PlannedCall =>
@@ -56,6 +58,6 @@ export function patientPlanOf(options: PatientOptions = {}): Plan {
       progressRequestMs: 0,
     })),
     checks: plan.checks.filter((name) => name !== "leases" || load !== "keys"),
-    phases: { safetyMs, progressBoundMs: waitMsMax, settleMs: 0 },
+    phases: { safetyMs, progressBoundMs: waitMsMax, settleMs: 0, ...(options.core && { core: options.core }) },
   };
 }

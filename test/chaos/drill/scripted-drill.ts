@@ -2,8 +2,10 @@
  * Drills whose faults follow events instead of a timeline. A script runs beside the load of a patient plan. It makes a
  * fault, waits until the history shows the consequence, and makes the next one. The fault phase ends with the script.
  */
+
 import { join } from "node:path";
-import { expect, vi } from "vitest";
+import { expect, onTestFinished, vi } from "vitest";
+import { Cluster } from "../../../chaos/drill/members/cluster.ts";
 import { probeMachine, type Target } from "../../../chaos/drill/targets/target.ts";
 import { type DrillOptions, type DrillStage, runDrill } from "../../../chaos/drill/world/world.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
@@ -14,7 +16,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
-import { waitUntil } from "../../kit/wait-until.ts";
+import { waitMsMax, waitUntil } from "../../kit/wait-until.ts";
 
 /** Builds the faults of a script, which have no time. */
 export const now = at(0);
@@ -36,6 +38,20 @@ export async function drill(plan: Plan, target: Target, more: Partial<DrillOptio
 }
 
 export const logsIn = (folder: string) => (member: string) => join(folder, `${member}.log`);
+
+/** Lets the drill's own questions to members wait as long as a test may, so that a late answer is no outage. */
+export function waitForProbes(): void {
+  const { status, serves } = Cluster.prototype;
+  const spies = [
+    vi.spyOn(Cluster.prototype, "status").mockImplementation(function (this: Cluster, member) {
+      return status.call(this, member, waitMsMax);
+    }),
+    vi.spyOn(Cluster.prototype, "serves").mockImplementation(function (this: Cluster, member) {
+      return serves.call(this, member, waitMsMax);
+    }),
+  ];
+  for (const spy of spies) onTestFinished(() => spy.mockRestore());
+}
 
 export const faultsIn = ({ history }: Pick<RunResult, "history">): FaultEvent[] =>
   history.filter((event) => event.type === "fault");
