@@ -13,7 +13,7 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
 import { stockEtcd, whyNoStockEtcd } from "../stock-etcd.ts";
 import { whyNoFuse } from "./disk/why.ts";
-import { type Drilled, drillPlanOf, etcdTarget, failedChecks, ownTarget } from "./drill-plan.ts";
+import { type Drilled, etcdTarget, failedChecks, ownTarget } from "./drill-plan.ts";
 import { patientPlanOf } from "./patient-plan.ts";
 import { drill, faultsIn, now, scriptedDrill, waitForProbes } from "./scripted-drill.ts";
 
@@ -90,9 +90,12 @@ describe.skipIf(whyNotHere !== undefined)(`a sole stock etcd ${whyNotHere ?? ""}
       plan,
       etcdTarget(),
       async (stage) => {
+        // A copy syncs the disk. Without its first log entries, etcd would neither serve nor end.
+        await stage.make(now.copyDisk("n1", "synced"));
+        await stage.written(5);
         for (let losses = 0; losses < 3 && !hasCrashed(stage); losses++) {
           await stage.make(loss, now.restart("all"));
-          await stage.written(1, () => hasCrashed(stage));
+          await stage.written(5, () => hasCrashed(stage));
         }
       },
       { prologueFaults: [loss.fault] },

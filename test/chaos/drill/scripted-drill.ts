@@ -139,7 +139,7 @@ export async function scriptedDrill(
   const follow = async (stage: Stage): Promise<void> => {
     await stage.until(() => kinds.every((op) => acceptedIn(stage.history).includes(op)), "the first answers");
     await script(stage);
-    const [runner] = begin.mock.contexts;
+    const runner = begin.mock.contexts.at(-1);
     if (!(runner instanceof PlanRunner)) throw new Error("the drill has not begun its plan");
     runner.endFaults();
   };
