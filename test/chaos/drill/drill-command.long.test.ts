@@ -203,7 +203,7 @@ describe.skipIf(whyNoNamespaces !== undefined)(`with --network netns ${whyNoName
     const hidden = "for nft in /usr/sbin/nft /sbin/nft; do [ ! -e $nft ] || mount --bind /dev/null $nft; done";
     const plan = patientPlanOf({ voters: 1, faults: [now.isolate("n1")], safetyMs: 100 });
     const { stderr, faults } = await withNamespaces("faultline", (command) => inside(hidden, command))(plan);
-    expect(stderr).toMatch(/cut links {4} no {3}nft is not installed/);
+    expect(stderr).toContain("--network netns: kill, pause, clog,");
     expect(faults[0]).toMatchObject({
       fault: "isolate",
       result: "skipped",
