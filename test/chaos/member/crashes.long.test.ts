@@ -48,6 +48,7 @@ describe("after a crash", () => {
         Array.from({ length: 50 }, (_none, number) => client.putSurely(`s/${round}/${number}`, `${round}`)),
       );
     }
+    for (const position of [0, 1]) await memberAt(position).logged(/compacted Raft logs|applied snapshot/);
     memberAt(2).start();
     await memberAt(2).logged("serving client traffic insecurely", 2);
     await memberAt(2).logged("applied snapshot");
