@@ -72,6 +72,8 @@ export const backendKeyBytesMax = 1_978;
  * durable. A key has 1 to {@link backendKeyBytesMax} bytes.
  */
 export interface Backend extends BackendReader {
+  /** Like `get`, but without a copy. The bytes are valid only until the backend is used again. */
+  getLent(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   /** Ignores absent keys. */
   delete(bucket: Bucket, key: Uint8Array): void;

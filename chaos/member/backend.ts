@@ -111,12 +111,24 @@ export class LmdbBackend implements Backend {
   }
 
   get(bucket: Bucket, key: Bytes): Bytes | undefined {
+    const write = this.#pendingWrite(bucket, key);
+    return write === undefined ? copied(this.#storedLent(bucket, key)) : write.value;
+  }
+
+  getLent(bucket: Bucket, key: Bytes): Bytes | undefined {
+    const write = this.#pendingWrite(bucket, key);
+    return write === undefined ? this.#storedLent(bucket, key) : write.value;
+  }
+
+  #pendingWrite(bucket: Bucket, key: Bytes): { readonly value: Bytes | undefined } | undefined {
     const pending = this.#pending[bucket];
-    if (pending.size > 0) {
-      const write = pending.get(textOfBytes(key));
-      if (write !== undefined) return write.value;
-    }
-    return copied(this.#environment.databases[bucket].getBinaryFast(key));
+    return pending.size > 0 ? pending.get(textOfBytes(key)) : undefined;
+  }
+
+  /** LMDB's fast read returns one reused buffer, whose `length` is that of the value. */
+  #storedLent(bucket: Bucket, key: Bytes): Bytes | undefined {
+    const lent = this.#environment.databases[bucket].getBinaryFast(key);
+    return lent === undefined ? undefined : new Uint8Array(lent.buffer, lent.byteOffset, lent.length);
   }
 
   scan(bucket: Bucket, range: Range, visit: Visit): void {
@@ -330,13 +342,10 @@ class View implements BackendView {
   }
 }
 
-/**
- * LMDB's fast read returns one reused buffer, whose `length` is that of the value. Small copies come from Node's pool:
- * with one allocation for each of 300,000 values, a garbage collection takes 0.1 s.
- */
-function copied(lent: Buffer | undefined): Bytes | undefined {
+/** Small copies come from Node's pool: with one allocation for each of 300,000 values, a garbage collection takes 0.1 s. */
+function copied(lent: Bytes | undefined): Bytes | undefined {
   if (lent === undefined) return undefined;
   const copy = plain(Buffer.allocUnsafe(lent.length));
-  copy.set(new Uint8Array(lent.buffer, lent.byteOffset, lent.length));
+  copy.set(lent);
   return copy;
 }

@@ -254,8 +254,9 @@ function operationCount({ responses }: TxnAnswer): number {
 /** Without `ignoreLease`, the key is then attached to the request's lease, or to none if that is 0. */
 function put(space: KeySpace, request: PutRequest): PutAnswer {
   const { store, lessor, counts } = space;
-  const wantsOld = request.prevKv || request.ignoreValue || request.ignoreLease;
-  const old = wantsOld ? store.get(request.key) : undefined;
+  let old: KeyValue | undefined;
+  if (request.prevKv || request.ignoreValue) old = store.get(request.key);
+  else if (request.ignoreLease) old = store.getWithoutValue(request.key);
   const value = request.ignoreValue && old !== undefined ? old.value : request.value;
   const lease = request.ignoreLease && old !== undefined ? old.lease : request.lease;
   reached("lease/kept-by-put", request.ignoreLease && lease !== noLease);

@@ -2,13 +2,18 @@
  * Evaluates one range request on one state of the store: filters, order and limit, in the same order as etcd. The store
  * fetches the key-values; this file decides how many and which of them to return. Source: etcd v3 API, KV.Range.
  */
-import { compareBytes, emptyBytes } from "../bytes/bytes.ts";
+import { emptyBytes } from "../bytes/bytes.ts";
 import { type LeaseId, noLease } from "../ids.ts";
 import type { KeyValue, RangeAnswer, RangeRequest } from "../request.ts";
 import { type Sliced, sortSliced } from "../sliced.ts";
+import type { Excerpt, StoredValues } from "./stored-values.ts";
 
 const surplusCountMin = 4_096;
 const surplusBytesMin = 16 * 1024 * 1024;
+/** A key-value that may not get into the answer keeps this much of its value. The rest is read when it is needed. */
+const excerptBytesMax = 1_024;
+
+export type ValueOrder = (a: Excerpt, b: Excerpt) => number;
 
 /** Number of key-values, in key order, that the answer needs; Infinity: all. */
 export function fetchLimit(request: RangeRequest): number {
@@ -18,15 +23,23 @@ export function fetchLimit(request: RangeRequest): number {
   return request.limit + 1;
 }
 
-/** Returns the key-value as the answer needs it; undefined when the filters exclude it. */
-export function selected(request: RangeRequest, keyValue: KeyValue): KeyValue | undefined {
-  if (isFiltered(request) && !passes(request, keyValue)) return undefined;
+/** Whether the answer certainly has the whole key-value that follows that many fetched ones. */
+export function isAnsweredWhole(request: RangeRequest, fetchedCount: number): boolean {
+  if (request.keysOnly || isFiltered(request)) return false;
+  if (request.limit <= 0) return true;
+  return fetchedCount < request.limit && request.sortTarget === "key" && request.sortOrder !== "descend";
+}
+
+/** Returns what the request must keep of a lent key-value; undefined when the filters exclude it. */
+export function selected(request: RangeRequest, lent: KeyValue, values: StoredValues): Excerpt | undefined {
+  if (isFiltered(request) && !passes(request, lent)) return undefined;
   // A sort by value still needs the values. Otherwise etcd reads only its index, which has no leases.
-  return request.keysOnly && request.sortTarget !== "value" ? withoutValue(keyValue, noLease) : keyValue;
+  const needsValue = !request.keysOnly || request.sortTarget === "value";
+  return needsValue ? values.excerpt(lent, excerptBytesMax) : values.excerpt(withoutValue(lent, noLease), 0);
 }
 
 /** Sorts the {@link selected} key-values, which are in key order. Equal ones stay in key order, in both directions. */
-export function* sortRange(request: RangeRequest, keyValues: KeyValue[]): Sliced<KeyValue[]> {
+export function* sortRange(request: RangeRequest, keyValues: Excerpt[], byValue: ValueOrder): Sliced<Excerpt[]> {
   const { sortTarget } = request;
   const descending = request.sortOrder === "descend";
   if (sortTarget === "key") return descending ? keyValues.reverse() : keyValues;
@@ -39,7 +52,7 @@ export function* sortRange(request: RangeRequest, keyValues: KeyValue[]): Sliced
         ? (a: KeyValue, b: KeyValue) => sign * (a.createRevision - b.createRevision)
         : sortTarget === "mod"
           ? (a: KeyValue, b: KeyValue) => sign * (a.modRevision - b.modRevision)
-          : (a: KeyValue, b: KeyValue) => sign * compareBytes(a.value, b.value);
+          : (a: KeyValue, b: KeyValue) => sign * byValue(a, b);
   return yield* sortSliced(keyValues, compare);
 }
 
@@ -61,8 +74,8 @@ export function hasSurplus(
  * Keeps the key-values that can still be in the answer, and one more to show that there are more. Further key-values with
  * higher keys may be added to the result before {@link sortRange}.
  */
-export function* withoutSurplus(request: RangeRequest, keyValues: KeyValue[]): Sliced<KeyValue[]> {
-  const kept = (yield* sortRange(request, keyValues)).slice(0, request.limit + 1);
+export function* withoutSurplus(request: RangeRequest, keyValues: Excerpt[], byValue: ValueOrder): Sliced<Excerpt[]> {
+  const kept = (yield* sortRange(request, keyValues, byValue)).slice(0, request.limit + 1);
   return request.sortTarget === "key" && request.sortOrder === "descend" ? kept.reverse() : kept;
 }
 

@@ -9,7 +9,7 @@ import type { KeyValue } from "../request.ts";
 const slots = 256;
 const slotMask = slots - 1;
 /** Larger key-values are decoded at each read. */
-const cachedBytesMax = 1_024;
+export const cachedBytesMax = 1_024;
 
 export class RecentReads {
   readonly #keyValues: (KeyValue | undefined)[] = new Array(slots).fill(undefined);

@@ -12,7 +12,7 @@
 
 import { assert } from "../assert.ts";
 import { ByteSlab } from "../bytes/byte-slab.ts";
-import { bytesOfText, emptyBytes, textOfBytes } from "../bytes/bytes.ts";
+import { bytesOfText, compareBytes, emptyBytes, textOfBytes } from "../bytes/bytes.ts";
 import type { MemberConfig } from "../config.ts";
 import { reached } from "../coverage/reached.ts";
 import type { RefusalName } from "../errors.ts";
@@ -27,10 +27,10 @@ import { type CompactionHash, type HashedState, hashOfHistory, hashOfNothing, Ru
 import { changeLocations } from "./key-history.ts";
 import { KeyIndex } from "./key-index.ts";
 import { decodeKeyValue, encodeKeyValue, encodeTombstone } from "./key-value.ts";
-import { answerRange, fetchLimit, hasSurplus, selected, sortRange, withoutSurplus } from "./range.ts";
-import { RecentReads } from "./recent-reads.ts";
+import { answerRange, fetchLimit, hasSurplus, isAnsweredWhole, selected, sortRange, withoutSurplus } from "./range.ts";
 import { newestRevision, restoreKeys } from "./restore.ts";
 import { encodeRevision, isTombstone, mainRevisionOf, subRevisionOf } from "./revision.ts";
+import { type Excerpt, StoredValues } from "./stored-values.ts";
 import { intervalOf, isSingleKey, type KeyInterval, TreeIndex } from "./tree-index.ts";
 import { markFinished, markUnfinished, removeUnfinished } from "./unfinished.ts";
 
@@ -63,7 +63,7 @@ export class Store implements HistorySource {
   readonly #index = new TreeIndex();
   readonly #slab = new ByteSlab();
   readonly #running = new RunningHash();
-  readonly #recent = new RecentReads();
+  readonly #values: StoredValues;
   /** Number of keys with a live value. */
   #liveKeys = 0;
   readonly #compaction: Compaction;
@@ -91,6 +91,7 @@ export class Store implements HistorySource {
     >,
   ) {
     this.#backend = backend;
+    this.#values = new StoredValues(backend);
     this.#entriesPerPiece = Math.min(entriesPerPieceMax, config.readEntriesPerStepMax);
     const { compactionEntriesPerTickMax: entriesMax, compactionPauseMs, compactHashCheckMs, tickMs } = config;
     this.#piecePlan = { entriesMax, everyTicks: Math.max(1, Math.ceil(compactionPauseMs / tickMs)) };
@@ -112,7 +113,7 @@ export class Store implements HistorySource {
     this.#isLoading = true;
     this.#holds.clear();
     this.#index.clear();
-    this.#recent.clear();
+    this.#values.clear();
     this.#running.reset();
     assert(this.#changes.length === 0, "the store is replaced between requests");
     removeUnfinished(this.#backend);
@@ -157,7 +158,13 @@ export class Store implements HistorySource {
   /** Latest value of the key, including changes of the current request; undefined when absent. */
   get(key: Uint8Array): KeyValue | undefined {
     const found = this.#index.get(textOfBytes(key));
-    return found?.isLive ? this.#read(found, found.newest) : undefined;
+    return found?.isLive ? this.#values.read(found, found.newest) : undefined;
+  }
+
+  /** Like {@link get}, but with an empty value. */
+  getWithoutValue(key: Uint8Array): KeyValue | undefined {
+    const found = this.#index.get(textOfBytes(key));
+    return found?.isLive ? this.#values.excerpt(this.#values.lend(found, found.newest), 0) : undefined;
   }
 
   has(key: Uint8Array): boolean {
@@ -197,8 +204,10 @@ export class Store implements HistorySource {
     const key = this.#index.get(textOfBytes(request.key));
     const position = key === undefined ? -1 : key.findAt(at);
     if (key === undefined || position < 0 || key.isTombstoneAt(position)) return answerRange(request, [], 0);
-    const keyValue = fetchLimit(request) > 0 ? selected(request, this.#read(key, position)) : undefined;
-    return answerRange(request, keyValue === undefined ? [] : [keyValue], 1);
+    if (request.countOnly) return answerRange(request, [], 1);
+    if (isAnsweredWhole(request, 0)) return answerRange(request, [this.#values.read(key, position)], 1);
+    const kept = selected(request, this.#values.lend(key, position), this.#values);
+    return finish(this.#withWholeValues(answerRange(request, kept === undefined ? [] : [kept], 1), at));
   }
 
   /**
@@ -208,7 +217,8 @@ export class Store implements HistorySource {
   *rangeAt(request: RangeRequest, at: number): Sliced<RangeAnswer> {
     if (isSingleKey(request)) return this.#rangeOfKey(request, at);
     const limit = fetchLimit(request);
-    let fetched: KeyValue[] = [];
+    const byValue = (a: Excerpt, b: Excerpt): number => this.#compareValues(a, b, at);
+    let fetched: Excerpt[] = [];
     let count = 0;
     let cost = 0;
     let bytes = 0;
@@ -223,24 +233,59 @@ export class Store implements HistorySource {
       if (position < 0 || key.isTombstoneAt(position)) continue;
       count += 1;
       if (request.pageBytesMax !== undefined && (count > request.limit || bytes >= request.pageBytesMax)) {
-        return { type: "range", keyValues: fetched, more: true, count: fetched.length };
+        return yield* this.#withWholeValues(
+          { type: "range", keyValues: fetched, more: true, count: fetched.length },
+          at,
+        );
       }
       if (fetched.length >= limit) continue;
-      const keyValue = this.#read(key, position);
+      const isWhole = isAnsweredWhole(request, fetched.length);
+      const keyValue = isWhole ? this.#values.read(key, position) : this.#values.lend(key, position);
       cost += costOf(1, keyValue.key.length + keyValue.value.length);
-      const kept = selected(request, keyValue);
+      const kept = isWhole ? keyValue : selected(request, keyValue, this.#values);
       if (kept === undefined) continue;
       fetched.push(kept);
       bytes += kept.key.length + kept.value.length;
       if (hasSurplus(request, { count: fetched.length, bytes })) {
-        fetched = yield* withoutSurplus(request, fetched);
+        fetched = yield* withoutSurplus(request, fetched, byValue);
         bytes = 0;
       }
     }
-    return answerRange(request, yield* sortRange(request, fetched), count);
+    return yield* this.#withWholeValues(answerRange(request, yield* sortRange(request, fetched, byValue), count), at);
   }
 
-  /** Visits the live key-values of the range at a revision, like {@link rangeAt}, until the visitor returns false. */
+  /** Reads the values of which the answer has only an excerpt. */
+  *#withWholeValues(answer: RangeAnswer, at: number): Sliced<RangeAnswer> {
+    const excerpts: readonly Excerpt[] = answer.keyValues;
+    if (!excerpts.some(({ isCut }) => isCut)) return answer;
+    const keyValues = [...excerpts];
+    for (const [place, excerpt] of excerpts.entries()) {
+      if (!excerpt.isCut) continue;
+      const key = this.#indexOf(excerpt);
+      const whole = this.#values.read(key, key.findAt(at));
+      keyValues[place] = whole;
+      yield costOf(1, whole.key.length + whole.value.length);
+    }
+    return { type: "range", keyValues, more: answer.more, count: answer.count };
+  }
+
+  #compareValues(a: Excerpt, b: Excerpt, at: number): number {
+    // All values of one sort are cut at the same length, so excerpts that differ have the order of their values.
+    const difference = compareBytes(a.value, b.value);
+    if (difference !== 0 || (!a.isCut && !b.isCut)) return difference;
+    return this.#values.compare([this.#indexOf(a), this.#indexOf(b)], at);
+  }
+
+  #indexOf({ key }: KeyValue): KeyIndex {
+    const found = this.#index.get(textOfBytes(key));
+    assert(found !== undefined, "a key stays in the index while a read holds its revision");
+    return found;
+  }
+
+  /**
+   * Visits the live key-values of the range at a revision, like {@link rangeAt}, until the visitor returns false. Their
+   * bytes are valid only during the visit.
+   */
   *forEachAt(range: KeyRange, at: number, visit: (keyValue: KeyValue) => boolean): Sliced<void> {
     const scan = this.#index.scanRange(range);
     for (let key = scan.next(); key !== undefined; key = scan.next()) {
@@ -248,7 +293,7 @@ export class Store implements HistorySource {
         yield 1 / keysPerUnit;
         continue;
       }
-      const keyValue = this.#read(key, key.findAt(at));
+      const keyValue = this.#values.lend(key, key.findAt(at));
       if (!visit(keyValue)) return;
       yield costOf(1, keyValue.key.length + keyValue.value.length);
     }
@@ -279,7 +324,7 @@ export class Store implements HistorySource {
     const found = this.#index.get(textOfBytes(key));
     const position = found?.findAt(revision) ?? -1;
     if (found === undefined || position < 0 || found.isTombstoneAt(position)) return undefined;
-    return this.#read(found, position);
+    return this.#values.read(found, position);
   }
 
   changesFrom(
@@ -532,20 +577,8 @@ export class Store implements HistorySource {
     return false;
   }
 
-  #read(key: KeyIndex, position: number): KeyValue {
-    const main = key.mainAt(position);
-    const subRevision = key.subAt(position);
-    const known = this.#recent.find(main, subRevision);
-    if (known !== undefined) return known;
-    const bytes = this.#backend.get("key", encodeRevision(main, subRevision, false));
-    assert(bytes !== undefined, "every put the index knows lies in the backend", main);
-    const keyValue = decodeKeyValue(bytes);
-    this.#recent.add(keyValue, subRevision, bytes.length);
-    return keyValue;
-  }
-
   #deleteLive(key: KeyIndex, removed: KeyValue[] | undefined): void {
-    if (removed !== undefined) removed.push(this.#read(key, key.newest));
+    if (removed !== undefined) removed.push(this.#values.read(key, key.newest));
     this.#resetHashBefore(key);
     this.#liveKeysAdded -= 1;
     const main = this.#current + 1;

@@ -61,6 +61,10 @@ export class SimBackend implements Backend {
     return this.#contents[bucket].get(key);
   }
 
+  getLent(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
+    return this.#lender.lend(this.get(bucket, key));
+  }
+
   scan(bucket: Bucket, range: ScanRange, visit: Visit): void {
     this.#contents[bucket].scan(range.from, range.to, visit);
   }

@@ -12,6 +12,15 @@ export class Lender {
   /** Buffers by length. */
   readonly #keys: (Uint8Array | undefined)[] = [];
   readonly #values: (Uint8Array | undefined)[] = [];
+  #lent: Uint8Array | undefined;
+
+  /** Returns a copy that the next call overwrites. */
+  lend(value: Uint8Array | undefined): Uint8Array | undefined {
+    this.#lent?.fill(0xff);
+    this.#lent = value === undefined ? undefined : this.#slab.take(value.length);
+    if (value !== undefined) this.#lent?.set(value);
+    return this.#lent;
+  }
 
   lendTo(visit: Visit): Visit {
     return (key, value) => {

@@ -107,6 +107,20 @@ export function backendSuite(contract: BackendContract): void {
         expect(visits).toBe(7);
       }));
 
+    test("a lent value equals the copied one, before and after its commit", () =>
+      withBackend(1, async (subject) => {
+        const entries = { empty: "", large: "x".repeat(200_000), small: "1" };
+        const lent = () =>
+          [...Object.keys(entries), "absent"].map((name) => subject.backend.getLent("key", key(name))?.slice());
+        const expected = [...Object.values(entries).map(key), undefined];
+        put(subject.backend, "key", entries);
+        expect(lent()).toEqual(expected);
+        await subject.commit();
+        expect(lent()).toEqual(expected);
+        subject.backend.delete("key", key("small"));
+        expect(subject.backend.getLent("key", key("small"))).toBeUndefined();
+      }));
+
     test("buckets are independent of each other", () =>
       withBackend(1, async ({ backend }) => {
         put(backend, "key", { a: "1" });
