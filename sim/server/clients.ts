@@ -19,7 +19,7 @@ import { idOfLease } from "../store/requests.ts";
 import type { MemberStep, ServerCluster } from "./cluster.ts";
 import type { FollowedLog } from "./followed-log.ts";
 import type { Caller, KeepAliveStep, Sender, WatchStep } from "./plan.ts";
-import { clientRequestOf, type Sent, writeOf } from "./requests.ts";
+import { clientRequestOf, type Sent } from "./requests.ts";
 import { Call } from "./rules/call.ts";
 import { Exchange, isTransient, type Login, type Presented } from "./rules/exchange.ts";
 import { fail } from "./rules/failure.ts";
@@ -71,11 +71,7 @@ export class Clients {
   /** @returns whether the call still waits for its reply */
   call(host: MemberHost, sender: Sender, sent: Sent): () => boolean {
     const exchange = this.#exchange(host, sender);
-    const write = writeOf(sent, host.config);
-    const call = new Call(exchange, sent, {
-      log: this.#log,
-      proposals: write && this.#log.expect(host.memberId, write),
-    });
+    const call = new Call(exchange, sent, this.#log);
     host.lastRequestId += 1;
     const processes = this.#cluster.hosts.map(({ processNumber }) => processNumber);
     const open = { id: host.lastRequestId, call, processes, record: { sender, sent, isDecided: false } };

@@ -17,6 +17,7 @@ import { anonymous, type CommandRequest, encodeCommand, type Identity, memberIts
 import { ObservedState } from "../../scenarios/session/observed-state.ts";
 import { isPasswordOf } from "../cluster/machine/passwords.ts";
 import { clusterOf } from "../store/model/cluster.ts";
+import type { LeaseGrant } from "../store/model/lease-grant.ts";
 import {
   applyCommand,
   type CommandEffect,
@@ -73,6 +74,11 @@ export class FollowedLog {
     return state;
   }
 
+  /** The different grants of the lease in the states at these indexes. undefined: it does not exist in one of them. */
+  grantsAt(indexes: readonly number[], lease: string): (LeaseGrant | undefined)[] {
+    return [...new Set(indexes.map((index) => this.stateAt(index).leases.get(lease)?.grant))];
+  }
+
   /** A client sends the write to that member. */
   expect(origin: MemberId, { command, logged }: Write): Proposals {
     if ("password" in command) this.#passwords.add(command.password);
@@ -101,7 +107,10 @@ export class FollowedLog {
     const name = `n${id.origin}`;
     if (known === undefined)
       fail(name, "entry-without-call", `entry ${index} is a ${request.type} that no client has sent to it`);
-    const command = request.type === "leaseGrant" ? { ...known, lease: String(request.leaseId) } : known;
+    const command: Command =
+      request.type === "leaseGrant"
+        ? { op: "leaseGrant", lease: String(request.leaseId), ttlSeconds: request.ttlSeconds }
+        : known;
     const outcome = applyCommand(this.lastState, isCheckedOnArrival(command) ? memberItself : identity, command);
     const followed = { index, command, identity, outcome };
     this.entries.push(followed);
@@ -135,8 +144,12 @@ export function checkProposals(name: string, { command, calls, entries }: Propos
 export const isCheckedOnArrival = ({ op }: Command): boolean =>
   op === "changeMembers" || op === "leaveJoint" || op === "moveMember" || op === "downgrade" || op === "endDowngrade";
 
-const keyOf = (origin: MemberId, request: CommandRequest): string =>
-  `${origin} ${textOfBytes(encodeCommand({ id: { origin: idOfMember(1), incarnation: 1, sequence: 1 }, request }))}`;
+/** The member chooses the time of a lease, so that time does not tell the call of an entry. */
+function keyOf(origin: MemberId, logged: CommandRequest): string {
+  const request = logged.type === "leaseGrant" ? { ...logged, ttlSeconds: 0 } : logged;
+  const id = { origin: idOfMember(1), incarnation: 1, sequence: 1 };
+  return `${origin} ${textOfBytes(encodeCommand({ id, request }))}`;
+}
 
 /** The commands that a member proposes without a client's write. */
 function ownCommandOf(request: CommandRequest, identity: Identity): Command | undefined {

@@ -9,7 +9,8 @@ import { Digest } from "../digest.ts";
 import type { Observation } from "../recording/recorder.ts";
 import type { WorldStart } from "../steps/small-scope.ts";
 import { CommittedLog } from "./committed-log.ts";
-import type { LeaseGrant, ModelState } from "./model/state.ts";
+import type { LeaseGrant } from "./model/lease-grant.ts";
+import type { ModelState } from "./model/state.ts";
 import type { MemberName } from "./plan.ts";
 
 /** Lasts for the whole run. */

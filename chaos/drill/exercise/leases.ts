@@ -7,12 +7,27 @@ import type { MemberApi } from "./member-api.ts";
 import { lastingTtl } from "./records.ts";
 import { bytesOf, type Exercise, expectEqual, prefixRange, type Story, textOf } from "./story.ts";
 
-export const grantLasting = async (story: Story, TTL = lastingTtl): Promise<bigint> =>
-  (await story.write(Lease.method.leaseGrant, { TTL })).ID;
+/** The id of a lease, and the time that the server has granted. */
+type Granted = readonly [ID: bigint, TTL: bigint];
+
+/** A server may grant more time than it is asked for. */
+async function grant(story: Story, asked: bigint): Promise<Granted> {
+  const { ID, TTL } = await story.write(Lease.method.leaseGrant, { TTL: asked });
+  expectEqual(
+    "lease-differs",
+    `whether the granted ${TTL} s are at least the requested ${asked} s`,
+    TTL >= asked,
+    true,
+  );
+  return [ID, TTL];
+}
+
+export const grantLasting = async (story: Story): Promise<bigint> => (await grant(story, lastingTtl))[0];
 
 export const leases: Exercise = async (story) => {
   const prefix = `x/${story.name}/`;
-  const ids = [await grantLasting(story), await grantLasting(story, lastingTtl + 1n)] as const;
+  const grants = [await grant(story, lastingTtl), await grant(story, lastingTtl + 1n)] as const;
+  const ids = [grants[0][0], grants[1][0]] as const;
   const leaseOfKey = new Map<string, bigint>();
   for (let steps = story.upTo(24, 4); steps > 0; steps--) {
     const name = prefix + story.random.below(5);
@@ -40,7 +55,7 @@ export const leases: Exercise = async (story) => {
   };
   await story.read(verify);
   // Under faults, a deposed leader of etcd may answer from its own state.
-  if (story.stage.isCalm) await story.eventually(() => askLeader(story, ids, leaseOfKey));
+  if (story.stage.isCalm) await story.eventually(() => askLeader(story, grants, leaseOfKey));
   await story.write(Lease.method.leaseRevoke, { ID: ids[0] });
   for (const [key, lease] of leaseOfKey) if (lease === ids[0]) leaseOfKey.delete(key);
   await story.keep(verify);
@@ -49,11 +64,11 @@ export const leases: Exercise = async (story) => {
 
 async function askLeader(
   story: Story,
-  ids: readonly [bigint, bigint],
+  grants: readonly [Granted, Granted],
   leaseOfKey: ReadonlyMap<string, bigint>,
 ): Promise<void> {
   const member = story.anyMember();
-  for (const ID of ids) {
+  for (const [ID] of grants) {
     const { keys } = await member.call(Lease.method.leaseTimeToLive, { ID, keys: true });
     const attached = [...leaseOfKey].flatMap(([key, lease]) => (lease === ID ? key : []));
     expectEqual(
@@ -63,11 +78,7 @@ async function askLeader(
       attached.sort(),
     );
   }
-  const ttls = [
-    [ids[0], lastingTtl],
-    [12_345n, 0n],
-    [ids[1], lastingTtl + 1n],
-  ] as const;
+  const ttls = [grants[0], [12_345n, 0n], grants[1]] as const;
   const asked = Array.from({ length: story.upTo(64, 3) }, () => oneOf(story.random, ttls));
   const answers: (readonly bigint[])[] = [];
   // The gateway of etcd ends the stream with the body of the request.
@@ -87,7 +98,7 @@ async function askLeader(
 
 /** The members that the faults have left must still let a lease expire. */
 async function expiry(story: Story, name: string): Promise<void> {
-  const { ID, TTL } = await story.write(Lease.method.leaseGrant, { TTL: 1n });
+  const [ID, TTL] = await grant(story, 1n);
   const key = bytesOf(name);
   await story.write(KV.method.put, { key, lease: ID });
   await story.eventually(

@@ -4,9 +4,10 @@
  * Source: etcd v3 API, guarantees; Auth, permission check.
  */
 
-import { type RefusalName, type Reply, refusals } from "../../../core/index.ts";
+import { type Answer, type RefusalName, type Reply, refusals } from "../../../core/index.ts";
 import { isKv } from "../../../scenarios/history/history.ts";
 import { firstDifference } from "../../../scenarios/model/first-difference.ts";
+import { LeaseGrant } from "../../store/model/lease-grant.ts";
 import { applyCommand, refusalOfAlarms } from "../../store/model/state.ts";
 import { invalidityOf } from "../../store/model/validity.ts";
 import type { Command } from "../../store/operations.ts";
@@ -20,7 +21,7 @@ import {
   isCheckedOnArrival,
   type Proposals,
 } from "../followed-log.ts";
-import type { Sent } from "../requests.ts";
+import { type Sent, writeOf } from "../requests.ts";
 import { serverOperationText } from "../story.ts";
 import { type Exchange, isTransient } from "./exchange.ts";
 import { fail } from "./failure.ts";
@@ -40,25 +41,26 @@ export class Call {
   readonly exchange: Exchange;
   readonly sent: Sent;
   readonly #log: FollowedLog;
+  /** undefined: the call is no write. */
+  readonly #command: Command | undefined;
   readonly #proposals: Proposals | undefined;
   /** Later entries may belong to this call. */
   readonly #committedBefore: number;
 
-  constructor(
-    exchange: Exchange,
-    sent: Sent,
-    { log, proposals }: { log: FollowedLog; proposals?: Proposals | undefined },
-  ) {
+  constructor(exchange: Exchange, sent: Sent, log: FollowedLog) {
+    const write = writeOf(sent, exchange.host.config);
     this.exchange = exchange;
     this.sent = sent;
     this.#log = log;
-    this.#proposals = proposals;
+    this.#command = write?.command;
+    this.#proposals = write && log.expect(exchange.host.memberId, write);
     this.#committedBefore = log.lastIndex;
   }
 
   /** Returns the entry whose outcome the reply is, if there is one. */
   check(reply: Reply, step: MemberStep): Followed | undefined {
     const { sent, exchange } = this;
+    if (reply.ok) this.#learnGrantedTime(reply.answer);
     const actual = reply.ok ? fieldsOf(sent, reply.header.revision, reply.answer) : reply.refusal;
     const allowed = this.#allowed();
     const match = allowed.find(([expected]) => fits(expected, actual));
@@ -75,6 +77,16 @@ export class Call {
     return match?.[1];
   }
 
+  #learnGrantedTime(answer: Answer): void {
+    if (answer.type !== "leaseGrant" && answer.type !== "leaseTimeToLive") return;
+    const isGrant = answer.type === "leaseGrant";
+    const indexes = isGrant
+      ? this.#applied(this.#proposals?.entries ?? []).map(({ index }) => index)
+      : this.exchange.indexes(true).filter((index) => index >= this.exchange.newestIndex);
+    const grants = this.#log.grantsAt(indexes, String(answer.leaseId));
+    LeaseGrant.learn(grants, isGrant ? answer.ttlSeconds : answer.grantedTtlSeconds);
+  }
+
   #allowed(): Allowed[] {
     const { sent, exchange } = this;
     const { wasLearner, wasVoter } = exchange.roles;
@@ -86,7 +98,7 @@ export class Call {
     const invalidity = invalidityOfCall(sent, exchange.host.config.txnOperationsMax);
     if (invalidity !== undefined) return [...allowed, [invalidity]];
     if (sent.op === "login") return [...allowed, ...this.#ofLogin(sent)];
-    const { command } = this.#proposals ?? {};
+    const command = this.#command;
     return [
       ...(command === undefined ? this.#ofRead() : this.#ofWrite(command)),
       ...allowed,
@@ -148,8 +160,12 @@ export class Call {
     if ((sent.op === "put" || sent.op === "deleteRange" || sent.op === "txn") && answer !== undefined)
       return expectedOfKeys(sent, { ok: true, state: state.kv, answer });
     const { revision } = state.kv;
-    if (command.op === "leaseGrant")
-      return { revision, leaseId: BigInt(command.lease), ttlSeconds: command.ttlSeconds };
+    if (command.op === "leaseGrant") {
+      const grantedSeconds = state.leases.get(command.lease)?.grant.ttlSeconds ?? 0;
+      const askedSeconds = this.#command?.op === "leaseGrant" ? this.#command.ttlSeconds : 0;
+      // A grant of less than was asked for is wrong, even if the answer admits it.
+      return { revision, leaseId: BigInt(command.lease), ttlSeconds: Math.max(grantedSeconds, askedSeconds) };
+    }
     if (command.op === "leaseRevoke" || command.op === "compact") return { revision };
     return { ...fieldsOfAnswer(command, this.#log.stateAt(index - 1), state) };
   }

@@ -1,7 +1,7 @@
 /*
  * A lease must last for its time to live after each acknowledged grant or renewal, counted from the request.
  */
-import type { LeaseGrant } from "../../store/model/state.ts";
+import type { LeaseGrant } from "../../store/model/lease-grant.ts";
 import type { Followed, FollowedLog } from "../followed-log.ts";
 import { fail } from "./failure.ts";
 

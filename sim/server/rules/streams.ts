@@ -4,6 +4,7 @@
  */
 import { type RefusalName, refusals, type StreamReply, textOfBytes, type WatchReply } from "../../../core/index.ts";
 import { isInside, type KvChange, mayBeCompactedAway } from "../../../scenarios/model/kv.ts";
+import { LeaseGrant } from "../../store/model/lease-grant.ts";
 import { show } from "../../store/rules/expect.ts";
 import type { FollowedLog } from "../followed-log.ts";
 import type { WatchStep } from "../plan.ts";
@@ -139,15 +140,18 @@ export class KeepAliveStream implements Stream {
       fail(exchange.host.name, "wrong-reply", `the keep-alive of lease ${lease} gets ${show(reply)}`);
     if (!exchange.hasMetSlices) checkAllowed(exchange, this.#accesses(lease));
     const current = exchange.indexes(true).filter((index) => index >= exchange.newestIndex);
-    const grants = [...new Set(current.map((index) => this.#log.stateAt(index).leases.get(lease)?.grant))];
+    const grants = this.#log.grantsAt(current, lease);
     const { ttlSeconds } = reply;
+    LeaseGrant.learn(grants, ttlSeconds);
     const isRight = grants.some((grant) =>
       ttlSeconds > 0
         ? grant?.ttlSeconds === ttlSeconds
         : grant === undefined || this.#promises.untilMs(grant) <= nowMs + 1,
     );
-    if (!isRight)
-      fail(exchange.host.name, "wrong-reply", `it renews lease ${lease} for ${ttlSeconds} s; granted: ${show(grants)}`);
+    if (!isRight) {
+      const granted = grants.map((grant) => (grant === undefined ? "nothing" : `${grant.ttlSeconds} s`)).join(" or ");
+      fail(exchange.host.name, "wrong-reply", `it renews lease ${lease} for ${ttlSeconds} s; granted: ${granted}`);
+    }
     const [grant] = grants;
     if (ttlSeconds > 0 && grant !== undefined && grants.length === 1) this.#promises.promise(grant, exchange.sentMs);
   }

@@ -9,18 +9,14 @@ import { applyKv, emptyKvState, type KvState } from "../../../scenarios/model/kv
 import type { AlarmChange, Command } from "../operations.ts";
 import { refusalOfAccess } from "./access.ts";
 import { applyClusterChange, type ClusterState, initialCluster } from "./cluster.ts";
+import { LeaseGrant } from "./lease-grant.ts";
 import { applyUserChange, noUsers, type UsersState, withEntry } from "./users.ts";
-
-/** Each grant has its own object, which distinguishes leases that have the same id one after the other. */
-export interface LeaseGrant {
-  readonly ttlSeconds: number;
-}
 
 export type Alarm = Pick<AlarmChange, "id" | "alarm">;
 
 export interface ModelState {
   readonly kv: KvState;
-  /** `checkpointSeconds` is 0 without a checkpoint. */
+  /** `checkpointSeconds` is 0 without a checkpoint. The granted time limits its effect. */
   readonly leases: ReadonlyMap<string, { readonly grant: LeaseGrant; readonly checkpointSeconds: number }>;
   readonly auth: UsersState;
   readonly alarms: readonly Alarm[];
@@ -72,7 +68,7 @@ function execute(state: ModelState, command: Command): CommandEffect | RefusalNa
       const leases = new Map(state.leases);
       for (const { lease, seconds } of command.leases) {
         const grant = leases.get(lease)?.grant;
-        if (grant !== undefined) leases.set(lease, { grant, checkpointSeconds: Math.min(seconds, grant.ttlSeconds) });
+        if (grant !== undefined) leases.set(lease, { grant, checkpointSeconds: seconds });
       }
       return { state: { ...state, leases } };
     }
@@ -103,7 +99,7 @@ function changeData(state: ModelState, command: DataCommand): CommandEffect | Re
   let { leases } = state;
   if (command.op === "leaseRevoke") leases = withEntry(leases, command.lease, undefined);
   if (command.op === "leaseGrant") {
-    leases = withEntry(leases, command.lease, { grant: { ttlSeconds: command.ttlSeconds }, checkpointSeconds: 0 });
+    leases = withEntry(leases, command.lease, { grant: new LeaseGrant(command.ttlSeconds), checkpointSeconds: 0 });
   }
   return { state: { ...state, kv: result.state, leases }, answer: result.answer };
 }

@@ -11,6 +11,7 @@ import { answerOf, type UnaryOperation } from "../../../scenarios/session/conver
 import { act } from "../../recording/recorder.ts";
 import type { Committed } from "../committed-log.ts";
 import { type MemberView, replyOf } from "../context.ts";
+import { LeaseGrant } from "../model/lease-grant.ts";
 import { isDataCommand, type ModelState } from "../model/state.ts";
 import type { Command, FilteredRange, KeyRead } from "../operations.ts";
 import { idOfMember, recordOf } from "../requests.ts";
@@ -57,7 +58,8 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
     actual: { changedKeys: applied.changes.map(({ keyValue }) => textOfBytes(keyValue.key)) },
   });
   if (outcome.answer !== undefined && isDataCommand(command)) {
-    compare(member, command, { ok: true, state: outcome.state.kv, answer: outcome.answer }, result);
+    const answer = withGrantedTime(outcome.answer, outcome.state, result);
+    compare(member, command, { ok: true, state: outcome.state.kv, answer }, result);
   } else if (result?.ok === true) {
     const expected = {
       ...result.answer,
@@ -65,6 +67,14 @@ export function checkApplied(member: MemberView, { entry, command, outcome }: Co
     };
     expectSame(member, "wrong-answer", { of: command, expected, actual: result.answer });
   }
+}
+
+/** The member chooses the time of a lease, within the limits of {@link LeaseGrant}. */
+function withGrantedTime(answer: OperationAnswer, state: ModelState, result: Result | undefined): OperationAnswer {
+  if (answer.op !== "leaseGrant" || result?.ok !== true || result.answer.type !== "leaseGrant") return answer;
+  const grant = state.leases.get(answer.lease)?.grant;
+  LeaseGrant.learn([grant], result.answer.ttlSeconds);
+  return { ...answer, ttlSeconds: grant?.ttlSeconds ?? answer.ttlSeconds };
 }
 
 /** The fields of an operator's answer that depend on the state. */

@@ -7,7 +7,7 @@
 import { revokeRetryMs } from "../../../core/store-only.ts";
 import { act } from "../../recording/recorder.ts";
 import { type MemberView, replyOf } from "../context.ts";
-import type { LeaseGrant } from "../model/state.ts";
+import type { LeaseGrant } from "../model/lease-grant.ts";
 import { idOfLease } from "../requests.ts";
 import { expectSame, fail } from "./expect.ts";
 
@@ -37,7 +37,8 @@ export class LeaseTimers {
     // A new primary spreads the expiries if it cannot revoke all leases in one check.
     const spreadMs = Math.floor(state.leases.size / config.leaseRevokesPerCheckMax) * 1_000;
     for (const [lease, { grant, checkpointSeconds }] of state.leases) {
-      const endMs = run.nowMs + (checkpointSeconds || grant.ttlSeconds) * 1_000 + this.#electionMs;
+      const seconds = Math.min(checkpointSeconds || grant.ttlSeconds, grant.ttlSeconds);
+      const endMs = run.nowMs + seconds * 1_000 + this.#electionMs;
       this.#start(lease, grant, Math.max(endMs, member.cluster.promisedMs.get(grant) ?? 0), spreadMs);
     }
   }
