@@ -9,14 +9,15 @@ import { LookAhead } from "../../scenarios/check/order/revisions/look-ahead.ts";
 import { collectClaims, isClaimFault } from "../../scenarios/check/order/revisions/revision-claims.ts";
 import { orderByRevision } from "../../scenarios/check/order/revisions/revision-order.ts";
 import { compileHistory } from "../../scenarios/history/compile-history.ts";
-import type { HistoryEvent, HistoryKeyValue } from "../../scenarios/history/history.ts";
+import type { HistoryEvent, HistoryKeyValue, Operation } from "../../scenarios/history/history.ts";
 import { faultNames, generate, HistoryRandom } from "./generate.ts";
+import { found, kv, Recorder } from "./history-kit.ts";
 import { overloaded, withFinalRow } from "./timeouts.ts";
 
 /** About a tenth of a second. */
 const fewSteps = 100_000;
-const verdictOf = (events: readonly HistoryEvent[]): string =>
-  decideLinearizable(compileHistory(events), fewSteps).verdict;
+const verdictOf = (events: readonly HistoryEvent[], steps = fewSteps): string =>
+  decideLinearizable(compileHistory(events), steps).verdict;
 const seeds = (count: number): number[] => Array.from({ length: count }, (_none, seed) => seed);
 const withVersion = (change: number) => (row: HistoryKeyValue) => ({ ...row, version: row.version + change });
 
@@ -28,6 +29,17 @@ describe("most writes time out, and there is no watch", () => {
     { calls: 400, keys: 6, deletes: 0, gets: 0, txns: 0 },
   ])("a correct history holds: %o", (load) => {
     expect(seeds(10).map((seed) => verdictOf(overloaded(seed, load)))).toEqual(seeds(10).map(() => "holds"));
+  });
+
+  test.each<[string, Operation]>([
+    ["sorts by value", { op: "range", key: "k", rangeEnd: "l", sortOrder: "ascend", sortTarget: "value" }],
+    ["sorts by revision", { op: "range", key: "k", rangeEnd: "l", sortOrder: "ascend", sortTarget: "mod" }],
+    ["reads the past", { op: "range", key: "k0", revision: 1 }],
+  ])("it still holds if one call %s", (_name, operation) => {
+    const read = new Recorder().call(1_000, operation).ok(1_000, 1, found()).events;
+    const load = { calls: 46, keys: 4, deletes: 10, gets: 10, txns: 0 };
+    const verdicts = seeds(10).map((seed) => verdictOf([...read, ...overloaded(seed, load).slice(1)], 10 * fewSteps));
+    expect(verdicts).toEqual(seeds(10).map(() => "holds"));
   });
 
   test.each([1, -1])("a final version that is wrong by %i is violated", (change) => {
@@ -81,6 +93,30 @@ describe("the reductions lose no order", () => {
     expect(wrong).toEqual([]);
     expect(shortened.order).toBeGreaterThan(20);
     expect(shortened.contradiction).toBeGreaterThan(50);
+  });
+
+  test("an order that only a sort by value tells from the others is found", () => {
+    const put = (value: string) => ({ op: "put", key: "a", value }) as const;
+    const sorted = {
+      op: "range",
+      key: "a",
+      rangeEnd: "c",
+      keysOnly: true,
+      sortOrder: "ascend",
+      sortTarget: "value",
+    } as const;
+    const kvs = [kv("b", "", 4), kv("a", "", 3, { createRevision: 2, version: 2 })];
+    const { events } = new Recorder()
+      .call(1, put("9"))
+      .call(2, put("1"))
+      .put(3, "b", "5", 4)
+      .call(4, sorted)
+      .ok(4, 4, { op: "range", kvs, count: 2, more: false });
+    const history = compileHistory(events);
+    const claims = collectClaims(history);
+    if (isClaimFault(claims)) throw new Error(claims.rule);
+    const placed = orderByRevision(history, claims, { firmOnly: true, stepsMax: fewSteps, plainSteps: 0 });
+    expect(placed).toMatchObject({ order: { entries: [1, 0, 2, 3] } });
   });
 
   test("the look-ahead rejects no state of a verified order", () => {

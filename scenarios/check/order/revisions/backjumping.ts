@@ -7,7 +7,7 @@
  * (1993).
  */
 
-import { type CompactHistory, compareText, type Op } from "../../../history/operations.ts";
+import type { CompactHistory, Op } from "../../../history/operations.ts";
 import { KeyGroups } from "../key-groups.ts";
 import type { StoreMark } from "../replay-store.ts";
 
@@ -25,15 +25,6 @@ const groupOffset = 4;
 export type Candidate =
   | { readonly type: "op"; readonly op: Op; readonly priority: number; readonly due: number }
   | { readonly type: "expiry"; readonly lease: string; readonly priority: number; readonly due: number };
-
-/** Sorts the most promising candidates first. */
-export function candidateOrder(a: Candidate, b: Candidate): number {
-  if (a.priority !== b.priority) return a.priority - b.priority;
-  if (a.due !== b.due) return a.due - b.due;
-  if (a.type !== b.type) return a.type === "op" ? -1 : 1;
-  if (a.type === "op" && b.type === "op") return a.op.index - b.op.index;
-  return a.type === "expiry" && b.type === "expiry" ? compareText(a.lease, b.lease) : 0;
-}
 
 export interface Choice {
   readonly revision: number;

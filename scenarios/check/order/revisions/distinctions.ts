@@ -3,20 +3,24 @@
  *
  * A value or a revision matters only if an answer or an event contains it, or a compare names it. All others behave
  * alike: an answer that would show one of them is wrong, and a compare for equality fails. This does not hold if the
- * history compares or sorts them by size; then all of them matter.
+ * history compares or sorts them by size; then all of them matter, unless the search is rough (revision-order.ts).
  */
 import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
 import { type CompactHistory, keepsLease, keepsValue, type Op, type Step } from "../../../history/operations.ts";
 
 export class Distinctions {
-  /** undefined: all values matter. */
-  #values: Set<string> | undefined = new Set();
-  /** Revisions of creation and of change; undefined: all matter. */
-  #revisions: Set<number> | undefined = new Set();
+  readonly #values = new Set<string>();
+  /** Revisions of creation and of change. */
+  readonly #revisions = new Set<number>();
+  /** What the history compares or sorts by size. */
+  readonly #bySize = { values: false, revisions: false };
+  readonly #isRough: boolean;
   readonly #valueNumbers = new Map<string, number>();
   readonly #effects = new Map<Op, string>();
 
-  constructor({ ops, watches }: CompactHistory) {
+  /** @param isRough sizes never matter */
+  constructor({ ops, watches }: CompactHistory, isRough: boolean) {
+    this.#isRough = isRough;
     for (const { step, answer } of ops) {
       this.#noteStep(step);
       if (answer !== undefined) this.#noteAnswer(answer);
@@ -27,6 +31,11 @@ export class Distinctions {
         this.#noteShown(prevKv);
       }
     }
+  }
+
+  /** False if differences are ignored that the history might notice. */
+  get isExact(): boolean {
+    return !this.#isRough || !(this.#bySize.values || this.#bySize.revisions);
   }
 
   /** Returns the same text for two unanswered writes if they differ only in values that do not matter. */
@@ -54,31 +63,31 @@ export class Distinctions {
 
   /** Values can be long, so each gets a number. 0: it does not matter. */
   #value(value: string): number {
-    if (this.#values?.has(value) === false) return 0;
+    if (!this.#values.has(value) && (this.#isRough || !this.#bySize.values)) return 0;
     const number = this.#valueNumbers.get(value) ?? this.#valueNumbers.size + 1;
     this.#valueNumbers.set(value, number);
     return number;
   }
 
   #revision(revision: number): number {
-    return this.#revisions?.has(revision) === false ? 0 : revision;
+    return !this.#revisions.has(revision) && (this.#isRough || !this.#bySize.revisions) ? 0 : revision;
   }
 
   #noteStep({ source, txn }: Step): void {
     if (source.op === "range") {
-      if (source.sortTarget === "value") this.#values = undefined;
-      if (source.sortTarget === "create" || source.sortTarget === "mod") this.#revisions = undefined;
+      if (source.sortTarget === "value") this.#bySize.values = true;
+      if (source.sortTarget === "create" || source.sortTarget === "mod") this.#bySize.revisions = true;
     }
     if (txn === undefined) return;
     for (const { source: compare } of txn.compares) {
       const isBySize = compare.result !== "equal" && compare.result !== "notEqual";
       if (compare.target === "value") {
-        if (isBySize) this.#values = undefined;
-        this.#values?.add(String(compare.operand));
+        if (isBySize) this.#bySize.values = true;
+        this.#values.add(String(compare.operand));
       } else if (compare.target === "create" || compare.target === "mod") {
         // A compare with 0 only asks whether the key exists.
-        if (isBySize && Number(compare.operand) !== 0) this.#revisions = undefined;
-        this.#revisions?.add(Number(compare.operand));
+        if (isBySize && Number(compare.operand) !== 0) this.#bySize.revisions = true;
+        this.#revisions.add(Number(compare.operand));
       }
     }
     for (const inner of [...txn.success, ...txn.failure]) this.#noteStep(inner);
@@ -93,7 +102,7 @@ export class Distinctions {
 
   #noteShown(kv: HistoryKeyValue | undefined): void {
     if (kv === undefined) return;
-    this.#values?.add(kv.value);
-    this.#revisions?.add(kv.createRevision).add(kv.modRevision);
+    this.#values.add(kv.value);
+    this.#revisions.add(kv.createRevision).add(kv.modRevision);
   }
 }

@@ -27,6 +27,8 @@ export interface SearchState {
   readonly used: Uint8Array;
   /** True if a later step can read an earlier revision. The store's current state then does not decide the rest. */
   readonly needsPast: boolean;
+  /** States count as equal although a read of the past, or an order by size, could tell them apart. */
+  readonly isRough: boolean;
 }
 
 export class Repetitions {
@@ -44,11 +46,16 @@ export class Repetitions {
 
   constructor(history: CompactHistory, state: SearchState, knowledge: () => Knowledge) {
     this.#state = state;
-    this.#distinctions = new Distinctions(history);
+    this.#distinctions = new Distinctions(history, state.isRough);
     this.#keys = history.keys.length;
     this.#movable = history.ops.filter(({ outcome, step }) => outcome === "unknown" || step.kind === "revoke");
     const isSmall = this.#keys + this.#movable.length <= stateSizeMax;
     this.#lookAhead = isSmall ? new LookAhead(history, knowledge()) : undefined;
+  }
+
+  /** False if a legal order may be lost. */
+  get isExact(): boolean {
+    return this.#distinctions.isExact && !(this.#state.isRough && this.#state.needsPast);
   }
 
   /**
@@ -69,7 +76,8 @@ export class Repetitions {
 
   /** Remembers that no order continues from the current state. */
   noteDeadEnd(): void {
-    if (this.#lookAhead === undefined || this.#state.needsPast || this.#characters > charactersMax) return;
+    const { needsPast, isRough } = this.#state;
+    if (this.#lookAhead === undefined || (needsPast && !isRough) || this.#characters > charactersMax) return;
     const { revision } = this.#state.store;
     const text = this.#stateText();
     this.#characters += text.length;

@@ -6,6 +6,11 @@
  * written by a write with an unknown outcome, an answered revoke or a lease expiry. If several are possible, it tries
  * the most promising first and returns to the choice when it fails (backjumping.ts). The result is an order for
  * `verifyOrder`, or a contradiction that no choice removes.
+ *
+ * One sorted read, or one read of the past, could tell almost all choices apart, and hardly ever does. So rough searches
+ * come first, which take them for equal (repetitions.ts) and try them in different orders (candidate-orders.ts). An order
+ * that they find is legal, because the replay has tested every answer. Their failure may prove nothing, so the exact search
+ * follows with the remaining steps.
  */
 
 import { ColumnBuffer } from "../../../history/columns.ts";
@@ -15,15 +20,8 @@ import { showsState } from "../../stale-reads.ts";
 import { sameKv } from "../key-values.ts";
 import { otherClient, ReplayStore } from "../replay-store.ts";
 import type { Order } from "../verify-order.ts";
-import {
-  anyChoice,
-  type Candidate,
-  type Choice,
-  ChoiceStack,
-  candidateOrder,
-  noChoice,
-  noFailure,
-} from "./backjumping.ts";
+import { anyChoice, type Candidate, type Choice, ChoiceStack, noChoice, noFailure } from "./backjumping.ts";
+import { byPriority, type CandidateOrder, roughOrders } from "./candidate-orders.ts";
 import { CertainErrors } from "./certain-errors.ts";
 import { KeyConstraints, openEnd, type PlacementPriority } from "./key-constraints.ts";
 import { gapOrder, gapsOf, lastRevisionsOfLeases, needsKeysOnly, readsOf } from "./operations-by-revision.ts";
@@ -55,6 +53,8 @@ interface Hints {
 
 const otherWrite: Candidate = { type: "expiry", lease: otherClient, priority: 0, due: openEnd };
 const manyUnknown = 16;
+/** The part of all steps that each rough search may take. */
+const roughShare = 1 / 10;
 const noPriority: PlacementPriority = { priority: 0, due: openEnd };
 
 interface PlacingOptions {
@@ -73,13 +73,35 @@ interface PlacingOptions {
 }
 
 export function orderByRevision(history: CompactHistory, claims: RevisionClaims, options: PlacingOptions): Placement {
-  return new Placer(history, claims, options).run();
+  const roughSteps = Math.floor(options.stepsMax * roughShare);
+  // In a long history, a rough search would end before it has come to the hard part.
+  const orders = roughSteps > 2 * plainStepsOf(history, options) ? roughOrders : [];
+  let steps = 0;
+  for (const order of orders) {
+    const rough = new Placer(history, claims, { ...options, stepsMax: roughSteps }, { isRough: true, order });
+    const placed = rough.run();
+    steps += placed.steps;
+    if (placed.type === "exhausted") continue;
+    if (placed.type === "order" || rough.isExact) return { ...placed, steps };
+    break;
+  }
+  const left = { ...options, stepsMax: options.stepsMax - steps };
+  const placed = new Placer(history, claims, left, { isRough: false, order: byPriority }).run();
+  return { ...placed, steps: steps + placed.steps };
+}
+
+const plainStepsOf = ({ ops }: CompactHistory, { plainSteps }: PlacingOptions): number => plainSteps ?? 2 * ops.length;
+
+interface Strategy {
+  readonly isRough: boolean;
+  readonly order: CandidateOrder;
 }
 
 class Placer {
   readonly #history: CompactHistory;
   readonly #claims: RevisionClaims;
   readonly #firmOnly: boolean;
+  readonly #strategy: Strategy;
   readonly #stepsMax: number;
   readonly #plainSteps: number;
   readonly #observed: PlacingOptions["observed"];
@@ -117,12 +139,13 @@ class Placer {
   #certainErrors: CertainErrors | undefined;
   #repetitions: Repetitions | undefined;
 
-  constructor(history: CompactHistory, claims: RevisionClaims, options: PlacingOptions) {
+  constructor(history: CompactHistory, claims: RevisionClaims, options: PlacingOptions, strategy: Strategy) {
+    this.#strategy = strategy;
     this.#history = history;
     this.#claims = claims;
     this.#firmOnly = options.firmOnly;
     this.#stepsMax = options.stepsMax;
-    this.#plainSteps = options.plainSteps ?? 2 * history.ops.length;
+    this.#plainSteps = plainStepsOf(history, options);
     const { observed } = options;
     this.#observed = observed;
     this.#store = new ReplayStore(history, { keepPast: history.readsPast || observed !== undefined, keepTrail: true });
@@ -139,6 +162,11 @@ class Placer {
     this.#excludedUpTo = new Int32Array(history.keys.length);
     this.#choices = new ChoiceStack(history);
     this.#reserve();
+  }
+
+  /** Whether a contradiction that this search has found holds for every order. */
+  get isExact(): boolean {
+    return this.#settled || this.#repetitions?.isExact !== false;
   }
 
   run(): Placement {
@@ -200,7 +228,8 @@ class Placer {
   #goBack(failure: number): Choice | undefined {
     if (this.#repetitions === undefined && failure !== noChoice && this.#steps >= this.#plainSteps) {
       const needsPast = this.#history.readsPast || this.#observed !== undefined;
-      const repetitions = new Repetitions(this.#history, { store: this.#store, used: this.#used, needsPast }, () => ({
+      const state = { store: this.#store, used: this.#used, needsPast, isRough: this.#strategy.isRough };
+      const repetitions = new Repetitions(this.#history, state, () => ({
         claims: this.#claims,
         facts: this.#constraints().facts,
         reserved: this.#reserved,
@@ -428,7 +457,7 @@ class Placer {
     const found = this.#collect(revision, { facts, scopes }, shown, many);
     if (found.length < 2) return found;
     const weighed = many ? found : this.#collect(revision, { facts, scopes }, shown, true);
-    weighed.sort(candidateOrder);
+    weighed.sort(this.#strategy.order);
     return this.#repetitions?.distinct(weighed, 0) ?? weighed;
   }
 
