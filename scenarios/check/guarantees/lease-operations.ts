@@ -5,6 +5,7 @@
 
 import type { OperationAnswer } from "../../history/history.ts";
 import { answerWrote, compareText, type Op, type Step } from "../../history/operations.ts";
+import { isOwnTarget } from "../../history/tested.ts";
 import type { LeaseEvent } from "../../model/lease.ts";
 import type { FaultName } from "../../plan/faults.ts";
 import type { CheckContext } from "../context.ts";
@@ -25,7 +26,7 @@ export interface LeaseOperations {
   readonly queries: Op[];
 }
 
-export function operationsByLease(ops: readonly Op[]): LeaseOperations[] {
+export function operationsByLease({ ops, meta }: CheckContext["history"]): LeaseOperations[] {
   const leases = new Map<string, LeaseOperations>();
   const operations = (lease: string): LeaseOperations => {
     let found = leases.get(lease);
@@ -47,8 +48,10 @@ export function operationsByLease(ops: readonly Op[]): LeaseOperations[] {
       if (answer?.op !== "leaseKeepAlive") operations(source.lease).openRenewals.push(op);
       else if (answer.ttlSeconds > 0) operations(source.lease).renewals.push(op);
       else operations(source.lease).notFound.push(op);
-    } else if (answer?.op === "leaseTimeToLive" && answer.ttlSeconds >= 0) {
-      if (source.op === "leaseTimeToLive") operations(source.lease).queries.push(op);
+    } else if (source.op === "leaseTimeToLive" && answer?.op === "leaseTimeToLive") {
+      if (answer.ttlSeconds >= 0) operations(source.lease).queries.push(op);
+      // A deposed leader of etcd answers this query from its own state, which may lack the lease.
+      else if (isOwnTarget(meta?.target)) operations(source.lease).notFound.push(op);
     }
   }
   return [...leases.values()].sort((a, b) => compareText(a.lease, b.lease));

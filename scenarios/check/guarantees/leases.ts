@@ -25,7 +25,7 @@ import {
 
 export function checkLeases(context: CheckContext): CheckResult {
   const { history, log } = context;
-  const leases = operationsByLease(history.ops);
+  const leases = operationsByLease(history);
   if (leases.length === 0) return resultOf("leases", [], 0, "no leases were used");
   const check = new LeaseCheck(context, leases.length === 1);
   const violations = leases.flatMap((operations) => [...check.check(operations)]);
