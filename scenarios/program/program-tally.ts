@@ -80,7 +80,7 @@ export class ProgramTally {
     if (!needsRules || areNamed || enforced.length === 0 || idle.length < wanted.length) return entries;
     const reason =
       "no rule had anything to judge; the program must use the store during a fault, and reach the healing";
-    return [{ kind: "check", name: "any rule", reason, isRequired: true }, ...entries];
+    return [{ kind: "check", name: "all", reason, isRequired: true }, ...entries];
   }
 
   /** An unknown run lists its missed situation itself. */
