@@ -52,7 +52,7 @@ export const programs = {
       writeFileSync(dir + "/" + instance, "");
       process.exit(9);
     }
-    createServer((_request, response) => response.end()).listen(process.argv[2], "127.0.0.1");`,
+    createServer((_request, response) => write(2).finally(() => response.end())).listen(process.argv[2], "127.0.0.1");`,
   "gives-up.mjs": `${client}
     for (;;) await write(1).then(() => new Promise((resolve) => setTimeout(resolve, 20)), () => process.exit(5));`,
   "other-paths.mjs": `

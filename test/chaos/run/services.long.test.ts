@@ -56,13 +56,15 @@ test("a calm run that has missed the leased key of the seeds is repeated", async
 });
 
 test("the set-up comes first, the faults wait for the restarted instances, and each has a port of its own", async () => {
+  // A request makes the instance write, so the fault comes before its last call.
+  const callsFirst = `'${node}' -e 'fetch("http://127.0.0.1:" + process.env.FAULTLINE_HTTP_PORTS.split(",")[0])'`;
   const options = [
     // The first fault of this seed is due after 13 ms, before the run first checks whether --faults-s has passed.
     ...["--members", "1", "--seed", "6", "--faults", "compactions", "--faults-s", "1", "--instances", "2"],
     ...["--server", "--restart", "--free-ports", "http", "--report-all", "--json"],
     ...["--setup", "touch {dir}/set-up", "--beside", "touch {dir}/beside; sleep 600", "--during", "echo checked"],
     ...["--ready", `'${node}' -e 'fetch("http://127.0.0.1:{http-port}")' && echo ready`],
-    ...["--then", "test -e {dir}/beside && echo $FAULTLINE_HTTP_PORTS | grep ,"],
+    ...["--then", `test -e {dir}/beside && echo $FAULTLINE_HTTP_PORTS | grep , && ${callsFirst}`],
   ];
   const { code, stdout, stderr } = await start(options, [node, "fails-once.mjs", "{http-port}"]).ended;
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
