@@ -62,7 +62,8 @@ test("check gives the history of a run the verdict of that run: the checks and b
   const path = join(directory, "run");
   const writeRun = (change: Partial<Plan>) => RunDirectory.create(path, { ...plan, ...change }).writeHistory(history);
   writeRun({ checks: ["leases"] });
-  expect(await run(["check", path])).toBe(0);
+  expect(await run(["check", path])).toBe(1);
+  expect(printed.stdout).toMatch(/: unknown .*unknown +evidence: no lease was granted/s);
   writeRun({ checks: ["linearizable"] });
   expect(await run(["check", path])).toBe(1);
   writeRun({ checks: ["linearizable"], meant: { violated: "linearizable", withinSeeds: 5 } });

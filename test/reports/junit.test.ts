@@ -50,7 +50,7 @@ describe("JUnit", () => {
   });
 
   test("runs that did not take place are an error", () => {
-    const run = { ...summaryOf(syntheticRun()), checks: [] };
+    const run = { ...summaryOf(syntheticRun()), checks: [], untested: [] };
     const xml = junitOfCampaign(judgeCampaign({ runs: [{ summary: run, directory: undefined }], planned: 3 }));
     assertWellFormed(xml);
     expect(xml).toContain('<testsuites name="faultline" tests="2" failures="0" errors="1">');

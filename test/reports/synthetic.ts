@@ -2,8 +2,9 @@
  * A generated run for tests of the reports: three members, a killed leader, a paused member, clients, watches, and a
  * violated check with two calls as evidence. Its history and its verdicts need not fit each other.
  */
+
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
-import { worstVerdict } from "../../scenarios/check/verdict.ts";
+import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -121,8 +122,7 @@ export function syntheticRun(shape: Partial<SyntheticShape> = {}): RunResult {
       },
       ...timed.map(({ event }) => event),
     ],
-    checks,
-    verdict: worstVerdict(checks.map(({ verdict }) => verdict)),
+    ...verdictOfRun({ checks, history: [] }),
     digest: "0123456789abcdef",
     events: 48_213,
     simulatedMs: durationMs,

@@ -7,7 +7,7 @@ import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
-import { failingScenario, scenarioText } from "./scenario-texts.ts";
+import { failingScenario, failingWithAnswers, scenarioText } from "./scenario-texts.ts";
 
 const failure = "mine.final-reads.final-read-missing";
 
@@ -89,7 +89,7 @@ test("a large campaign counts the passed runs that it does not list", async () =
   const { out, sim, merge } = project();
   await sim("holds.ts", "--seeds 30000 --shard 1/10000");
   const blob = JSON.parse(readFileSync(join(out, "shard-1-of-10000.json"), "utf8"));
-  expect(blob).toMatchObject({ version: 2, runs: [{ seed: 10_000 }], unlisted: [{ scenario: "mine", runs: 2 }] });
+  expect(blob).toMatchObject({ version: 4, runs: [{ seed: 10_000 }], unlisted: [{ scenario: "mine", runs: 2 }] });
   expect(await merge()).toMatchObject({ runs: 3 });
   expect(readFileSync(join(out, "overview.html"), "utf8")).toContain("3 of 3 runs hold");
   expect(readFileSync(join(out, "junit.xml"), "utf8")).toContain("2 more runs hold");
@@ -102,8 +102,9 @@ test("a directory of runs is refused as the directory of known failures", async 
   expect((await printedBy(() => run(["merge", out, "--known", out]))).stderr).toContain("contains the run mine-1");
 });
 
-function excusing() {
-  const folder = temporaryFolder({ "fails.ts": failingScenario });
+/** By default the run also answers calls, so it has tested something besides its known causes. */
+function excusing(scenario = failingWithAnswers) {
+  const folder = temporaryFolder({ "fails.ts": scenario });
   const [causes, out] = [join(folder, "my causes"), join(folder, "out")];
   const sim = (...flags: string[]) =>
     printedBy(() =>
@@ -123,6 +124,15 @@ test("a cause fails sim --excuse once, and then neither sim nor the merge of its
   const [first = ""] = readdirSync(causes);
   rmSync(join(causes, first), { recursive: true });
   expect((await sim("--excuse", causes)).code).toBe(1);
+});
+
+test("an excused run in which no call was answered is unknown", async () => {
+  const { causes, sim } = excusing(failingScenario);
+  await sim("--excuse", causes);
+  expect(await sim("--excuse", causes)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^unknown .*its unknown check linearizable: no call was answered/m),
+  });
 });
 
 test.each(["--known", "--excuse"])("a violation is told although %s is on a full disk", async (flag) => {

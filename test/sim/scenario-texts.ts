@@ -8,7 +8,12 @@ const small: object = { name: "mine", durationMs: 1_000, workload: workload({ cl
 export default scenario({ ...small, cluster: { voters: 3, swarm: false }, ...{ ${fields} } });
 `;
 
+const deadLinks = "link: { minDelayMs: 1, maxDelayMs: 1, lossPpm: 1_000_000, duplicatePpm: 0, reorderPpm: 0 }";
+
 /** All messages between members are lost, so every seed fails. */
-export const failingScenario = scenarioText(
-  "link: { minDelayMs: 1, maxDelayMs: 1, lossPpm: 1_000_000, duplicatePpm: 0, reorderPpm: 0 }",
+export const failingScenario = scenarioText(deadLinks);
+
+/** The same, but the members answer serializable reads. */
+export const failingWithAnswers = scenarioText(
+  `${deadLinks}, workload: workload({ clients: 4, operationsPerSecond: 20, watchers: 0, operations: { put: 1, serializableGet: 1 } })`,
 );

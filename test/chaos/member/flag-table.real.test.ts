@@ -234,7 +234,7 @@ describe("logs", () => {
     log.info("not this");
     log.warn("this", { field: 1 });
     expect(readFileSync(path, "utf8")).toMatch(
-      /^\d{4}-[^\t]*\twarn\tmember\/flag-table\.test\.ts:\d+\tthis\t\{"field":1\}\n$/,
+      /^\d{4}-[^\t]*\twarn\tmember\/flag-table\.real\.test\.ts:\d+\tthis\t\{"field":1\}\n$/,
     );
   });
 
