@@ -520,7 +520,8 @@ describe("progress", () => {
   test("the result is unknown if the run ended too early or no client wrote", () => {
     const short = new Recorder().phase("liveness").call(1, { op: "put", key: "k", value: "v" }).lost(1);
     expect(check("progress", short)?.verdict).toBe("unknown");
-    expect(check("progress", new Recorder().phase("liveness").at(60_000).get(1, "k", 1))?.verdict).toBe("unknown");
+    const withoutWrite = new Recorder().phase("liveness").at(60_000).get(1, "k", 1);
+    expect(check("progress", withoutWrite)).toMatchObject({ verdict: "unknown", lacksEvidence: true });
   });
 });
 

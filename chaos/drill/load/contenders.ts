@@ -11,7 +11,7 @@ import {
   ResignRequestSchema,
 } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { LockRequestSchema, LockResponseSchema, UnlockRequestSchema } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
-import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, lackingResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import type { PlannedContenders } from "../../../scenarios/plan/plan.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 import type { EtcdClient } from "../../client/client.ts";
@@ -77,7 +77,7 @@ export class Contenders {
     if (this.#turns + this.#violations.length > 0) {
       return resultOf(check, this.#violations, this.#turns, `${this.#turns} turns, and never two at once`);
     }
-    return { name: check, verdict: "unknown", detail: "no client was granted a turn", violations: [], judged: 0 };
+    return lackingResult(check, "no client was granted a turn");
   }
 
   async #contend(number: number): Promise<void> {

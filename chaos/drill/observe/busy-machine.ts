@@ -41,7 +41,7 @@ export function whyTooBusy(samples: readonly LostSample[]): string | undefined {
 /**
  * Turns missed time limits that the machine explains into undecided checks.
  *
- * @returns `tooBusy` if the machine explains every undecided check
+ * @returns `tooBusy` if the machine explains every undecided check that may hide a violation
  */
 export function excuseMissedLimits(
   all: readonly CheckResult[],
@@ -53,7 +53,7 @@ export function excuseMissedLimits(
     // A slow run can miss its situations. A fault that is skipped or a budget that ends has another cause.
     if (check.verdict === "unknown") {
       const reason = check.name === "situations" ? problem : undefined;
-      reasons.push(reason);
+      if (reason !== undefined || mayHideViolation(check)) reasons.push(reason);
       return reason === undefined ? check : { ...check, detail: `${check.detail}; ${reason}` };
     }
     const proven = check.violations.filter((violation) => !isExplainedBySlowness(violation));
@@ -65,6 +65,9 @@ export function excuseMissedLimits(
   const [tooBusy] = reasons;
   return tooBusy === undefined || reasons.includes(undefined) ? { checks } : { checks, tooBusy };
 }
+
+/** Other runs replace a check without evidence, and a check that `needs` another shares its reason. */
+const mayHideViolation = ({ lacksEvidence, needs }: CheckResult): boolean => !lacksEvidence && needs === undefined;
 
 /** Why a missed time limit of that check proves nothing; undefined if it does. */
 function problemOf(check: string, { faults, progressBoundMs, samples, healedMs = Infinity }: MeasuredRun) {

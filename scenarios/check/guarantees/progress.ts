@@ -5,7 +5,7 @@
 
 import { answerWrote, mayWrite } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
-import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
+import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 
 export function checkProgress(context: CheckContext): CheckResult {
   const name = "progress";
@@ -38,7 +38,7 @@ export function checkProgress(context: CheckContext): CheckResult {
   const last = context.events.at(-1);
   const endMs = last === undefined || last.type === "meta" ? 0 : last.atMs;
   const unknown = (detail: string): CheckResult => unknownResult(name, tried, detail);
-  if (tried === 0) return unknown("no client tried to write in the liveness phase");
+  if (tried === 0) return lackingResult(name, "no client tried to write in the liveness phase");
   const [meta] = context.events;
   if (healing === undefined && faults.length > 0 && meta?.type === "meta" && meta.world === "real") {
     return unknown("the run ended before its faults were repaired");

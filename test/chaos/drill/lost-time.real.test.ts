@@ -5,7 +5,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import { afterEach, expect, onTestFinished, test } from "vitest";
 import { excuseMissedLimits, mostLostMs, whyTooBusy } from "../../../chaos/drill/observe/busy-machine.ts";
 import { type LostSample, LostTime } from "../../../chaos/drill/observe/lost-time.ts";
-import { type CheckResult, resultOf, unknownResult, type Violation } from "../../../scenarios/check/verdict.ts";
+import {
+  type CheckResult,
+  lackingResult,
+  resultOf,
+  unknownResult,
+  type Violation,
+} from "../../../scenarios/check/verdict.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 
 const children: ChildProcess[] = [];
@@ -89,6 +95,12 @@ test("a busy machine is blamed only if it explains every undecided check, and af
   expect(excuse([late]).checks[0]?.detail).toMatch(/^late; this machine was too busy/);
   expect(excuse([skipped])).toEqual({ checks: [skipped] });
   expect(excuse([late, skipped]).tooBusy).toBeUndefined();
+});
+
+test("a check without evidence does not prevent the repeat of a busy run", () => {
+  const skipped = lackingResult("faults", "the fault phase ended before its turn");
+  expect(excuse([violated("leases", "lease-late"), skipped]).tooBusy).toContain("too busy");
+  expect(excuse([skipped]).tooBusy).toBeUndefined();
 });
 
 test("a run that missed its situations on a busy machine says so", () => {
