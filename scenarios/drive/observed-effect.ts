@@ -158,7 +158,14 @@ function outagesOf(made: readonly MadeFault[], [meta]: readonly HistoryEvent[]):
   for (const [position, one] of made.entries()) {
     if (starts.includes(one.fault.fault)) for (const member of one.members) stopped.delete(member);
     if (!stops.includes(one.fault.fault)) continue;
-    for (const member of one.members) stopped.set(member, one);
+    // The repair of a fault at a moment can start the member while the world still probes the effect of this one.
+    const overtaking = made
+      .slice(0, position)
+      .filter(({ fault, atMs }) => starts.includes(fault.fault) && atMs > one.beganMs);
+    for (const member of one.members) {
+      if (overtaking.some(({ members }) => members.includes(member))) stopped.delete(member);
+      else stopped.set(member, one);
+    }
     if (meta?.type !== "meta" || !meta.members.every((member) => stopped.has(member))) continue;
     // Faults at a moment are made beside those of the plan, so the first to begin need not be the first to finish.
     const later = made.slice(position + 1).filter(({ fault }) => starts.includes(fault.fault));

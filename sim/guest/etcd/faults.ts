@@ -70,8 +70,9 @@ export class Faults {
   }
 
   readonly make = (fault: Fault, done: () => void): void => {
+    const beganMs = this.#stage.nowMs();
     const finish = (result?: FaultResult): void => {
-      if (result !== undefined) this.#record(fault, result);
+      if (result !== undefined) this.#record(fault, result, beganMs);
       done();
     };
     const reason = whyNotSimulated(fault);
@@ -125,13 +126,12 @@ export class Faults {
   }
 
   /** No member runs while a fault is made that needs signs, so those before and after it are the same. */
-  #outcomeOf(fault: Fault, result: FaultResult): Outcome {
-    const atMs = this.#stage.nowMs();
-    return { fault, result, beganMs: atMs, atMs, signs: this.#signs() };
+  #outcomeOf(fault: Fault, result: FaultResult, beganMs = this.#stage.nowMs()): Outcome {
+    return { fault, result, beganMs, atMs: this.#stage.nowMs(), signs: this.#signs() };
   }
 
-  #record(fault: Fault, result: FaultResult): void {
-    this.#outcomes.push(this.#outcomeOf(fault, result));
+  #record(fault: Fault, result: FaultResult, beganMs?: number): void {
+    this.#outcomes.push(this.#outcomeOf(fault, result, beganMs));
     this.#stage.record(faultEventOf(fault.fault, result, this.#stage.nowMs()));
   }
 

@@ -67,6 +67,15 @@ describe("while no member runs", () => {
     const slow = made(at(0).slowDisk("a", 2_000), ["a"]);
     expect(conclude([slow, ...paused], { history: write(1_800, 1_810) })).toMatchObject({ faults: "lacking" });
   });
+
+  test("a repair that ends before the kill is recorded has started the members again", () => {
+    const overtaken = [
+      made(at(1_050).restart("all"), all),
+      made(at(1_100).killAll(), all, { beganMs: 1_000 }),
+      made(at(2_000).restart("all"), []),
+    ];
+    expect(conclude(overtaken, { history: write(1_500, 1_510) })).toEqual(tested);
+  });
 });
 
 test("a client may turn to the members that run, also while they are killed in turn", () => {
