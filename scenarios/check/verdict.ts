@@ -94,7 +94,7 @@ export interface CheckResult {
   readonly judged: number;
   /** The check is unknown only because the run tested too little. It hides no violation. */
   readonly lacksEvidence?: true;
-  /** With `lacksEvidence`: the user asked for the check, or a store promises it. */
+  /** With `lacksEvidence` or `needs`: the user asked for the check, or a store promises it. */
   readonly isRequired?: true;
   /** The check is unknown because it needs what that other check verifies. */
   readonly needs?: string;

@@ -122,7 +122,7 @@ function undecidedChecksIn({ runs, unlisted = [], isSearch = false }: Work): (ru
   return (run) => {
     if (run.wasRepeated) return [];
     const isReplaced = ({ lacksEvidence, isRequired }: CheckResult): boolean =>
-      lacksEvidence === true &&
+      (lacksEvidence === true || isRequired === true) &&
       (isSearch || run.world === "sim") &&
       (complete.has(run.scenario) || (isSearch && isRequired !== true && complete.size > 0));
     return unknownChecksOf(run).filter((check) => !isReplaced(check));
@@ -131,11 +131,12 @@ function undecidedChecksIn({ runs, unlisted = [], isSearch = false }: Work): (ru
 
 const scenarioOf = ({ scenario }: { readonly scenario: string }): string => scenario;
 
-/** Without the checks that could not run because of a violation. They are only listed as not tested. */
+/** Without the checks that could not run because of a violation. Unless they are required, they are only listed. */
 const unknownChecksOf = ({ checks }: JudgedRun): CheckResult[] =>
   checks.filter(
-    ({ verdict, needs, isPartlyUndecided }) =>
+    ({ verdict, needs, isRequired, isPartlyUndecided }) =>
       isPartlyUndecided === true ||
+      isRequired === true ||
       (verdict === "unknown" && !checks.some((other) => other.name === needs && other.verdict === "violated")),
   );
 

@@ -39,11 +39,7 @@ export const faultsCheck = "faults";
 export function verdictOfRun({ checks: given, history, plan, untested = [] }: CheckedRun): RunVerdict {
   const { requires = [], leftOut = [] } = plan ?? {};
   const ofHistory = untestedIn(history);
-  const checks = given.map((check) =>
-    check.verdict === "holds" && !hasEvidence(check) && requires.includes(check.name)
-      ? { ...check, ...lackingResult(check.name, `it is required, but ${check.detail}`), isRequired: true as const }
-      : check,
-  );
+  const checks = given.map((check) => (requires.includes(check.name) ? asRequired(check) : check));
   const told = new Set([...untestedChecks(given), ...ofHistory].map(keyOfUntested));
   const lost = leftOut.map(
     (it): Untested => (it.kind === "check" && requires.includes(it.name) ? { ...it, isRequired: true } : it),
@@ -59,6 +55,15 @@ export function verdictOfRun({ checks: given, history, plan, untested = [] }: Ch
     verdict: worstVerdict(all.map(({ verdict }) => verdict)),
     untested: [...ofChecks.filter(({ name }) => name !== evidenceCheck), ...ofHistory, ...others],
   };
+}
+
+/** Marks a required check that could not have failed, so that only a run with its evidence replaces this one. */
+function asRequired(check: CheckResult): CheckResult {
+  if (hasEvidence(check)) return check;
+  if (check.verdict === "holds") {
+    return { ...check, ...lackingResult(check.name, `it is required, but ${check.detail}`), isRequired: true };
+  }
+  return check.lacksEvidence || check.needs !== undefined ? { ...check, isRequired: true } : check;
 }
 
 /** The reasons why a run cannot hold although none of its checks objects. */

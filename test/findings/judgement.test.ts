@@ -36,6 +36,8 @@ const knownAndNew = { ...violated, causes: [...known.causes, { cause: "b", check
 const knownWithoutFlag = { ...known, checks: [...known.checks, ...checkFlags([dropped])] };
 const knownAndUndecided = { ...known, checks: [...known.checks, ...runOf("unknown", "watch").checks] };
 const knownWithoutOrder = { ...known, checks: [...known.checks, unorderedResult("leases", 1, "leases")] };
+const askedWithoutOrder = { ...unorderedResult("leases", 1, "leases"), isRequired: true } as const;
+const knownWithoutAsked = { ...known, checks: [...known.checks, askedWithoutOrder] };
 const knownAndCalm = { ...known, checks: [...known.checks, ...calm.checks] };
 const skippedTest = { kind: "test", name: "TestLock", reason: "its file needs cgo", isRequired: true } as const;
 const search = { isSearch: true };
@@ -68,6 +70,8 @@ test.each<[string, RunSummary[], Omit<CampaignRuns, "runs">, VerdictWord, number
   ["a known cause beside an undecided check", [holds, knownAndUndecided], {}, "unknown", 1],
   ["the same in a search", [holds, knownAndUndecided], search, "unknown", 3],
   ["a known cause that leaves no order for another check", [knownWithoutOrder], {}, "holds", 0],
+  ["the same if that check is required", [other, knownWithoutAsked], search, "unknown", 3],
+  ["the same if it is required, and had evidence once", [holds, knownWithoutAsked], search, "holds", 0],
   ["a known cause in a run that tested too little", [knownAndCalm], search, "unknown", 3],
   ["the same beside a run with evidence", [holds, knownAndCalm], search, "holds", 0],
   ["a search with one undecided check", [holds, holds, holds, undecided], search, "unknown", 3],

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { fitPlan } from "../../chaos/drill/commands/fit-plan.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
-import { resultOf, untestedResult } from "../../scenarios/check/verdict.ts";
+import { lackingResult, resultOf, unorderedResult, untestedResult } from "../../scenarios/check/verdict.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { askedChecksOf, standardChecks } from "../../scenarios/plan/checks.ts";
@@ -28,6 +28,14 @@ test("a check without evidence is listed, and decides the run only if it is requ
     untested: [{ ...entry, isRequired: true }],
   });
 });
+
+test.each([lackingResult("leases", "no grant was answered"), unorderedResult("leases", 1, "leases")])(
+  "a required check is marked if $detail",
+  (check) => {
+    const { checks } = verdictOfRun({ checks: [check], history: [], plan: { faults: [], requires: ["leases"] } });
+    expect(checks).toEqual([{ ...check, isRequired: true }]);
+  },
+);
 
 test.each([[[]], [[idle]]])("a run in which no check has judged anything is unknown", (checks) => {
   expect(verdictOfRun({ checks, history: [] }).verdict).toBe("unknown");
