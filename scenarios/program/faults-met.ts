@@ -24,11 +24,10 @@ export function faultsMetBy(made: readonly MadeFault[], history: readonly Histor
   const lastCallMs = lastCallMsOf(targets);
   const events = new Map<string, FaultEvent[]>();
   for (const event of history.toReversed()) {
-    if (event.type === "fault")
-      events
-        .set(event.fault, events.get(event.fault) ?? [])
-        .get(event.fault)
-        ?.push(event);
+    if (event.type !== "fault") continue;
+    const ofName = events.get(event.fault) ?? [];
+    ofName.push(event);
+    events.set(event.fault, ofName);
   }
   const unnoticed: Untested[] = [];
   let count = 0;

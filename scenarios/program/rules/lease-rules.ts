@@ -12,9 +12,9 @@ const staleRenewalsMin = 3;
 const staleRenewalsMs = 5_000;
 
 /**
- * A key counts if its instance kept the lease alive until a fault stopped that, and has not renewed it since the healing. A key that
- * another instance has taken over does not count: its former holder may watch it and wait. Nor does a key that the
- * instance wrote as the holder of a lock that it has lost.
+ * A key counts if its instance kept the lease alive until a fault stopped that, and has not renewed it since the healing.
+ * A key that another instance has taken over does not count: its former holder may watch it and wait. Nor does a key that
+ * the instance wrote as the holder of a lock that it has lost.
  */
 export function lostKeys({ activity, instances, nowMs, recoverMs }: Evidence): Concern[] {
   const { leases, healedMs, faults, disturbances } = activity;
