@@ -57,6 +57,12 @@ export function verdictOfRun({ checks: given, history, plan, untested = [] }: Ch
   };
 }
 
+/** The plan of a run that ended before its history was complete, so that none of its checks ran. */
+export const withoutChecks = ({ checks, ...plan }: Plan): CheckedRun["plan"] => ({
+  ...plan,
+  leftOut: checks.map((name) => ({ kind: "check", name, reason: "the run ended before its history was complete" })),
+});
+
 /** Marks a required check that could not have failed, so that only a run with its evidence replaces this one. */
 function asRequired(check: CheckResult): CheckResult {
   if (hasEvidence(check)) return check;
@@ -72,7 +78,15 @@ function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResu
   const required = untested.filter(({ isRequired }) => isRequired);
   if (required.length > 0) {
     const texts = required.map(({ kind, name, reason }) => `the ${kind} ${name} was not tested: ${reason}`);
-    gaps.push(unknownResult(evidenceCheck, 0, texts.join("; ")));
+    // A violation can end a run before its checks. Another run may get further.
+    const isCutShort =
+      checks.some(({ verdict }) => verdict === "violated") && required.every(({ kind }) => kind === "check");
+    const detail = texts.join("; ");
+    gaps.push(
+      isCutShort
+        ? { ...lackingResult(evidenceCheck, detail), isRequired: true }
+        : unknownResult(evidenceCheck, 0, detail),
+    );
   } else if (checks.every((check) => check.verdict === "holds" && !hasEvidence(check))) {
     gaps.push(lackingResult(evidenceCheck, checks[0]?.detail ?? "the plan names no check"));
   }

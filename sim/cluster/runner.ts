@@ -6,7 +6,7 @@
 import { withFields } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
-import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
+import { verdictOfRun, withoutChecks } from "../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
@@ -52,7 +52,7 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
     target: "faultline",
     plan,
     history: world.recorder.history,
-    ...verdictOfRun({ checks, history: [] }),
+    ...verdictOfRun({ checks, history: [], plan: needsChecks ? undefined : withoutChecks(plan) }),
     digest: `${world.digest}`,
     events: world.events,
     simulatedMs: Math.floor(world.timeUs / 1_000),

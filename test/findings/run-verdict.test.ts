@@ -4,8 +4,14 @@
 import { expect, test } from "vitest";
 import { fitPlan } from "../../chaos/drill/commands/fit-plan.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
-import { lackingResult, resultOf, unorderedResult, untestedResult } from "../../scenarios/check/verdict.ts";
-import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
+import {
+  lackingResult,
+  resultOf,
+  resultOfRule,
+  unorderedResult,
+  untestedResult,
+} from "../../scenarios/check/verdict.ts";
+import { verdictOfRun, withoutChecks } from "../../scenarios/findings/run-verdict.ts";
 import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { askedChecksOf, standardChecks } from "../../scenarios/plan/checks.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -55,6 +61,14 @@ test("a required test that a world has left out makes the run unknown", () => {
   const run = { checks: [judged], history: [] };
   expect(verdictOfRun({ ...run, untested: [left] })).toMatchObject({ verdict: "holds", untested: [left] });
   expect(verdictOfRun({ ...run, untested: [{ ...left, isRequired: true }] }).verdict).toBe("unknown");
+});
+
+test("a run that a violation ends early lists the checks of its plan, and lacks the evidence of a required one", () => {
+  const plan = { ...planOf(scenario({ name: "short", durationMs: 100 }), 1), checks: ["watch", "leases"] };
+  const checks = [resultOfRule("invariants", { rule: "two-leaders", text: "n1 and n2 lead" }, 1, "")];
+  const run = verdictOfRun({ checks, history: [], plan: withoutChecks({ ...plan, requires: ["leases"] }) });
+  expect(run.untested).toMatchObject([{ name: "watch" }, { name: "leases", isRequired: true }]);
+  expect(run.checks).toMatchObject([{ verdict: "violated" }, { lacksEvidence: true, isRequired: true }]);
 });
 
 test("a second verdict on a judged run changes nothing", () => {

@@ -6,7 +6,7 @@ import { checkRun } from "../../../scenarios/check/check-run.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
 import { type CheckResult, resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { focusedOn } from "../../../scenarios/findings/causes.ts";
-import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
+import { verdictOfRun, withoutChecks } from "../../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
 import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import { beliefsText, roleText } from "../../../scenarios/history/beliefs.ts";
@@ -83,7 +83,11 @@ export function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
     tested: testedOf(plan),
     plan,
     history: recorder.history,
-    ...verdictOfRun({ checks, history: recorder.history, plan }),
+    ...verdictOfRun({
+      checks,
+      history: recorder.history,
+      plan: world.outcome === undefined ? withoutChecks(plan) : plan,
+    }),
     situations,
     digest: timeline.digest,
     events: timeline.events,

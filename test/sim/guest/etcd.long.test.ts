@@ -36,7 +36,7 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     const [plan, out] = [join(import.meta.dirname, "../../real-bugs/simulated/14685.json"), temporaryFolder()];
     const { code, stderr } = await printedBy(() => run(["replay", plan, "--out", out]));
     expect([code, stderr]).toEqual([1, expect.stringMatching(/revision-without-author.*tested +etcd 3\.5\.2/s)]);
-    const directory = join(out, "combined-1705-replay");
+    const directory = join(out, "combined-1705-etcd-3.5.2-replay");
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain('"msg":"defragmenting"');
     expect(existsSync(join(directory, "report.html"))).toBe(true);
     // The logs belong to the run that the page explains, so `shrink` writes them again.
