@@ -10,9 +10,9 @@ import { Progress } from "./reports/cli/command.ts";
 import { faultlineLine } from "./reports/command-line.ts";
 import { UsageError } from "./reports/exit-code.ts";
 import { buildsOfTarget } from "./sim/campaign/etcd-builds.ts";
-import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "./sim/guest/build/build-package.ts";
-import { type GoPackage, goPackageOf, nativeBuildOf } from "./sim/guest/build/go-package.ts";
-import type { Build } from "./sim/guest/etcd/target.ts";
+import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "./sim/guest/compile/build-package.ts";
+import { type GoPackage, goPackageOf, nativeBuildOf } from "./sim/guest/compile/go-package.ts";
+import type { Build } from "./sim/guest/world/target.ts";
 
 /** By the words that name them. */
 export type Packages = ReadonlyMap<string, BuiltPackage>;

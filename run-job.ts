@@ -37,7 +37,7 @@ import { demandsOf, noDemands, ProgramTally } from "./scenarios/program/program-
 import { programRuleNames } from "./scenarios/program/rules/concern.ts";
 import { hidesWrites } from "./scenarios/program/seeds/seed-plans.ts";
 import { defaultJobs } from "./sim/campaign/default-jobs.ts";
-import { goPackageOf } from "./sim/guest/build/go-package.ts";
+import { goPackageOf } from "./sim/guest/compile/go-package.ts";
 import { onBuilds, type Settings, settingsOf } from "./sim/program/options.ts";
 import { seedsMax } from "./sim/program/seeds.ts";
 

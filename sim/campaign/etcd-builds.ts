@@ -7,9 +7,9 @@ import { Progress } from "../../reports/cli/command.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
-import { type BuildObserver, buildEtcd } from "../guest/build/build-etcd.ts";
-import { etcdSourceOf } from "../guest/build/etcd-source.ts";
-import { type Build, isEtcdPlan, withBuilds } from "../guest/etcd/target.ts";
+import { type BuildObserver, buildEtcd } from "../guest/compile/build-etcd.ts";
+import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
+import { type Build, isEtcdPlan, withBuilds } from "../guest/world/target.ts";
 import { withAbortSignal } from "./abort-signal.ts";
 
 /** Returns the releases and checkouts of etcd that `--target` names. Empty for Faultline's own core. @throws UsageError */

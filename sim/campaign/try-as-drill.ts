@@ -14,10 +14,10 @@ import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
-import { BuildError } from "../guest/build/build-error.ts";
-import { buildNativeEtcd, isSourceOf } from "../guest/build/build-etcd.ts";
-import { etcdSourceOf } from "../guest/build/etcd-source.ts";
-import { isEtcdPlan } from "../guest/etcd/target.ts";
+import { BuildError } from "../guest/compile/build-error.ts";
+import { buildNativeEtcd, isSourceOf } from "../guest/compile/build-etcd.ts";
+import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
+import { isEtcdPlan } from "../guest/world/target.ts";
 import { buildObserverOf } from "./etcd-builds.ts";
 
 export interface DrillOrder {

@@ -20,7 +20,7 @@ import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
 import { readBugs, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
-import { etcdProfile } from "../guest/etcd/profile.ts";
+import { etcdProfile } from "../guest/world/profile.ts";
 
 interface Row {
   readonly name: string;

@@ -7,8 +7,8 @@
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
-import { etcdPlanOf } from "../../sim/guest/etcd/target.ts";
-import { EtcdWorld } from "../../sim/guest/etcd/world.ts";
+import { etcdPlanOf } from "../../sim/guest/world/target.ts";
+import { EtcdWorld } from "../../sim/guest/world/world.ts";
 import { printFigure } from "./cost/figure.ts";
 import {
   BenchClient,

@@ -9,7 +9,7 @@ import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts"
 import type { GoroutineStall } from "../../../scenarios/program/faults.ts";
 import { endOfProgram } from "../../../scenarios/program/program-failure.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
-import type { BuiltPackage } from "../build/build-package.ts";
+import type { BuiltPackage } from "../compile/build-package.ts";
 import type { Machine } from "../host/guest.ts";
 import { heapBytesMax } from "../host/instance.ts";
 import type { Invocation } from "../host/invocation.ts";

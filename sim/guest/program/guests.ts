@@ -8,7 +8,7 @@ import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
-import type { BuiltPackage } from "../build/build-package.ts";
+import type { BuiltPackage } from "../compile/build-package.ts";
 import { Clock } from "../host/clock.ts";
 import { Disk } from "../host/disk.ts";
 import { isTrap } from "../host/host-errors.ts";

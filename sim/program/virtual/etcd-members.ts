@@ -9,10 +9,10 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/program/calls/transport.ts";
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { resultOfWorld } from "../../guest/etcd/scope.ts";
-import { advance } from "../../guest/etcd/watchdog.ts";
-import { EtcdWorld } from "../../guest/etcd/world.ts";
 import { nsPerUs } from "../../guest/host/timeline.ts";
+import { resultOfWorld } from "../../guest/world/scope.ts";
+import { advance } from "../../guest/world/watchdog.ts";
+import { EtcdWorld } from "../../guest/world/world.ts";
 import type { VirtualMembers } from "./members.ts";
 
 export class EtcdMembers implements VirtualMembers {

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Later } from "../../../scenarios/later.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandFailed, HostError, MembersFailed } from "../../../scenarios/program/run-errors.ts";
-import { advance } from "../../guest/etcd/watchdog.ts";
+import { advance } from "../../guest/world/watchdog.ts";
 import type { Stage } from "./stage.ts";
 
 const lookEveryMs = 2;

@@ -4,7 +4,7 @@
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import type { Release } from "../../cluster/clients/simulated-transport.ts";
-import { hashOf } from "../../guest/build/cache.ts";
+import { hashOf } from "../../guest/compile/cache.ts";
 import { Guests } from "../../guest/program/guests.ts";
 import { EtcdMembers } from "./etcd-members.ts";
 import type { VirtualMembers } from "./members.ts";

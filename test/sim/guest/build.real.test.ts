@@ -5,10 +5,10 @@ import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { buildsOfTarget, withPresentBuilds } from "../../../sim/campaign/etcd-builds.ts";
-import { buildEtcd, showsUnknownRelease } from "../../../sim/guest/build/build-etcd.ts";
-import { cachedOrBuilt, cacheFolder } from "../../../sim/guest/build/cache.ts";
-import { etcdSourceOf } from "../../../sim/guest/build/etcd-source.ts";
-import { GoFailure, readWholeProgram } from "../../../sim/guest/build/toolchain.ts";
+import { buildEtcd, showsUnknownRelease } from "../../../sim/guest/compile/build-etcd.ts";
+import { cachedOrBuilt, cacheFolder } from "../../../sim/guest/compile/cache.ts";
+import { etcdSourceOf } from "../../../sim/guest/compile/etcd-source.ts";
+import { GoFailure, readWholeProgram } from "../../../sim/guest/compile/toolchain.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { waitUntil } from "../../kit/wait-until.ts";

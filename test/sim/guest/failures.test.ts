@@ -14,7 +14,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { runDrill, tryAsDrill } from "../../../sim/campaign/try-as-drill.ts";
 import { runBatch } from "../../../sim/campaign/worker.ts";
 import { explainRun } from "../../../sim/commands/write-run-command.ts";
-import { LogReader } from "../../../sim/guest/etcd/log-reader.ts";
+import { LogReader } from "../../../sim/guest/world/log-reader.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";

@@ -2,10 +2,10 @@
  * What a Go package lacks in virtual time, decided without Go: flags, tests and files.
  */
 import { expect, test } from "vitest";
-import { goFlagsOf } from "../../../sim/guest/build/go-flags.ts";
-import type { Listed } from "../../../sim/guest/build/listed-packages.ts";
-import type { ModuleCopy } from "../../../sim/guest/build/module-copy.ts";
-import { OwnFiles } from "../../../sim/guest/build/own-files.ts";
+import { goFlagsOf } from "../../../sim/guest/compile/go-flags.ts";
+import type { Listed } from "../../../sim/guest/compile/listed-packages.ts";
+import type { ModuleCopy } from "../../../sim/guest/compile/module-copy.ts";
+import { OwnFiles } from "../../../sim/guest/compile/own-files.ts";
 import { TestTally } from "../../../sim/guest/program/test-tally.ts";
 
 test("tags and the linker's flags are passed on, and each flag that changes something else is named", () => {

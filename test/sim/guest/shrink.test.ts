@@ -6,7 +6,7 @@ import { SmallestPlan } from "../../../scenarios/findings/smallest-plan.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import { shrinkOnEtcd } from "../../../sim/guest/etcd/shrink.ts";
+import { shrinkOnEtcd } from "../../../sim/guest/world/shrink.ts";
 import { putsPlan } from "./puts-plan.ts";
 
 const sites = Array.from({ length: 100 }, (_, number) => 1 + number ** 3);

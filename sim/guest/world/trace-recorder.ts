@@ -4,8 +4,8 @@
  */
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Tap } from "../host/network.ts";
-import { messagesOf } from "./peer-streams.ts";
-import { isRoutine, raftMessageLabel } from "./raft-message.ts";
+import { messagesOf } from "../servers/etcd/peer-streams.ts";
+import { isRoutine, raftMessageLabel } from "../servers/etcd/raft-message.ts";
 
 type Place = Required<Pick<TraceEvent, "position" | "atMs" | "historyLength">>;
 

@@ -13,17 +13,17 @@ import { SimRandom } from "../../random.ts";
 import { ipText, Network } from "../host/network.ts";
 import type { Address } from "../host/socket.ts";
 import { Timeline } from "../host/timeline.ts";
-import { dialOf } from "./dial.ts";
-import { programOf } from "./etcd-program.ts";
+import { dialOf } from "../servers/etcd/dial.ts";
+import { programOf } from "../servers/etcd/etcd-program.ts";
+import { Operator } from "../servers/etcd/operator.ts";
+import { hasUsers, UserClient } from "../servers/etcd/users.ts";
 import { Faults } from "./faults.ts";
 import { settingsOf } from "./links.ts";
 import { LogReader, removedPeerIn } from "./log-reader.ts";
 import { EtcdMember, type Exit } from "./member.ts";
-import { Operator } from "./operator.ts";
 import { clientPort, peerPort, type Stage } from "./stage.ts";
 import { buildOf, targetNameOf, testedOf } from "./target.ts";
 import { TraceRecorder } from "./trace-recorder.ts";
-import { hasUsers, UserClient } from "./users.ts";
 import type { Watched } from "./watchdog.ts";
 
 /** Several elections, with the longest timeouts that plans have. */

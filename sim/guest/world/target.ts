@@ -7,7 +7,7 @@ import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan, PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { SimRandom } from "../../random.ts";
-import { programOf } from "./etcd-program.ts";
+import { programOf } from "../servers/etcd/etcd-program.ts";
 import { etcdProfile } from "./profile.ts";
 
 export type Build = Omit<PlannedBuild, "members">;

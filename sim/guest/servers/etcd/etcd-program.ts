@@ -2,10 +2,10 @@
  * Loads the builds of etcd that a plan names. A thread loads each of them once.
  */
 import { readFileSync } from "node:fs";
-import { askForSettings, type MemberSettings, showsKnownFlag } from "../../../scenarios/drive/member-settings.ts";
-import type { PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.ts";
-import { cachedPathOf } from "../build/cache.ts";
-import { optimizeLate, Program } from "../host/program.ts";
+import { askForSettings, type MemberSettings, showsKnownFlag } from "../../../../scenarios/drive/member-settings.ts";
+import type { PlannedBuild, PlannedMember } from "../../../../scenarios/plan/plan.ts";
+import { cachedPathOf } from "../../compile/cache.ts";
+import { optimizeLate, Program } from "../../host/program.ts";
 
 /** etcd starts on WebAssembly only with the first variable. The other two make Go collect garbage less often. */
 const environment = ["ETCD_UNSUPPORTED_ARCH=wasm", "GOGC=400", "GOMEMLIMIT=200MiB"];

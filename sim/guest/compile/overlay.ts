@@ -89,7 +89,7 @@ const moduleEdits: readonly Edit[] = [
 
 /** The sources lie beside `dist`, in a checkout and in the package. */
 const root = join(import.meta.dirname, "../../..", import.meta.url.endsWith(".ts") ? "." : "..");
-export const overlayFolder = join(root, "sim/guest/build/overlay");
+export const overlayFolder = join(root, "sim/guest/compile/overlay");
 
 const filesIn = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: "utf8" })

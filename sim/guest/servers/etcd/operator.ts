@@ -2,31 +2,31 @@
  * The faults that an operator makes through etcd's API: membership changes, defragmentations, upgrades, and the
  * disarming of alarms.
  */
-import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
-import type { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
-import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
-import type { BytesResult, CallResult, Cancel } from "../../../scenarios/drive/member-client.ts";
-import { driveOperator, type OperatorWorld } from "../../../scenarios/drive/operator-driver.ts";
-import { defragmentResultOf } from "../../../scenarios/drive/operator-results.ts";
+import { type FaultResult, skipped, terminateWithinMs } from "../../../../scenarios/drive/fault-effect.ts";
+import type { GrpcClient } from "../../../../scenarios/drive/grpc-client.ts";
+import { joinAttemptsMax, joinPauseMs } from "../../../../scenarios/drive/join-rules.ts";
+import type { BytesResult, CallResult, Cancel } from "../../../../scenarios/drive/member-client.ts";
+import { driveOperator, type OperatorWorld } from "../../../../scenarios/drive/operator-driver.ts";
+import { defragmentResultOf } from "../../../../scenarios/drive/operator-results.ts";
 import {
   allowedWithinMs,
   objectionToRelease,
   type Versions,
   versionsIn,
-} from "../../../scenarios/drive/release-rules.ts";
-import type { RequestMoment } from "../../../scenarios/plan/moments.ts";
-import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
+} from "../../../../scenarios/drive/release-rules.ts";
+import type { RequestMoment } from "../../../../scenarios/plan/moments.ts";
+import { AlarmDisarmer } from "../../../../scenarios/session/alarm-disarmer.ts";
 import {
   joiningOf,
   type MemberChange,
   namesOf,
   OperatorSession,
   objectionTo,
-} from "../../../scenarios/session/operator.ts";
+} from "../../../../scenarios/session/operator.ts";
+import type { EtcdMember } from "../../world/member.ts";
+import type { Stage } from "../../world/stage.ts";
 import { dialOf } from "./dial.ts";
 import type { EtcdProgram } from "./etcd-program.ts";
-import type { EtcdMember } from "./member.ts";
-import type { Stage } from "./stage.ts";
 
 export type Done = (result: FaultResult) => void;
 

@@ -1,9 +1,9 @@
 /*
  * Connects a client to the client port of a member. Faults of the network never affect these connections.
  */
-import type { Dial } from "../../../scenarios/drive/connection.ts";
-import { byteSocketOf } from "../host/byte-socket.ts";
-import { clientPort, clientsIp, type Stage } from "./stage.ts";
+import type { Dial } from "../../../../scenarios/drive/connection.ts";
+import { byteSocketOf } from "../../host/byte-socket.ts";
+import { clientPort, clientsIp, type Stage } from "../../world/stage.ts";
 
 export const dialOf =
   ({ network }: Pick<Stage, "network">, ip: number): Dial =>

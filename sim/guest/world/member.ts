@@ -15,9 +15,9 @@ import type { Machine } from "../host/guest.ts";
 import { ipText } from "../host/network.ts";
 import { type GuestProcess, sigterm } from "../host/process.ts";
 import { Stalls } from "../host/stalls.ts";
-import { type EtcdProgram, inputOf } from "./etcd-program.ts";
+import { type EtcdProgram, inputOf } from "../servers/etcd/etcd-program.ts";
+import { hasUsers, storeKey, userFlags } from "../servers/etcd/users.ts";
 import { clientPort, ipOf, peerPort, type Stage } from "./stage.ts";
-import { hasUsers, storeKey, userFlags } from "./users.ts";
 
 /** A process has ended without a kill. */
 export interface Exit {
