@@ -27,7 +27,8 @@ test("the page of a campaign links to the runs that were kept, and the JUnit fil
       "kept-42/report.html",
       "kept-42/report.html",
     ]);
-    expect(readFileSync(join(out, "junit.xml"), "utf8").match(/<testsuite /g)).toHaveLength(2);
+    const suites = readFileSync(join(out, "junit.xml"), "utf8").matchAll(/<testsuite name="[^"]*(seed \d+|all runs)/g);
+    expect([...suites].map((suite) => suite[1])).toEqual(["seed 42", "seed 43", "all runs"]);
   } finally {
     rmSync(parent, { recursive: true });
   }
