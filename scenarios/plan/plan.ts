@@ -131,15 +131,25 @@ export interface PlannedContenders {
   readonly clients: number;
 }
 
-/** A stock etcd that is compiled for the simulator. */
+/** A Go program that is compiled for the simulator: a stock etcd, or a command of a store file. */
 export interface PlannedBuild {
-  /** A release such as 3.7.5, or the path of a working tree. */
+  /** A release of etcd such as 3.7.5, the path of its working tree, or a package as the store file names it. */
   readonly source: string;
+  /** The name of the program in the store file. Absent: etcd. */
+  readonly command?: string;
   readonly version: string;
   /** Of the compiled program. Only the same program repeats a run exactly. */
   readonly hash: string;
   /** The members that begin with it. */
   readonly members: readonly string[];
+}
+
+/** The store file of a simulated run. */
+export interface PlannedStore {
+  /** As for `--target`, with its settings. A path is absolute. */
+  readonly target: string;
+  /** Of the file and its packages. Only the same client repeats a run exactly. */
+  readonly hash: string;
 }
 
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */
@@ -164,6 +174,8 @@ export interface Plan {
   readonly exercises?: PlannedExercises;
   /** The programs of the members in the simulator. Absent: Faultline's core. Drills ignore them. */
   readonly builds?: readonly PlannedBuild[];
+  /** Describes the programs of `builds`. Absent: they are etcd. A drill takes it as its default target. */
+  readonly store?: PlannedStore;
   /** The names of the features that the run combines. They describe the plan, and have no effect. */
   readonly features?: readonly string[];
   readonly phases: {
