@@ -2,8 +2,8 @@
  * Finds the scope that runs a plan. A browser cannot run stock etcd, so it uses `scopes.ts` alone.
  */
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
-import { etcdScope } from "./guest/world/scope.ts";
-import { isEtcdPlan } from "./guest/world/target.ts";
+import { etcdScope } from "./guest/scope.ts";
+import { isEtcdPlan } from "./guest/servers/etcd/builds.ts";
 import type { PlanScope } from "./scope.ts";
 import { ownScopeOf } from "./scopes.ts";
 

@@ -9,7 +9,7 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { type BuildObserver, buildEtcd } from "../guest/compile/build-etcd.ts";
 import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
-import { type Build, isEtcdPlan, withBuilds } from "../guest/world/target.ts";
+import { type Build, isEtcdPlan, withBuilds } from "../guest/servers/etcd/builds.ts";
 import { withAbortSignal } from "./abort-signal.ts";
 
 /** Returns the releases and checkouts of etcd that `--target` names. Empty for Faultline's own core. @throws UsageError */

@@ -7,7 +7,7 @@ import { causeOf } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { isEtcdPlan } from "../guest/world/target.ts";
+import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import type { Pool } from "./pool.ts";

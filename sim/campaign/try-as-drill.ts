@@ -17,7 +17,7 @@ import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
 import { buildNativeEtcd, isSourceOf } from "../guest/compile/build-etcd.ts";
 import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
-import { isEtcdPlan } from "../guest/world/target.ts";
+import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
 import { buildObserverOf } from "./etcd-builds.ts";
 
 export interface DrillOrder {

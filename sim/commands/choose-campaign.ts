@@ -33,8 +33,8 @@ import {
 } from "../campaign/seed-batches.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
-import { scenariosOfEtcd, whyNotOnEtcd } from "../guest/world/scenarios.ts";
-import { type Build, etcdPlanOf } from "../guest/world/target.ts";
+import { type Build, etcdPlanOf } from "../guest/servers/etcd/builds.ts";
+import { scenariosOfEtcd, whyNotOnEtcd } from "../guest/servers/etcd/scenarios.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import type { ShrinkLimits } from "./failed-runs.ts";

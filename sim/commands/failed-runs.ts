@@ -19,7 +19,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { Pool } from "../campaign/pool.ts";
 import { tryAsDrill } from "../campaign/try-as-drill.ts";
-import { isEtcdPlan } from "../guest/world/target.ts";
+import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { explainRun, replayLine, writeRun } from "./write-run-command.ts";

@@ -14,7 +14,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { withPresentBuilds } from "../campaign/etcd-builds.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
-import { isEtcdPlan } from "../guest/world/target.ts";
+import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { explainRun, replayLine, shrinkSDefault } from "./write-run-command.ts";

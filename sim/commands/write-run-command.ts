@@ -16,7 +16,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
-import { isEtcdPlan } from "../guest/world/target.ts";
+import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 

@@ -3,7 +3,7 @@
  */
 import { inspect, stripVTControlCharacters, types } from "node:util";
 import type { ErrorDescription } from "../../scenarios/program/trial.ts";
-import { ownPlaceOf, placesOf } from "./sandbox/escapes.ts";
+import { ownPlaceOf, placesOf } from "../sandbox/escapes.ts";
 
 export function describeThrown(error: unknown): ErrorDescription {
   const isError = error instanceof Error || types.isNativeError(error);

@@ -23,7 +23,7 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../scenarios/shape.ts";
-import { type Build, withBuilds } from "../guest/world/target.ts";
+import { type Build, withBuilds } from "../guest/servers/etcd/builds.ts";
 import { SimRandom } from "../random.ts";
 import { assertPlan, duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
 import { configOf, type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";

@@ -14,10 +14,10 @@ import { isMemberFault } from "../../scenarios/program/faults.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { replaceWallClock } from "../sandbox/wall-clock.ts";
 import { processView } from "./process/incarnation.ts";
 import { ownTimers } from "./process/owned-timers.ts";
 import { ProgramRun, type Trial } from "./run-program.ts";
-import { replaceWallClock } from "./sandbox/wall-clock.ts";
 
 /** Starts the processes, calls `body`, heals the cluster, and checks the history. `body` tells whether it passed. */
 export type RealWorld = (

@@ -18,11 +18,11 @@ import { type ObserverSettings, type Purpose, RunObserver } from "../../scenario
 import type { ProgramOutcome, TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
+import { catchUncaught } from "../sandbox/uncaught.ts";
 import { Clients } from "./client/clients.ts";
 import { GoProcesses } from "./go/processes.ts";
 import { currentIncarnation, outside } from "./process/incarnation.ts";
 import { Processes } from "./process/processes.ts";
-import { catchUncaught } from "./sandbox/uncaught.ts";
 import type { Simulation } from "./simulation.ts";
 import { simulationOf } from "./simulation-of-run.ts";
 import type { Stage } from "./virtual/stage.ts";

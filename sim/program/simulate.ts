@@ -4,12 +4,12 @@
 
 import { messageOf } from "../../core/text.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { assertRealTimers } from "../sandbox/virtual-time.ts";
 import { Campaign, type Environment, type SimulatedRuns } from "./campaign.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { compileEtcd } from "./go/packages.ts";
 import { onBuilds, type SimulateOptions, settingsOf } from "./options.ts";
 import type { Trial } from "./run-program.ts";
-import { assertRealTimers } from "./sandbox/virtual-time.ts";
 import type { Program, Simulation } from "./simulation.ts";
 
 /** A simulation owns the timers and the error handlers of the process. */

@@ -6,13 +6,13 @@
 import { MembersFailed } from "../../scenarios/program/run-errors.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
+import { detectEscapes } from "../sandbox/escapes.ts";
+import { ThreadPool } from "../sandbox/thread-pool.ts";
+import { Turns } from "../sandbox/turns.ts";
+import { VirtualTime } from "../sandbox/virtual-time.ts";
 import { processView } from "./process/incarnation.ts";
 import { ownTimers } from "./process/owned-timers.ts";
 import { ProgramRun, type Trial } from "./run-program.ts";
-import { detectEscapes } from "./sandbox/escapes.ts";
-import { ThreadPool } from "./sandbox/thread-pool.ts";
-import { Turns } from "./sandbox/turns.ts";
-import { VirtualTime } from "./sandbox/virtual-time.ts";
 import { Stage } from "./virtual/stage.ts";
 
 /** Starts the cluster, runs the program, heals the cluster, and checks the history. */

@@ -7,7 +7,7 @@
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
-import { etcdPlanOf } from "../../sim/guest/world/target.ts";
+import { etcdPlanOf } from "../../sim/guest/servers/etcd/builds.ts";
 import { EtcdWorld } from "../../sim/guest/world/world.ts";
 import { printFigure } from "./cost/figure.ts";
 import {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
-import { isEtcdPlan } from "../../sim/guest/world/target.ts";
+import { isEtcdPlan } from "../../sim/guest/servers/etcd/builds.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";

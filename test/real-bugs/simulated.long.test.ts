@@ -8,7 +8,7 @@ import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { withPresentBuilds } from "../../sim/campaign/etcd-builds.ts";
-import { etcdScope } from "../../sim/guest/world/scope.ts";
+import { etcdScope } from "../../sim/guest/scope.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";

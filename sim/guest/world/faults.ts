@@ -29,7 +29,7 @@ import { type MembershipFault, memberChangeOf, needsOperator } from "../../../sc
 import { programOf } from "../servers/etcd/etcd-program.ts";
 import type { Done, Operator } from "../servers/etcd/operator.ts";
 import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
-import type { EtcdMember, Exit } from "./member.ts";
+import type { EtcdMember, Exit } from "./node.ts";
 import { whyNotSimulated } from "./profile.ts";
 import type { Stage } from "./stage.ts";
 import { beginStall } from "./stall-fault.ts";

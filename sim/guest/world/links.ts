@@ -4,7 +4,7 @@
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import type { Blockage, Link, LinkSettings } from "../host/network.ts";
 import { nsPerMs, nsPerUs } from "../host/timeline.ts";
-import type { EtcdMember } from "./member.ts";
+import type { EtcdMember } from "./node.ts";
 import type { Stage } from "./stage.ts";
 
 /** A plan has whole milliseconds, and even the fastest link takes some time. */

@@ -11,7 +11,7 @@ import {
   shortened,
 } from "../../../scenarios/drive/member-log.ts";
 import { heapBytesMax, mappingBytes } from "../host/instance.ts";
-import type { Exit } from "./member.ts";
+import type { Exit } from "./node.ts";
 import type { TraceRecorder } from "./trace-recorder.ts";
 
 const stackLinesMax = 40;

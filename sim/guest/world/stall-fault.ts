@@ -4,7 +4,7 @@
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { placeOf } from "../host/stalls.ts";
 import { nsPerMs } from "../host/timeline.ts";
-import type { EtcdMember } from "./member.ts";
+import type { EtcdMember } from "./node.ts";
 import type { Stage } from "./stage.ts";
 
 /** A history has the first stall at each site. If a fault has only one site, it has this many. */

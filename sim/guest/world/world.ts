@@ -13,6 +13,7 @@ import { SimRandom } from "../../random.ts";
 import { ipText, Network } from "../host/network.ts";
 import type { Address } from "../host/socket.ts";
 import { Timeline } from "../host/timeline.ts";
+import { buildOf, targetNameOf, testedOf } from "../servers/etcd/builds.ts";
 import { dialOf } from "../servers/etcd/dial.ts";
 import { programOf } from "../servers/etcd/etcd-program.ts";
 import { Operator } from "../servers/etcd/operator.ts";
@@ -20,9 +21,8 @@ import { hasUsers, UserClient } from "../servers/etcd/users.ts";
 import { Faults } from "./faults.ts";
 import { settingsOf } from "./links.ts";
 import { LogReader, removedPeerIn } from "./log-reader.ts";
-import { EtcdMember, type Exit } from "./member.ts";
+import { EtcdMember, type Exit } from "./node.ts";
 import { clientPort, peerPort, type Stage } from "./stage.ts";
-import { buildOf, targetNameOf, testedOf } from "./target.ts";
 import { TraceRecorder } from "./trace-recorder.ts";
 import type { Watched } from "./watchdog.ts";
 

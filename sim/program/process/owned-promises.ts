@@ -5,7 +5,7 @@
  * `await` calls no function for a native promise. But it calls `then` if the promise's `constructor` is not `Promise`
  * (ECMAScript, "PromiseResolve"). Inside a process, `constructor` therefore returns a subclass.
  */
-import { replace } from "../sandbox/replace.ts";
+import { replace } from "../../sandbox/replace.ts";
 import { currentIncarnation, type Incarnation } from "./incarnation.ts";
 
 type Reaction = ((value: unknown) => unknown) | null | undefined;

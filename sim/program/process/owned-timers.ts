@@ -2,7 +2,7 @@
  * Makes each timer belong to the process that sets it. The timer runs in that process, waits while it is paused, and is
  * cleared when it ends. An interval that becomes due several times during a pause runs once, as in Node.
  */
-import { replace } from "../sandbox/replace.ts";
+import { replace } from "../../sandbox/replace.ts";
 import { currentIncarnation, type Incarnation } from "./incarnation.ts";
 
 type TimerFunction = (...parameters: unknown[]) => unknown;

@@ -8,7 +8,7 @@ import type { ProgramEvent } from "../../../scenarios/history/history.ts";
 import type { Later } from "../../../scenarios/later.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
-import { replace } from "../sandbox/replace.ts";
+import { replace } from "../../sandbox/replace.ts";
 import type { ProcessMain, SpawnOptions } from "../simulation.ts";
 import { currentIncarnation, Incarnation, type IncarnationOwner, outside, stopTracking } from "./incarnation.ts";
 import { ownPromises } from "./owned-promises.ts";

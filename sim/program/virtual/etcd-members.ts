@@ -10,7 +10,7 @@ import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/pr
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { nsPerUs } from "../../guest/host/timeline.ts";
-import { resultOfWorld } from "../../guest/world/scope.ts";
+import { resultOfWorld } from "../../guest/scope.ts";
 import { advance } from "../../guest/world/watchdog.ts";
 import { EtcdWorld } from "../../guest/world/world.ts";
 import type { VirtualMembers } from "./members.ts";

@@ -23,7 +23,7 @@ import {
   OperatorSession,
   objectionTo,
 } from "../../../../scenarios/session/operator.ts";
-import type { EtcdMember } from "../../world/member.ts";
+import type { EtcdMember } from "../../world/node.ts";
 import type { Stage } from "../../world/stage.ts";
 import { dialOf } from "./dial.ts";
 import type { EtcdProgram } from "./etcd-program.ts";

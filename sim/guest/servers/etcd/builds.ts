@@ -1,14 +1,14 @@
 /*
  * The builds that a plan names: which member runs which, and how reports call them.
  */
-import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
-import type { Tested } from "../../../scenarios/history/tested.ts";
-import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
-import type { Plan, PlannedBuild, PlannedMember } from "../../../scenarios/plan/plan.ts";
-import type { Scenario } from "../../../scenarios/plan/scenario.ts";
-import { SimRandom } from "../../random.ts";
-import { programOf } from "../servers/etcd/etcd-program.ts";
-import { etcdProfile } from "./profile.ts";
+import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
+import type { Tested } from "../../../../scenarios/history/tested.ts";
+import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
+import type { Plan, PlannedBuild, PlannedMember } from "../../../../scenarios/plan/plan.ts";
+import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
+import { SimRandom } from "../../../random.ts";
+import { etcdProfile } from "../../world/profile.ts";
+import { programOf } from "./etcd-program.ts";
 
 export type Build = Omit<PlannedBuild, "members">;
 

@@ -1,10 +1,10 @@
 /*
  * Decides which scenarios run on simulated etcd members.
  */
-import { scenarios } from "../../../scenarios/catalog/index.ts";
-import type { Scenario } from "../../../scenarios/plan/scenario.ts";
-import { whyNotSimulated } from "./profile.ts";
-import { etcdPlanOf } from "./target.ts";
+import { scenarios } from "../../../../scenarios/catalog/index.ts";
+import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
+import { whyNotSimulated } from "../../world/profile.ts";
+import { etcdPlanOf } from "./builds.ts";
 
 /** Returns undefined if it runs. Some of its faults may still be skipped. */
 export const whyNotOnEtcd = ({ worlds, worldsWhy }: Scenario): string | undefined =>

@@ -3,7 +3,7 @@
  * be repeated. Synchronous calls, for example `readFileSync`, are harmless and allowed.
  */
 import { createHook } from "node:async_hooks";
-import { MisuseError } from "../../../scenarios/program/misuse.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 
 const file = "uses a real file; read files and import modules before simulate(), or use the synchronous functions";
 const socket = "uses a real socket; give clients of etcd the options of connect(), and replace other servers by fakes";

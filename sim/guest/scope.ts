@@ -2,24 +2,24 @@
  * The scope of stock etcd members: runs, explains and shrinks their plans.
  */
 
-import { checkRun } from "../../../scenarios/check/check-run.ts";
-import { checkFlags } from "../../../scenarios/check/flags.ts";
-import { type CheckResult, resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
-import { focusedOn } from "../../../scenarios/findings/causes.ts";
-import { verdictOfRun, withoutChecks } from "../../../scenarios/findings/run-verdict.ts";
-import { sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
-import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
-import { beliefsText, roleText } from "../../../scenarios/history/beliefs.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { SituationCounts } from "../../../scenarios/plan/situations.ts";
-import type { RunResult, Trace } from "../../../scenarios/run.ts";
-import { reachedIn } from "../../../scenarios/search/reached.ts";
-import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../../scope.ts";
-import type { GuestProcess } from "../host/process.ts";
-import { shrinkOnEtcd } from "./shrink.ts";
-import { targetNameOf, testedOf } from "./target.ts";
-import { advance } from "./watchdog.ts";
-import { EtcdWorld } from "./world.ts";
+import { checkRun } from "../../scenarios/check/check-run.ts";
+import { checkFlags } from "../../scenarios/check/flags.ts";
+import { type CheckResult, resultOf, unknownResult } from "../../scenarios/check/verdict.ts";
+import { focusedOn } from "../../scenarios/findings/causes.ts";
+import { verdictOfRun, withoutChecks } from "../../scenarios/findings/run-verdict.ts";
+import { sizeOf } from "../../scenarios/findings/shrink-plan.ts";
+import { checkSituations, situationsOf } from "../../scenarios/findings/situations.ts";
+import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { SituationCounts } from "../../scenarios/plan/situations.ts";
+import type { RunResult, Trace } from "../../scenarios/run.ts";
+import { reachedIn } from "../../scenarios/search/reached.ts";
+import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
+import type { GuestProcess } from "./host/process.ts";
+import { targetNameOf, testedOf } from "./servers/etcd/builds.ts";
+import { shrinkOnEtcd } from "./world/shrink.ts";
+import { advance } from "./world/watchdog.ts";
+import { EtcdWorld } from "./world/world.ts";
 
 export const etcdScope: PlanScope<Plan> = {
   isSmall: false,

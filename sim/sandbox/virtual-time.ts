@@ -4,7 +4,7 @@
  */
 import { syncBuiltinESMExports } from "node:module";
 import FakeTimers from "@sinonjs/fake-timers";
-import { MisuseError } from "../../../scenarios/program/misuse.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { callersOf, placeOf } from "./escapes.ts";
 import { seedRandomSources } from "./random-sources.ts";
 import { replace } from "./replace.ts";
