@@ -17,9 +17,10 @@ import { reachedIn } from "../../scenarios/search/reached.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
 import type { GuestProcess } from "./host/process.ts";
 import { targetNameOf, testedOf } from "./servers/etcd/builds.ts";
+import { etcd } from "./servers/etcd/server.ts";
 import { shrinkOnEtcd } from "./world/shrink.ts";
 import { advance } from "./world/watchdog.ts";
-import { EtcdWorld } from "./world/world.ts";
+import { GuestWorld, type WorldOptions } from "./world/world.ts";
 
 export const etcdScope: PlanScope<Plan> = {
   isSmall: false,
@@ -39,7 +40,7 @@ export const etcdScope: PlanScope<Plan> = {
 export function runOnEtcd(plan: Plan, { verify }: RunMode = defaultMode) {
   const { result, reached } = withWorld(plan, {}, (world, wallMs) => ({
     result: resultOfWorld(world, wallMs),
-    reached: [...reachedIn(world.recorder.history), ...world.logs.reached],
+    reached: [...reachedIn(world.recorder.history), ...world.reached],
   }));
   if (!verify) return { result, reached };
   const digest = withWorld(plan, {}, ({ timeline }) => timeline.digest);
@@ -56,11 +57,11 @@ export function runOnEtcd(plan: Plan, { verify }: RunMode = defaultMode) {
 /** Runs the plan, and looks at its world before the members are ended. */
 function withWorld<Result>(
   plan: Plan,
-  { isRecorded = false, untilMs = Infinity }: { readonly isRecorded?: boolean; readonly untilMs?: number | undefined },
-  look: (world: EtcdWorld, wallMs: number) => Result,
+  options: WorldOptions,
+  look: (world: GuestWorld, wallMs: number) => Result,
 ): Result {
   const startedMs = performance.now();
-  const world = new EtcdWorld(plan, { isRecorded, untilMs });
+  const world = new GuestWorld(plan, etcd, options);
   try {
     world.start();
     const obstacle = advance(world);
@@ -71,7 +72,7 @@ function withWorld<Result>(
   }
 }
 
-export function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
+export function resultOfWorld(world: GuestWorld, wallMs: number): RunResult {
   const { plan, timeline, recorder } = world;
   const situations = situationsOf(recorder.history, world.installedSnapshots);
   const checks = checksOf(world, situations);
@@ -98,12 +99,10 @@ export function resultOfWorld(world: EtcdWorld, wallMs: number): RunResult {
 }
 
 /** The history of an incomplete run lacks answers that could not arrive any more, so it is not checked. */
-function checksOf(
-  { plan, recorder, logs, faults, outcome, obstacle }: EtcdWorld,
-  met: SituationCounts,
-): readonly CheckResult[] {
+function checksOf(world: GuestWorld, met: SituationCounts): readonly CheckResult[] {
+  const { plan, recorder, faults, outcome, obstacle } = world;
   const members = plan.members.length;
-  const ofLogs = logs.check(members);
+  const ofLogs = world.checkNodes();
   if (outcome === undefined) return [...ofLogs, unknownResult("run-complete", 0, obstacle ?? "the run ended early")];
   return [
     ...checkRun(recorder.history, plan),
@@ -116,21 +115,25 @@ function checksOf(
 }
 
 function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf }: TraceOptions): Trace {
-  return withWorld(plan, { isRecorded: true, untilMs }, ({ trace, members, obstacle, outcome, nowMs }) => {
-    const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
-    const events = shown.map(
-      ({ atMs = 0, kind, lane, text }) => `${atMs.toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`,
-    );
-    const state = beliefsText(
-      members.map(({ name, belief }) => [name, belief === undefined ? "down" : roleText(belief)]),
-    );
-    const stacks = members
-      .filter(({ name }) => name === stacksOf)
-      .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: stacksOfProcess(process) }));
-    const isEarly = obstacle !== undefined || (outcome !== undefined && untilMs !== undefined);
-    const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
-    return { parts: [{ events: [...events, ...end, state] }, ...stacks] };
-  });
+  return withWorld(
+    plan,
+    { isRecorded: true, untilMs },
+    ({ trace, server: { nodes: members }, obstacle, outcome, nowMs }) => {
+      const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
+      const events = shown.map(
+        ({ atMs = 0, kind, lane, text }) => `${atMs.toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`,
+      );
+      const state = beliefsText(
+        members.map(({ name, belief }) => [name, belief === undefined ? "down" : roleText(belief)]),
+      );
+      const stacks = members
+        .filter(({ name }) => name === stacksOf)
+        .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: stacksOfProcess(process) }));
+      const isEarly = obstacle !== undefined || (outcome !== undefined && untilMs !== undefined);
+      const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
+      return { parts: [{ events: [...events, ...end, state] }, ...stacks] };
+    },
+  );
 }
 
 function stacksOfProcess(process: GuestProcess | undefined): readonly string[] {

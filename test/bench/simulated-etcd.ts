@@ -4,11 +4,13 @@
  *
  *     npm run build && FAULTLINE_ETCD=… node --import tsx test/bench/simulated-etcd.ts
  */
+
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
 import { etcdPlanOf } from "../../sim/guest/servers/etcd/builds.ts";
-import { EtcdWorld } from "../../sim/guest/world/world.ts";
+import { etcd } from "../../sim/guest/servers/etcd/server.ts";
+import { GuestWorld } from "../../sim/guest/world/world.ts";
 import { printFigure } from "./cost/figure.ts";
 import {
   BenchClient,
@@ -54,7 +56,7 @@ function cpuMsOf(work: () => void): number {
 }
 
 function simulated() {
-  const world = new EtcdWorld(plan, { isRecorded: false, untilMs: durationMs });
+  const world = new GuestWorld(plan, etcd, { untilMs: durationMs });
   const startMs = cpuMsOf(() => {
     world.start();
     while (world.recorder.history.length === 0 && world.step());

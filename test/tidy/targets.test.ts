@@ -58,3 +58,10 @@ test("each file of chaos/drill is in a folder, and imports no later folder", () 
   });
   expect(found).toEqual([]);
 });
+
+test("the world of Go processes imports no server", () => {
+  const files = sourceFiles(["sim/guest/world"]);
+  const imported = files.flatMap((file) => file.imports.map((specifier) => resolveImport(file, specifier)));
+  expect(files.length).toBeGreaterThan(5);
+  expect(imported.filter((path) => path.startsWith("sim/guest/servers/"))).toEqual([]);
+});

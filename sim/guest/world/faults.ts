@@ -1,5 +1,5 @@
 /*
- * Makes the faults of a plan on simulated etcd members, and records their results. A fault that this world cannot make,
+ * Makes the faults of a plan on simulated machines, and records their results. A fault that this world cannot make,
  * or that would change nothing, is recorded as skipped, with the reason.
  */
 
@@ -21,24 +21,33 @@ import { diskTraps, Interrupts, type Occasion } from "../../../scenarios/drive/i
 import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
 import { isCrash } from "../../../scenarios/drive/process-exit.ts";
-import { minorOf } from "../../../scenarios/drive/release-rules.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault, FaultOf, FaultTarget, Interrupt } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
 import { type MembershipFault, memberChangeOf, needsOperator } from "../../../scenarios/session/operator.ts";
-import { programOf } from "../servers/etcd/etcd-program.ts";
-import type { Done, Operator } from "../servers/etcd/operator.ts";
 import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
-import type { EtcdMember, Exit } from "./node.ts";
+import type { GuestNode } from "./node.ts";
 import { whyNotSimulated } from "./profile.ts";
-import type { Stage } from "./stage.ts";
+import type { Done, Operator } from "./server.ts";
+import type { Exit, Stage } from "./stage.ts";
 import { beginStall } from "./stall-fault.ts";
 
-type Members = readonly EtcdMember[];
+type Members = readonly GuestNode[];
 const namesOf = (members: Members): string[] => members.map(({ name }) => name);
 const made = (members: Members, detail = ""): FaultResult => ({ members: namesOf(members), detail });
 /** A shell reports an end by SIGTERM as 143. */
 const orderlyExitCodes = [0, 143];
+
+const lacksApi = skipped("it needs the API of etcd");
+const withoutOperator: Operator = {
+  inTurn: (work) => work(() => undefined),
+  change: (_change, done) => done(lacksApi),
+  transfer: (_nodes, done) => done(lacksApi),
+  disarm: () => undefined,
+  defragment: (_node, _notice, done) => done(lacksApi),
+  enableDowngrade: (_node, _version, done) => done(lacksApi),
+  changeRelease: (_node, _fault, done) => done(lacksApi),
+};
 
 export class Faults {
   /** Empty until `conclude`. */
@@ -53,9 +62,9 @@ export class Faults {
   readonly #traps: ((occasion: Occasion) => void)[] = [];
   /** The stalls that no goroutine has met so far. */
   readonly #idleStalls = new Set<Outcome>();
-  readonly #healed = new Set<EtcdMember>();
+  readonly #healed = new Set<GuestNode>();
 
-  constructor(stage: Stage, members: Members, operator: Operator) {
+  constructor(stage: Stage, members: Members, operator: Operator = withoutOperator) {
     this.#stage = stage;
     this.#members = members;
     this.#operator = operator;
@@ -88,7 +97,7 @@ export class Faults {
   readonly skip = (fault: Fault, reason: string): void => this.#record(fault, skipped(reason));
 
   /** A member has reached a moment. It is inside a call to its host, so a kill comes before that call. */
-  notice(member: EtcdMember, moment: CriticalMoment): void {
+  notice(member: GuestNode, moment: CriticalMoment): void {
     const due = this.#interrupts.isWaiting ? this.#interrupts.count(moment) : undefined;
     if (due === undefined) return;
     const makeAtOnce = (fault: Fault): boolean => {
@@ -105,7 +114,7 @@ export class Faults {
   }
 
   /** A member that got a disk error or a signal just before its repair ends after it, and is started again. */
-  noticeLateEnd(member: EtcdMember): void {
+  noticeLateEnd(member: GuestNode): void {
     if (this.#healed.has(member)) {
       this.#stage.timeline.later(0, () => this.make({ fault: "restart", target: member.name }, () => undefined));
     }
@@ -246,25 +255,14 @@ export class Faults {
   }
 
   /** The faults that need a member that runs, and take time. */
-  #ask(
-    fault: FaultOf<"terminate" | "shutDown" | "defragment" | "changeRelease">,
-    member: EtcdMember,
-    done: Done,
-  ): void {
+  #ask(fault: FaultOf<"terminate" | "shutDown" | "defragment" | "changeRelease">, member: GuestNode, done: Done): void {
     const members = [member.name];
     if (member.process === undefined) done(skipped("it is down", members));
     else if (fault.fault === "defragment" && !member.isRunning) done(skipped("it is down or paused", members));
     else if (fault.fault === "defragment") {
       this.#operator.defragment(member, (moment) => this.notice(member, moment), done);
-    } else if (fault.fault === "changeRelease") {
-      const builds = this.#stage.plan.builds ?? [];
-      const build =
-        builds.find(({ version }) => version === fault.version) ??
-        builds.find(({ version }) => minorOf(version) === minorOf(fault.version));
-      if (build === undefined) done(skipped(`the plan has no build of ${fault.version}; add it to --target`, members));
-      else if (programOf(build) === member.program) done(skipped(`it runs ${build.version} already`, members));
-      else this.#operator.changeRelease(member, programOf(build), done);
-    } else {
+    } else if (fault.fault === "changeRelease") this.#operator.changeRelease(member, fault, done);
+    else {
       const peersMs = etcdShutdownMsPerPeer * (this.#members.length - 1);
       const withinMs = fault.fault === "shutDown" ? fault.withinMs + peersMs : terminateWithinMs;
       member.shutDown(withinMs, (exit) => {
@@ -286,7 +284,7 @@ export class Faults {
       case "delayLink": {
         const ends = [...this.#resolve(fault.from), ...this.#resolve(fault.to)];
         if (new Set(ends).size < 2) return skipped("there is no such pair of members");
-        const isBetween = (from: EtcdMember, to: EtcdMember): boolean => from === ends[0] && to === ends[1];
+        const isBetween = (from: GuestNode, to: GuestNode): boolean => from === ends[0] && to === ends[1];
         if (fault.fault === "cutOneWay") links.block(isBetween);
         else links.delay(isBetween, fault.delayMs);
         return made(ends);
@@ -313,7 +311,7 @@ export class Faults {
     }
   }
 
-  #stall(fault: FaultOf<"stall">, member: EtcdMember): void {
+  #stall(fault: FaultOf<"stall">, member: GuestNode): void {
     const idle = this.#outcomeOf(fault, skipped("no goroutine passed its sites", [member.name]));
     this.#idleStalls.add(idle);
     beginStall(fault, member, this.#stage, () => {
@@ -347,7 +345,7 @@ export class Faults {
     return made(healed);
   }
 
-  #repairDisk({ name, machine, times }: EtcdMember): void {
+  #repairDisk({ name, machine, times }: GuestNode): void {
     times.isDiskRepaired = true;
     this.#stage.diskFaults.repair(name);
     machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;

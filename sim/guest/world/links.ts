@@ -4,7 +4,7 @@
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import type { Blockage, Link, LinkSettings } from "../host/network.ts";
 import { nsPerMs, nsPerUs } from "../host/timeline.ts";
-import type { EtcdMember } from "./node.ts";
+import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 
 /** A plan has whole milliseconds, and even the fastest link takes some time. */
@@ -15,18 +15,18 @@ export const settingsOf = ({ minDelayMs, maxDelayMs, lossPpm }: LinkParameters):
   bytesPerSecond: 0,
 });
 
-type Selection = (from: EtcdMember, to: EtcdMember) => boolean;
+type Selection = (from: GuestNode, to: GuestNode) => boolean;
 export const everyLink: Selection = () => true;
 export const linksOf =
-  (members: readonly EtcdMember[]): Selection =>
+  (members: readonly GuestNode[]): Selection =>
   (from, to) =>
     members.includes(from) || members.includes(to);
 
 export class Links {
   readonly #stage: Stage;
-  readonly #all: readonly { readonly from: EtcdMember; readonly to: EtcdMember; readonly link: Link }[];
+  readonly #all: readonly { readonly from: GuestNode; readonly to: GuestNode; readonly link: Link }[];
 
-  constructor(stage: Stage, members: readonly EtcdMember[]) {
+  constructor(stage: Stage, members: readonly GuestNode[]) {
     this.#stage = stage;
     this.#all = members.flatMap((from) =>
       members

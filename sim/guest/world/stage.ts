@@ -1,10 +1,13 @@
 /*
- * What the parts of one run on etcd share.
+ * What the parts of one run share, and what they tell the world.
  */
+
 import type { Random } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
+import type { ExitReason } from "../../../scenarios/drive/process-exit.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Network } from "../host/network.ts";
 import type { Timeline } from "../host/timeline.ts";
@@ -17,13 +20,33 @@ export interface Stage {
   readonly diskFaults: CallFaults;
   /** Its times are those of the timeline. */
   readonly diskUses: DiskUses;
-  /** The time of the history, which begins when all initial members serve. */
+  /** The time of the history, which begins when all initial nodes serve. */
   readonly nowMs: () => number;
+  /** Drops the events before the history's beginning. */
   readonly record: (event: HistoryEvent) => void;
+  readonly log: (node: string, line: LogLine) => void;
+  /** Runs inside a call of the node to its host. */
+  readonly notice: (node: string, moment: CriticalMoment) => void;
+  readonly exited: (node: string, exit: Exit) => void;
+  /** Ends the run without a verdict. */
+  readonly giveUp: (reason: string) => void;
 }
 
-export const clientPort = 2379;
-export const peerPort = 2380;
-/** The clients run on 10.0.1.1, and the members from 10.0.0.1 on. */
-export const clientsIp = 0x0a00_0101;
-export const ipOf = (position: number): number => 0x0a00_0001 + position;
+/** A line of a node's log, as its server understands it. */
+export interface LogLine {
+  readonly text: string;
+  /** Equal for all lines from one place in the code. It is feedback for the search. */
+  readonly place: string | undefined;
+  /** Its message, and whether that often explains a failure. Only a recorded run asks. */
+  describe(): { readonly label: string; readonly isNotable: boolean };
+}
+
+/** A process has ended without a kill. */
+export interface Exit {
+  readonly code: number;
+  readonly reason: ExitReason;
+  /** It had got SIGTERM. */
+  readonly wasAsked: boolean;
+  /** The end of the log of that process. */
+  readonly lines: readonly string[];
+}

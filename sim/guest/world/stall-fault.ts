@@ -4,14 +4,14 @@
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { placeOf } from "../host/stalls.ts";
 import { nsPerMs } from "../host/timeline.ts";
-import type { EtcdMember } from "./node.ts";
+import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 
 /** A history has the first stall at each site. If a fault has only one site, it has this many. */
 const recordedMax = 50;
 
 /** @param onStall runs when a goroutine begins to sleep */
-export function beginStall(fault: FaultOf<"stall">, member: EtcdMember, stage: Stage, onStall: () => void): void {
+export function beginStall(fault: FaultOf<"stall">, member: GuestNode, stage: Stage, onStall: () => void): void {
   const { firstSite, lastSite, byMs, restMs, forMs, watchMs, percent } = fault;
   const places = new Map<number, string>();
   let stalls = 0;

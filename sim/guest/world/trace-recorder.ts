@@ -1,11 +1,17 @@
 /*
- * Records what the history of a run on etcd lacks: the Raft messages between the members, and their logs. It only
+ * Records what the history of a run lacks: the messages between the nodes, and their logs. It only
  * listens, so the run stays the same.
  */
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Tap } from "../host/network.ts";
-import { messagesOf } from "../servers/etcd/peer-streams.ts";
-import { isRoutine, raftMessageLabel } from "../servers/etcd/raft-message.ts";
+
+/** Finds the messages in the writes of one connection. `end` counts the bytes of its direction up to the last one. */
+export type Decoder = (writes: { readonly [Name in "request" | "response"]: readonly Uint8Array[] }) => Iterable<{
+  readonly direction: "request" | "response";
+  readonly end: number;
+  readonly label: string;
+  readonly isRoutine: boolean;
+}>;
 
 type Place = Required<Pick<TraceEvent, "position" | "atMs" | "historyLength">>;
 
@@ -46,6 +52,7 @@ function placesOf(marks: Direction["sentMarks"]): (end: number) => Place | undef
 interface Connection {
   readonly client: string;
   readonly server: string;
+  readonly decode: Decoder;
   readonly request: Direction;
   readonly response: Direction;
 }
@@ -60,10 +67,10 @@ export class TraceRecorder {
     this.#now = now;
   }
 
-  /** Observes a new connection from one member to the peer port of another. */
-  tapsOf(client: string, server: string): Connection {
+  /** Observes a new connection. */
+  tapsOf(ends: Pick<Connection, "client" | "server" | "decode">): Connection {
     const [request, response] = [new Direction(this.#placeNow), new Direction(this.#placeNow)];
-    const connection = { client, server, request, response };
+    const connection = { ...ends, request, response };
     this.#connections.push(connection);
     return connection;
   }
@@ -84,7 +91,7 @@ export class TraceRecorder {
   readonly #placeNow = (): Place => ({ position: this.#positions++, ...this.#now() });
 }
 
-function addMessages(events: TraceEvent[], { client, server, request, response }: Connection): void {
+function addMessages(events: TraceEvent[], { client, server, decode, request, response }: Connection): void {
   const sideOf = (lane: string, to: string, { sentMarks, arrivedMarks }: Direction) => ({
     lane,
     to,
@@ -92,10 +99,10 @@ function addMessages(events: TraceEvent[], { client, server, request, response }
     arrivedAt: placesOf(arrivedMarks),
   });
   const sides = { request: sideOf(client, server, request), response: sideOf(server, client, response) };
-  for (const found of messagesOf({ request: Buffer.concat(request.parts), response: Buffer.concat(response.parts) })) {
+  for (const found of decode({ request: request.parts, response: response.parts })) {
     const { lane, to, sentAt, arrivedAt } = sides[found.direction];
-    const label = raftMessageLabel(found.message);
-    const routine = isRoutine(found.message) ? ({ isRoutine: true } as const) : {};
+    const label = found.label;
+    const routine = found.isRoutine ? ({ isRoutine: true } as const) : {};
     const common = { lane, to, label, text: `${lane}→${to} ${label}`, message: events.length, ...routine };
     const [sent, arrived] = [sentAt(found.end), arrivedAt(found.end)];
     if (sent !== undefined) events.push({ ...sent, kind: "send", ...common });

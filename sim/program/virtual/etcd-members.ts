@@ -11,15 +11,16 @@ import { type ProgramCluster, progressClient } from "../../../scenarios/program/
 import type { RunResult } from "../../../scenarios/run.ts";
 import { nsPerUs } from "../../guest/host/timeline.ts";
 import { resultOfWorld } from "../../guest/scope.ts";
+import { type EtcdServer, etcd } from "../../guest/servers/etcd/server.ts";
 import { advance } from "../../guest/world/watchdog.ts";
-import { EtcdWorld } from "../../guest/world/world.ts";
+import { GuestWorld } from "../../guest/world/world.ts";
 import type { VirtualMembers } from "./members.ts";
 
 export class EtcdMembers implements VirtualMembers {
   readonly members: readonly string[];
-  readonly recorder: EtcdWorld["recorder"];
+  readonly recorder: GuestWorld["recorder"];
   readonly startMs = 0;
-  readonly #world: EtcdWorld;
+  readonly #world: GuestWorld<EtcdServer>;
   readonly #startUs: number;
   readonly #startedMs = performance.now();
   /** What the last event has for the clients. */
@@ -27,7 +28,7 @@ export class EtcdMembers implements VirtualMembers {
 
   /** Returns when all members serve. @param plan names their builds */
   constructor(plan: Plan) {
-    const world = new EtcdWorld({ ...plan, faults: [] }, { isRecorded: false, untilMs: Number.POSITIVE_INFINITY });
+    const world = new GuestWorld({ ...plan, faults: [] }, etcd);
     let isServing = false;
     world.start(() => {
       isServing = true;
@@ -37,21 +38,21 @@ export class EtcdMembers implements VirtualMembers {
     world.recorder.record({ type: "phase", atMs: 0, phase: "safety" });
     this.#world = world;
     this.#startUs = world.timeline.nowNs / nsPerUs;
-    this.members = world.members.map(({ name }) => name);
+    this.members = world.server.nodes.map(({ name }) => name);
     this.recorder = world.recorder;
   }
 
   readonly nowMs = (): number => this.#world.nowMs();
-  readonly isPaused = (member: number): boolean => this.#world.members[member]?.process?.isPaused === true;
+  readonly isPaused = (member: number): boolean => this.#world.server.nodes[member]?.process?.isPaused === true;
   readonly makeFault: ProgramCluster["makeFault"] = (fault) => this.#world.faults.make(fault, () => {});
 
   readonly servesClients = (position: number): boolean => {
-    const member = this.#world.members[position];
+    const member = this.#world.server.nodes[position];
     return member?.membership === "now" && !member.isLearner;
   };
 
   readonly connect = (): Transport => {
-    const clients = this.#world.members.map((member) => new GrpcClient(this.#world.connectionTo(member)));
+    const clients = this.#world.server.nodes.map((member) => new GrpcClient(this.#world.server.connectionTo(member)));
     return ({ member, path, requireLeader, token }, listener) => {
       const client = clients[member];
       assert(client !== undefined, "a call goes to a member of the cluster", member);

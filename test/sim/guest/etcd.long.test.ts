@@ -1,6 +1,7 @@
 /*
  * A release of etcd in the simulator. The first run on a machine compiles it.
  */
+
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -10,7 +11,8 @@ import { at } from "../../../scenarios/plan/timeline.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
 import { etcdScope } from "../../../sim/guest/scope.ts";
 import { type Build, withBuilds } from "../../../sim/guest/servers/etcd/builds.ts";
-import { EtcdWorld } from "../../../sim/guest/world/world.ts";
+import { etcd } from "../../../sim/guest/servers/etcd/server.ts";
+import { GuestWorld } from "../../../sim/guest/world/world.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
@@ -123,11 +125,11 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
 
   test("a refused removal does not excuse a later crash", () => {
     const plan = soleMemberPlan([{ atMs: 100, fault: { fault: "removeMember", target: "n1" } }]);
-    const world = new EtcdWorld(plan, { isRecorded: false, untilMs: 1_000 });
+    const world = new GuestWorld(plan, etcd, { untilMs: 1_000 });
     const sigabrt = 6;
     world.start();
     while (world.nowMs() < 500 && world.step());
-    world.members[0]?.process?.signal(sigabrt);
+    world.server.nodes[0]?.process?.signal(sigabrt);
     while (world.step());
     world.close();
     expect(world.logs.hasCrashed("n1")).toBe(true);
@@ -137,14 +139,14 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     // etcd refuses a removal until its members have been connected for five seconds.
     const plan = putsPlan(builds, [{ atMs: 5_500, fault: { fault: "removeMember", target: "n3" } }]);
     const phases = { ...plan.phases, safetyMs: 9_000 };
-    const world = new EtcdWorld({ ...plan, phases, clients: [] }, { isRecorded: false, untilMs: 8_000 });
+    const world = new GuestWorld({ ...plan, phases, clients: [] }, etcd, { untilMs: 8_000 });
     world.start();
-    while (!world.members.some(({ isRemoved }) => isRemoved) && world.step());
-    const states = world.members.map(({ membership, isRemoved }) => `${membership} ${isRemoved}`);
+    while (!world.server.nodes.some(({ isRemoved }) => isRemoved) && world.step());
+    const states = world.server.nodes.map(({ membership, isRemoved }) => `${membership} ${isRemoved}`);
     while (world.step());
     world.close();
     expect(states).toEqual(["now false", "now false", "now true"]);
-    expect([world.members[2]?.process, world.logs.hasCrashed("n3")]).toEqual([undefined, false]);
+    expect([world.server.nodes[2]?.process, world.logs.hasCrashed("n3")]).toEqual([undefined, false]);
   });
 
   test("a known plan of another release runs on the target, and its command to repeat names that target", async () => {

@@ -14,7 +14,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { runDrill, tryAsDrill } from "../../../sim/campaign/try-as-drill.ts";
 import { runBatch } from "../../../sim/campaign/worker.ts";
 import { explainRun } from "../../../sim/commands/write-run-command.ts";
-import { LogReader } from "../../../sim/guest/world/log-reader.ts";
+import { limitOf } from "../../../sim/guest/world/limits.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -91,6 +91,6 @@ test("a database that outgrows its mapping is a limit of the simulation, and no 
   const lines = [
     '{"level":"fatal","msg":"failed to commit tx","error":"truncate /data/member/snap/db: File too large"}',
   ];
-  const limit = new LogReader(() => 0, undefined).limitOf("n1", { code: 1, reason: "crash", wasAsked: false, lines });
+  const limit = limitOf("n1", { lines });
   expect(limit).toMatch(/^the database of n1 needs more than 256 MiB/);
 });

@@ -1,14 +1,16 @@
 /*
  * Programs that the simulation cannot compile, or cannot run to their end. A small tree stands in for etcd.
  */
+
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
 import { etcdScope } from "../../../sim/guest/scope.ts";
 import { etcdPlanOf } from "../../../sim/guest/servers/etcd/builds.ts";
+import { etcd } from "../../../sim/guest/servers/etcd/server.ts";
 import { advance } from "../../../sim/guest/world/watchdog.ts";
-import { EtcdWorld } from "../../../sim/guest/world/world.ts";
+import { GuestWorld } from "../../../sim/guest/world/world.ts";
 import { catchOutput } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { treeWith } from "./etcd-tree.ts";
@@ -55,7 +57,7 @@ test("a loop, a lack of memory and a failed start each end their run with the re
     return `${verdict}: ${checks.at(-1)?.detail}`;
   };
 
-  const looping = new EtcdWorld(planWith("--spin"), { isRecorded: false, untilMs: Infinity });
+  const looping = new GuestWorld(planWith("--spin"), etcd);
   looping.start();
   expect(advance(looping, 3_000)).toMatch(/no goroutine yields .* in n1:.*etcdmain\.Main.*main\.go:11/s);
   expect(reasonOf("--hoard")).toMatch(/^unknown: n1 needs more than 512 MiB.*etcdmain\.hoard/s);

@@ -3,7 +3,8 @@
  */
 import type { Dial } from "../../../../scenarios/drive/connection.ts";
 import { byteSocketOf } from "../../host/byte-socket.ts";
-import { clientPort, clientsIp, type Stage } from "../../world/stage.ts";
+import type { Stage } from "../../world/stage.ts";
+import { clientPort, clientsIp } from "./addresses.ts";
 
 export const dialOf =
   ({ network }: Pick<Stage, "network">, ip: number): Dial =>

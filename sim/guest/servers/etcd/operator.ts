@@ -2,6 +2,7 @@
  * The faults that an operator makes through etcd's API: membership changes, defragmentations, upgrades, and the
  * disarming of alarms.
  */
+
 import { type FaultResult, skipped, terminateWithinMs } from "../../../../scenarios/drive/fault-effect.ts";
 import type { GrpcClient } from "../../../../scenarios/drive/grpc-client.ts";
 import { joinAttemptsMax, joinPauseMs } from "../../../../scenarios/drive/join-rules.ts";
@@ -10,10 +11,12 @@ import { driveOperator, type OperatorWorld } from "../../../../scenarios/drive/o
 import { defragmentResultOf } from "../../../../scenarios/drive/operator-results.ts";
 import {
   allowedWithinMs,
+  minorOf,
   objectionToRelease,
   type Versions,
   versionsIn,
 } from "../../../../scenarios/drive/release-rules.ts";
+import type { FaultOf } from "../../../../scenarios/plan/faults.ts";
 import type { RequestMoment } from "../../../../scenarios/plan/moments.ts";
 import { AlarmDisarmer } from "../../../../scenarios/session/alarm-disarmer.ts";
 import {
@@ -23,23 +26,23 @@ import {
   OperatorSession,
   objectionTo,
 } from "../../../../scenarios/session/operator.ts";
-import type { EtcdMember } from "../../world/node.ts";
+import type { GuestNode } from "../../world/node.ts";
+import type { Done, Operator } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { dialOf } from "./dial.ts";
-import type { EtcdProgram } from "./etcd-program.ts";
-
-export type Done = (result: FaultResult) => void;
+import { type EtcdProgram, programOf } from "./etcd-program.ts";
+import type { EtcdMember } from "./member.ts";
 
 const answerMs = 3_000;
 const transferMs = 500;
 const askAgainMs = 200;
 
-export class Operator {
+export class EtcdOperator implements Operator {
   readonly #stage: Stage;
   readonly #members: readonly EtcdMember[];
   readonly #clients: readonly GrpcClient[];
   readonly #alarms: AlarmDisarmer;
-  readonly #joinAttempts = new Map<EtcdMember, number>();
+  readonly #joinAttempts = new Map<GuestNode, number>();
   /** The first one is in progress. */
   readonly #jobs: ((done: () => void) => void)[] = [];
   #isDisarming = false;
@@ -83,8 +86,8 @@ export class Operator {
   }
 
   /** Asks the leader at once. A session would need several turns to find it, and later faults may rely on the transfer. */
-  transfer({ from, to }: { readonly from: EtcdMember; readonly to: EtcdMember }, done: Done): void {
-    const [members, targetId] = [[to.name], to.loggedId];
+  transfer({ from, to }: { readonly from: GuestNode; readonly to: GuestNode }, done: Done): void {
+    const [members, targetId] = [[to.name], this.#memberOf(to).loggedId];
     if (targetId === undefined) done(skipped("it has not started yet", members));
     else {
       this.#withTimeLimit<CallResult>(
@@ -100,11 +103,11 @@ export class Operator {
   }
 
   /** Starts a new member again that has tried to join too early, unless that has happened too often. */
-  repeatJoin(member: EtcdMember): boolean {
+  repeatJoin(member: GuestNode): boolean {
     const attempts = (this.#joinAttempts.get(member) ?? 0) + 1;
     this.#joinAttempts.set(member, attempts);
     if (attempts > joinAttemptsMax) return false;
-    this.#stage.timeline.later(joinPauseMs, () => this.#join(member));
+    this.#stage.timeline.later(joinPauseMs, () => this.#join(this.#memberOf(member)));
     return true;
   }
 
@@ -120,7 +123,7 @@ export class Operator {
   }
 
   /** Ends when the member has finished, so that the next fault of the plan follows directly. */
-  defragment(member: EtcdMember, notice: (moment: RequestMoment) => void, done: Done): void {
+  defragment(member: GuestNode, notice: (moment: RequestMoment) => void, done: Done): void {
     const path = "/etcdserverpb.Maintenance/Defragment";
     this.#withTimeLimit<BytesResult>(
       (answer) => this.#clientOf(member).callBytes(path, new Uint8Array(), {}, answer),
@@ -132,7 +135,7 @@ export class Operator {
     notice("defragmentStarted");
   }
 
-  enableDowngrade(member: EtcdMember, version: string, done: Done): void {
+  enableDowngrade(member: GuestNode, version: string, done: Done): void {
     const members = [member.name];
     this.#withTimeLimit<FaultResult>(
       (answer) =>
@@ -145,7 +148,17 @@ export class Operator {
   }
 
   /** Waits until etcd's rules allow the release, then shuts the member down and starts it with that program. */
-  changeRelease(member: EtcdMember, program: EtcdProgram, done: Done): void {
+  changeRelease(node: GuestNode, { version }: FaultOf<"changeRelease">, done: Done): void {
+    const [member, members, { builds = [] }] = [this.#memberOf(node), [node.name], this.#stage.plan];
+    const build =
+      builds.find((each) => each.version === version) ??
+      builds.find((each) => minorOf(each.version) === minorOf(version));
+    if (build === undefined) done(skipped(`the plan has no build of ${version}; add it to --target`, members));
+    else if (programOf(build) === member.program) done(skipped(`it runs ${build.version} already`, members));
+    else this.#startWhenAllowed(member, programOf(build), done);
+  }
+
+  #startWhenAllowed(member: EtcdMember, program: EtcdProgram, done: Done): void {
     const { nowMs, timeline } = this.#stage;
     const [{ version }, members, untilMs] = [program.build, [member.name], nowMs() + allowedWithinMs];
     const restart = (): void => {
@@ -163,7 +176,7 @@ export class Operator {
     this.#askVersions(member, decide);
   }
 
-  #askVersions(member: EtcdMember, done: (versions: Versions | undefined) => void): void {
+  #askVersions(member: GuestNode, done: (versions: Versions | undefined) => void): void {
     this.#withTimeLimit<Versions | undefined>((answer) => {
       const parts: Uint8Array[] = [];
       const closed = (): void => {
@@ -217,10 +230,16 @@ export class Operator {
     return { clients: this.#clients, nowMs: this.#stage.nowMs, later: this.#stage.timeline.later };
   }
 
-  #clientOf(member: EtcdMember): GrpcClient {
-    const client = this.#clients[this.#members.indexOf(member)];
+  #clientOf(member: GuestNode): GrpcClient {
+    const client = this.#clients[this.#members.indexOf(this.#memberOf(member))];
     if (client === undefined) throw new Error(`${member.name} has no client`);
     return client;
+  }
+
+  #memberOf({ name }: GuestNode): EtcdMember {
+    const [member] = this.#named([name]);
+    if (member === undefined) throw new Error(`${name} is no member of the plan`);
+    return member;
   }
 
   #named(names: readonly string[]): readonly EtcdMember[] {

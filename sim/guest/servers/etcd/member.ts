@@ -1,0 +1,98 @@
+/*
+ * A node that runs etcd: its flags, and what its log tells about it.
+ */
+import { type MemberId, memberIdOf } from "../../../../core/index.ts";
+import { logMessageOf, logMomentNames, momentFinder, rolesIn } from "../../../../scenarios/drive/member-log.ts";
+import type { MemberSettings } from "../../../../scenarios/drive/member-settings.ts";
+import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
+import { ipText } from "../../host/network.ts";
+import type { GuestProcess } from "../../host/process.ts";
+import { GuestNode, type Launch } from "../../world/node.ts";
+import type { LogLine, Stage } from "../../world/stage.ts";
+import { clientPort, ipOf, peerPort } from "./addresses.ts";
+import { buildOf } from "./builds.ts";
+import { type EtcdProgram, inputOf, programOf } from "./etcd-program.ts";
+import { hasUsers, storeKey, userFlags } from "./users.ts";
+
+export interface MemberObserver {
+  started(member: EtcdMember): void;
+  line(member: EtcdMember, line: string): void;
+}
+
+/** The steps of a member that often explain a failure. */
+const notableMessage = /snapshot|compact|defrag|consistent index/i;
+
+export class EtcdMember extends GuestNode {
+  program: EtcdProgram;
+  /** The members with which its first process starts. */
+  initialCluster: readonly EtcdMember[] = [];
+  loggedId: MemberId | undefined;
+  readonly #observer: MemberObserver;
+  readonly #finders = logMomentNames.map((moment) => ({ moment, showsMoment: momentFinder(moment) }));
+  #servingProcess: GuestProcess | undefined;
+
+  constructor(stage: Stage, planned: PlannedMember, observer: MemberObserver) {
+    const ip = ipOf(stage.plan.members.indexOf(planned));
+    super(stage, planned, { ip, mayStall: (name) => name.startsWith("go.etcd.io/") });
+    this.#observer = observer;
+    this.program = programOf(buildOf(stage.plan, planned));
+    if (hasUsers(stage.plan)) storeKey(this.machine.disk.tree);
+  }
+
+  get peerUrl(): string {
+    return `http://${ipText(this.machine.ip)}:${peerPort}`;
+  }
+
+  get settings(): MemberSettings {
+    return this.program.settingsOf(this.planned);
+  }
+
+  get isServing(): boolean {
+    return this.process !== undefined && this.process === this.#servingProcess;
+  }
+
+  override start(): void {
+    super.start();
+    this.#observer.started(this);
+  }
+
+  protected launch(options: Launch): GuestProcess {
+    const { plan } = this.stage;
+    const input = inputOf([...this.#placeFlags(), ...this.settings.flags, ...(hasUsers(plan) ? userFlags : [])]);
+    return this.program.program.start({ ...options, input }, plan.seed + plan.members.indexOf(this.planned));
+  }
+
+  protected read(line: string): void {
+    this.stage.log(this.name, logLineOf(line));
+    this.#observer.line(this, line);
+    if (line.includes('"ready to serve client requests"')) this.#servingProcess = this.process;
+    for (const { memberId, belief } of rolesIn(line)) {
+      this.loggedId = memberIdOf(memberId);
+      this.believe(belief);
+    }
+    for (const { moment, showsMoment } of this.#finders) if (showsMoment(line)) this.stage.notice(this.name, moment);
+  }
+
+  #placeFlags(): readonly string[] {
+    const clientUrl = `http://${ipText(this.machine.ip)}:${clientPort}`;
+    return Object.entries({
+      name: this.name,
+      "data-dir": "/data",
+      "listen-client-urls": clientUrl,
+      "advertise-client-urls": clientUrl,
+      "listen-peer-urls": this.peerUrl,
+      "initial-advertise-peer-urls": this.peerUrl,
+      "initial-cluster": this.initialCluster.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(","),
+      "initial-cluster-state": this.planned.joins ? "existing" : "new",
+    }).map(([name, value]) => `--${name}=${value}`);
+  }
+}
+
+function logLineOf(text: string): LogLine {
+  const place = /"caller":"([^"]+)"/.exec(text)?.[1];
+  const describe = () => {
+    const label = logMessageOf(text);
+    return { label, isNotable: place !== undefined && notableMessage.test(label) && !label.startsWith("starting") };
+  };
+  return { text, place, describe };
+}
