@@ -156,8 +156,12 @@ export class Overlay {
   }
 
   /** Returns false if the file lacks the pattern. */
-  apply(base: string, { file, pattern, replacement }: Edit): boolean {
-    const original = join(base, file);
+  apply(base: string, edit: Edit): boolean {
+    return this.applyTo(join(base, edit.file), edit);
+  }
+
+  /** As `apply`, for a file whose path does not end with the name in the edit. */
+  applyTo(original: string, { file, pattern, replacement }: Edit): boolean {
     const current = this.#replace[original] ?? original;
     const text = existsSync(current) ? readFileSync(current, "utf8") : "";
     if (text.search(pattern) < 0) return false;

@@ -2,7 +2,7 @@
  * What a user's Go package needs beyond the overlay of etcd: the files in `package-overlay/`, and further edits of Go's
  * library. They are apart, because each change of the other overlay changes the builds of etcd.
  */
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { type Edit, Overlay, overlayFolder, packagesIn } from "./overlay.ts";
 
 const folder = join(overlayFolder, "../package-overlay");
@@ -37,8 +37,29 @@ const libraryEdits: readonly Edit[] = [
   { file: "time/zoneinfo_wasip1.go", pattern: /\[\]string\{\}/, replacement: '[]string{"/usr/share/zoneinfo/"}' },
 ];
 
-/** The packages of other modules that get further files. */
-export const changedPackages = (): ReadonlySet<string> => new Set(moduleFolders.flatMap(packagesIn));
+/** The limits of a 64-bit machine. Bolt has a file with them for each processor, but none for WebAssembly. */
+const boltLimits = "\nconst maxMapSize, maxAllocSize = 1<<48 - 1, 1<<31 - 1\n";
+const oldBoltEdits = (path: string): readonly Edit[] => [
+  {
+    file: `${path}/bolt_unix.go`,
+    pattern: /syscall\.Syscall\(syscall\.SYS_MADVISE.*/,
+    replacement: "0, 0, syscall.Errno(0)",
+  },
+  { file: `${path}/bucket.go`, pattern: /:= brokenUnaligned /, replacement: ":= false " },
+];
+
+/** A file is named by the import path of its package. Each edit applies only to the releases that have its pattern. */
+const moduleEdits: readonly Edit[] = [
+  ...["github.com/boltdb/bolt", "github.com/coreos/bbolt"].flatMap((path) => [
+    ...oldBoltEdits(path),
+    { file: `${path}/bolt_unix.go`, pattern: /$/, replacement: boltLimits },
+  ]),
+  ...oldBoltEdits("go.etcd.io/bbolt"),
+];
+
+/** The packages of other modules that get further files or edits. */
+export const changedPackages = (): ReadonlySet<string> =>
+  new Set([...moduleFolders.flatMap(packagesIn), ...moduleEdits.map(({ file }) => dirname(file))]);
 
 /** @param folders of those changed packages that the program imports. None may lie in the module cache */
 export function packageOverlay(
@@ -48,5 +69,9 @@ export function packageOverlay(
   const overlay = new Overlay(place);
   overlay.changeLibrary(join(folder, "std"), libraryEdits);
   for (const modules of moduleFolders) overlay.addFiles(modules, (path) => folders.get(path));
+  for (const edit of moduleEdits) {
+    const packageFolder = folders.get(dirname(edit.file));
+    if (packageFolder !== undefined) overlay.applyTo(join(packageFolder, basename(edit.file)), edit);
+  }
   return overlay;
 }

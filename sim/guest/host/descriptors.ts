@@ -9,6 +9,8 @@ export interface OpenFile {
   readonly type: "file";
   readonly node: TreeNode;
   readonly isAppending: boolean;
+  /** O_SYNC or O_DSYNC: a write returns when it is durable. */
+  readonly isSynchronous?: boolean;
   position: number;
   /** The entries of a directory at the beginning of a listing. */
   listing?: readonly (readonly [string, TreeNode])[];

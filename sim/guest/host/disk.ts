@@ -24,13 +24,15 @@ export interface Change {
   apply(): TreeError | undefined;
   /** Runs instead of `apply` if a fault makes the call fail. */
   readonly fail?: () => void;
+  /** A further part of the same call, which begins when this one has succeeded. */
+  readonly next?: (() => Change) | undefined;
 }
 
 /** A call that has begun. `result` is 0 or an error number when it has ended. */
 export interface DiskCall {
   result: number | undefined;
   /** A trap or a repair may change this time. */
-  readonly expectedEndNs: number;
+  expectedEndNs: number;
 }
 
 /** Adds files to the tree when a process first looks for them. */
@@ -67,16 +69,19 @@ export class Disk {
     this.#options.faults.detach(this.#options.name, false);
   }
 
-  begin({ call, path, apply, fail }: Change): DiskCall {
+  begin(change: Change): DiskCall {
+    const pending: DiskCall = { result: undefined, expectedEndNs: 0 };
+    this.#carryOut(change, pending);
+    return pending;
+  }
+
+  #carryOut({ call, path, apply, fail, next }: Change, pending: DiskCall): void {
     const { timeline, faults, name, syncMs } = this.#options;
     const made: FileCall = { member: name, call, file: fileKindOf(path) };
     const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
     const isSync = call === "sync" || call === "directorySync";
     const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;
-    const pending: DiskCall = {
-      result: undefined,
-      expectedEndNs: timeline.nowNs + latencyNs + faults.delayMsOf(made) * nsPerMs,
-    };
+    pending.expectedEndNs = timeline.nowNs + latencyNs + faults.delayMsOf(made) * nsPerMs;
     const generation = this.#generation;
     const pass = (): void => {
       if (generation !== this.#generation) return;
@@ -87,13 +92,13 @@ export class Disk {
         },
         fail: () => fail?.(),
         end: (error) => {
-          pending.result = this.#resultOf(error);
+          if (error !== undefined || next === undefined) pending.result = this.#resultOf(error);
+          else if (generation === this.#generation) this.#carryOut(next(), pending);
         },
       });
     };
     if (latencyNs === 0) pass();
     else timeline.at(timeline.nowNs + latencyNs, pass);
-    return pending;
   }
 
   /** Makes a change for which the guest cannot wait. Returns 0 or an error number. */

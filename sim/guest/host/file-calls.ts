@@ -18,6 +18,7 @@ const firstTicket = 1 << 16;
 const askAgainNs = { min: nsPerMs / 10, max: 10 * nsPerMs };
 const fileTypes = { stream: 2, directory: 3, file: 4, socket: 6, listener: 6 } as const;
 const openFlags = { create: 1, directory: 2, exclusive: 4, truncate: 8 } as const;
+const descriptorFlags = { append: 1, dataSync: 2, sync: 16 } as const;
 const lockFlags = { exclusive: 2, unlock: 8 } as const;
 
 const typeOf = (open: Descriptor): number => fileTypes[open.type === "file" ? open.node.type : open.type];
@@ -79,7 +80,7 @@ export class FileCalls {
           open.position = position;
           return memory.set64(at, position);
         }),
-      fd_sync: (fd: number) => withFile(fd, ({ node }) => this.#sync(node)),
+      fd_sync: (fd: number) => withFile(fd, ({ node }) => this.#change(this.#beginSync(node))),
       fd_filestat_set_size: (fd: number, size: bigint) => withFile(fd, ({ node }) => this.#resize(node, Number(size))),
       fd_readdir: (fd: number, at: number, length: number, cookie: bigint, countAt: number) =>
         withFile(fd, (open) => {
@@ -95,7 +96,7 @@ export class FileCalls {
     return {
       path_open: (...call: [number, number, number, number, number, bigint, bigint, number, number]) => {
         const [fd, , at, length, flags, , , fdFlags, fdAt] = call;
-        return memory.setCount(fdAt, this.#open(this.#find(fd, at, length), flags, (fdFlags & 1) !== 0));
+        return memory.setCount(fdAt, this.#open(this.#find(fd, at, length), flags, fdFlags));
       },
       path_filestat_get: (fd: number, _flags: number, at: number, length: number, statAt: number) => {
         const { node } = this.#find(fd, at, length);
@@ -167,7 +168,7 @@ export class FileCalls {
   }
 
   /** Returns the descriptor, or a negative error number. */
-  #open(found: Lookup, flags: number, isAppending: boolean): number {
+  #open(found: Lookup, flags: number, fdFlags: number): number {
     const { disk } = this.#guest.machine;
     if (found.node === undefined && !(flags & openFlags.create)) return -errno.ENOENT;
     if (found.node !== undefined && flags & openFlags.create && flags & openFlags.exclusive) return -errno.EEXIST;
@@ -178,7 +179,10 @@ export class FileCalls {
       error = disk.changeAtOnce({ call: "resize", path: found.path, apply: () => disk.tree.resize(node, 0) });
       this.#mappings.noteResize(node);
     }
-    return error === 0 ? this.#guest.descriptors.add({ type: "file", node, isAppending, position: 0 }) : -error;
+    if (error !== 0) return -error;
+    const isAppending = (fdFlags & descriptorFlags.append) !== 0;
+    const isSynchronous = (fdFlags & (descriptorFlags.sync | descriptorFlags.dataSync)) !== 0;
+    return this.#guest.descriptors.add({ type: "file", node, isAppending, isSynchronous, position: 0 });
   }
 
   #create({ place, path }: Lookup, node: TreeNode): number {
@@ -208,7 +212,8 @@ export class FileCalls {
       open.position = offset + bytes.length;
       return undefined;
     };
-    const result = this.#change({ call: "write", path: pathOf(node), apply });
+    const next = open.isSynchronous ? () => this.#beginSync(node) : undefined;
+    const result = this.#change({ call: "write", path: pathOf(node), apply, next });
     // The guest goes on while the call waits, and may move the bytes.
     if (result >= firstTicket) bytes = Uint8Array.from(view);
     return result || memory.set32(countAt, view.length);
@@ -226,10 +231,10 @@ export class FileCalls {
     return this.#change({ call: "resize", path: pathOf(node), apply });
   }
 
-  #sync(node: TreeNode): number {
+  #beginSync(node: TreeNode): Change {
     const end = this.#guest.machine.disk.tree.beginSync(node);
     const call = node.type === "file" ? "sync" : "directorySync";
-    return this.#change({ call, path: pathOf(node), apply: () => void end(), fail: () => end("failed") });
+    return { call, path: pathOf(node), apply: () => void end(), fail: () => end("failed") };
   }
 
   /** Returns 0, an error number or a ticket. */
