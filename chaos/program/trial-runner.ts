@@ -6,7 +6,7 @@ import { assert, type Random } from "../../core/index.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { CalmComparison, type FurtherRun } from "../../scenarios/program/calm-comparison.ts";
 import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
-import { CommandFailed, MembersFailed } from "../../scenarios/program/run-errors.ts";
+import { CommandFailed, RunStopped } from "../../scenarios/program/run-errors.ts";
 import { type CommandResult, CommandRun, type CommandTrial } from "./command-run.ts";
 import { localLauncher } from "./processes/launcher.ts";
 import { discardLogs, type RealWorld } from "./real-world.ts";
@@ -21,7 +21,7 @@ export type TrialRunner = (request: TrialRequest, signal: AbortSignal) => Promis
 /** Any other error is a failure of Faultline, of the machine or of the command line, and never a violation. */
 const isAboutTheRun = (error: unknown): boolean =>
   error instanceof CommandFailed ||
-  error instanceof MembersFailed ||
+  error instanceof RunStopped ||
   (error instanceof MisuseError && !(error instanceof PlanError));
 
 /** The error of a run that has no verdict. */

@@ -13,8 +13,11 @@ export class CommandFailed extends Error {
   }
 }
 
-/** The members cannot go on. The checks of the store say why, and the program is not to blame. */
-export class MembersFailed extends Error {}
+/** The run cannot go on, and the program is not to blame. Its verdict is unknown, unless a check of the store objects. */
+export class RunStopped extends Error {}
+
+/** The members cannot go on. The checks of the store say why. */
+export class MembersFailed extends RunStopped {}
 
 /** Faultline or its machine has failed, or has reached a limit. That says nothing about the code under test. */
 export class HostError extends Error {

@@ -12,7 +12,7 @@ import { type AimedRunName, allFiles, allSituations, type ProgramChecks } from "
 import { type ProgramFailure, programCheck } from "./program-failure.ts";
 import { missedSituation } from "./program-tally.ts";
 import { type Concern, programRules } from "./rules/concern.ts";
-import { MembersFailed } from "./run-errors.ts";
+import { RunStopped } from "./run-errors.ts";
 import type { Observation } from "./run-observer.ts";
 
 export type ProgramOutcome<Result> = { readonly result: Result } | { readonly error: unknown };
@@ -66,7 +66,7 @@ export function judgeTrial(
   describe: (error: unknown) => ErrorDescription,
 ): JudgedTrial {
   const { findings, suspicions, situation } = observation;
-  const stopped = "error" in outcome && outcome.error instanceof MembersFailed ? outcome.error : undefined;
+  const stopped = "error" in outcome && outcome.error instanceof RunStopped ? outcome.error : undefined;
   // The verdict of all seeds counts the faults, because a short program can skip all of one seed.
   const ofMembers = whole.checks.filter(({ name }) => name !== faultsCheck);
   const counted = ofMembers.filter(({ name }) => !ignored.includes(name));

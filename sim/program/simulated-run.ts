@@ -3,7 +3,6 @@
  * moves only while the program waits for a timer or a reply.
  */
 
-import { MembersFailed } from "../../scenarios/program/run-errors.ts";
 import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { detectEscapes } from "../sandbox/escapes.ts";
@@ -53,8 +52,9 @@ function advance(stage: Stage, time: VirtualTime, fail: (error: unknown) => void
   const { cluster } = stage;
   const timerUs = time.nextTimerMs * 1_000;
   let deliver: (() => void) | undefined;
-  while (deliver === undefined && cluster.problem === undefined && stage.nextUs < timerUs) deliver = stage.step();
-  if (cluster.problem !== undefined) fail(new MembersFailed(`the simulated cluster failed: ${cluster.problem}`));
+  while (deliver === undefined && stage.stop === undefined && stage.nextUs < timerUs) deliver = stage.step();
+  const { stop } = stage;
+  if (stop !== undefined) fail(stop);
   else if (deliver === undefined) {
     stage.moveTo(timerUs);
     time.runNextTimer();

@@ -30,7 +30,6 @@ export interface Image extends Layout {
 }
 
 type HostCall = (...args: readonly unknown[]) => unknown;
-const unknownCall = (): number => errno.ENOSYS;
 
 export class Instance {
   readonly memory: Memory;
@@ -41,7 +40,7 @@ export class Instance {
 
   /** @throws HostError */
   constructor(module: WasmModule) {
-    this.#imports = wasm.Module.imports(module).map((each) => ({ ...each, call: unknownCall }));
+    this.#imports = wasm.Module.imports(module).map((each) => ({ ...each, call: () => errno.ENOSYS }));
     const forwarders: Record<string, Record<string, HostCall>> = {};
     for (const each of this.#imports) {
       forwarders[each.module] = { ...forwarders[each.module], [each.name]: (...args) => each.call(...args) };
@@ -51,11 +50,11 @@ export class Instance {
     this.resume = exports._start;
   }
 
-  /** Directs its calls to another process. A call that the process lacks fails with ENOSYS. */
-  connect(imports: Imports): void {
+  /** Directs its calls to another process. `lacking` answers those that the process does not have. */
+  connect(imports: Imports, lacking: (name: string) => number): void {
     for (const each of this.#imports) {
       const calls: HostCalls = imports[each.module] ?? {};
-      each.call = (calls[each.name] as HostCall | undefined) ?? unknownCall;
+      each.call = (calls[each.name] as HostCall | undefined) ?? (() => lacking(each.name));
     }
   }
 

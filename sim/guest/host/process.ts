@@ -4,6 +4,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import { Descriptors } from "./descriptors.ts";
+import { errno } from "./errno.ts";
 import { FileCalls } from "./file-calls.ts";
 import type { Guest, Machine } from "./guest.ts";
 import { failedCall, isTrap } from "./host-errors.ts";
@@ -11,6 +12,7 @@ import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
 import { Mappings } from "./mappings.ts";
 import type { Memory } from "./memory.ts";
+import { framesIn, type MissingCall } from "./missing-call.ts";
 import { SocketCalls } from "./socket-calls.ts";
 import { nsPerUs } from "./timeline.ts";
 import type { HostCalls, Imports } from "./wasm.ts";
@@ -30,6 +32,11 @@ export interface ProcessOptions {
   /** Receives the standard output. The bytes change afterwards. */
   onOutput?(bytes: Uint8Array): void;
   onExit(code: number): void;
+  /**
+   * The process has made a call that the host lacks, and is gone without an exit. Its run must end as unknown.
+   * Absent, or without an `invocation`: the call fails with ENOSYS.
+   */
+  onMissingCall?(call: MissingCall): void;
   /** Runs before each call that sends bytes or changes a file. It may kill the process. */
   onEffect?(): void;
   /** The process has ended, and its instance is free. */
@@ -49,6 +56,15 @@ export const sigterm = 15;
 
 /** Thrown through the instance when its process ends inside a call to the host. */
 const ended = Symbol("ended");
+
+/** Thrown through the instance, which can then print the stack of the caller. */
+class Lack {
+  readonly name: string;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+}
 
 export class GuestProcess {
   readonly #options: ProcessOptions;
@@ -72,7 +88,7 @@ export class GuestProcess {
     this.#memory = instance.memory;
     this.#mappings = new Mappings(instance.memory);
     this.#layout = image;
-    instance.connect(this.#imports());
+    instance.connect(this.#imports(), this.#lacking);
     this.#openStreams();
     if (image !== undefined) instance.load(image);
     this.#set("yieldEvery", yieldEvery);
@@ -160,11 +176,24 @@ export class GuestProcess {
     try {
       this.#options.instance.resume();
     } catch (error) {
-      if (error !== ended) throw isTrap(error) ? error : failedCall(name, error);
+      if (error instanceof Lack) this.#endWithout(error.name);
+      else if (error !== ended) throw isTrap(error) ? error : failedCall(name, error);
     }
     if (this.isRunning) this.#state = "suspended";
     else this.#options.onRelease();
     this.#ownNs = timeline.nowNs;
+  }
+
+  readonly #lacking = (name: string): number => {
+    const { invocation, onMissingCall } = this.#options;
+    if (invocation === undefined || onMissingCall === undefined) return errno.ENOSYS;
+    throw new Lack(name);
+  };
+
+  #endWithout(name: string): void {
+    const stack = framesIn(this.stacks());
+    this.kill(true);
+    this.#options.onMissingCall?.({ name, stack });
   }
 
   /** A callback of the host may have killed the process. It must make no further call. */
@@ -263,6 +292,7 @@ export class GuestProcess {
         return clock.monotonicNs;
       },
       wall_us: () => clock.wallUs,
+      missing: (nameAt: number, nameLength: number) => this.#lacking(this.#memory.text(nameAt, nameLength)),
       switch: (queued: number) => {
         timeline.nowNs += switchNs;
         if (timeline.nowNs < this.#sliceEndNs) {

@@ -13,6 +13,7 @@ import type { BuiltPackage } from "../compile/build-package.ts";
 import type { Machine } from "../host/guest.ts";
 import { heapBytesMax } from "../host/instance.ts";
 import type { Invocation } from "../host/invocation.ts";
+import { describeMissing, type MissingCall } from "../host/missing-call.ts";
 import { type GuestProcess, sigterm } from "../host/process.ts";
 import { placeOf } from "../host/stalls.ts";
 import { Endpoint } from "./endpoint.ts";
@@ -48,6 +49,8 @@ export class GuestInstance implements TargetProcess {
   state: TargetProcess["state"] = "exited";
   readonly clients: ReadonlySet<string>;
   incarnation = 0;
+  /** Why the simulator cannot run it further. */
+  problem: string | undefined;
   readonly #options: InstanceOptions;
   readonly #machine: Machine;
   readonly #random: Random;
@@ -86,7 +89,8 @@ export class GuestInstance implements TargetProcess {
     const invocation = { ...invocationOf(built, { args, env, hostname: machine.name }), onTest: this.#onTest };
     const random = this.#random.fork(`start/${this.incarnation}`);
     const onExit = (code: number): void => this.#exited(code);
-    this.#process = programOf(built).start({ machine, invocation, random, onOutput, onExit, onLine: this.#print }, 0);
+    const events = { onOutput, onExit, onLine: this.#print, onMissingCall: this.#lacks };
+    this.#process = programOf(built).start({ machine, invocation, random, ...events }, 0);
   }
 
   kill(): void {
@@ -147,6 +151,11 @@ export class GuestInstance implements TargetProcess {
   readonly #print = (line: string): void => {
     this.#lacksMemory ||= line === "fatal error: out of memory";
     this.#options.onEvent("output", line.length > lineLengthMax ? `${line.slice(0, lineLengthMax)} …` : line);
+  };
+
+  readonly #lacks = (call: MissingCall): void => {
+    this.#end();
+    this.problem = `${describeMissing(this.#options.name, call)}; run its binary in real time`;
   };
 
   #end(): void {

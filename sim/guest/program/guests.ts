@@ -90,6 +90,11 @@ export class Guests {
     return [...this.#packages, ...this.#tests.values()].flatMap(({ untested }) => untested);
   }
 
+  /** Why the simulator cannot run a guest further. */
+  get problem(): string | undefined {
+    return this.#all.find(({ problem }) => problem !== undefined)?.problem;
+  }
+
   /** Runs the next event. @throws HostError */
   readonly step = (): void => {
     try {

@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Later } from "../../../scenarios/later.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
-import { CommandFailed, HostError, MembersFailed } from "../../../scenarios/program/run-errors.ts";
+import { CommandFailed, HostError } from "../../../scenarios/program/run-errors.ts";
 import { advance } from "../../guest/world/watchdog.ts";
 import type { Stage } from "./stage.ts";
 
@@ -35,7 +35,7 @@ export class VirtualRunTime {
   /** The timers end with the stage. */
   close(): void {}
 
-  /** @throws MembersFailed, HostError, or CommandFailed if a program never yields */
+  /** @throws RunStopped, HostError, or CommandFailed if a program never yields */
   async until(isOver: () => boolean, timeoutMs: number): Promise<void> {
     let isLate = false;
     const realEndMs = performance.now() + timeoutMs;
@@ -93,7 +93,7 @@ export class VirtualRunTime {
   #runWhile(condition: () => boolean): void {
     const stage = this.#stage;
     const step = (): boolean => {
-      if (stage.cluster.problem !== undefined || !condition()) return false;
+      if (stage.stop !== undefined || !condition()) return false;
       try {
         stage.step()?.();
       } catch (error) {
@@ -116,7 +116,7 @@ export class VirtualRunTime {
       };
     }
     if (this.#failure !== undefined) throw this.#failure.error;
-    const { problem } = stage.cluster;
-    if (problem !== undefined) throw new MembersFailed(`the simulated cluster failed: ${problem}`);
+    const { stop } = stage;
+    if (stop !== undefined) throw stop;
   }
 }

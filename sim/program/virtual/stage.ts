@@ -2,6 +2,7 @@
  * The members and the Go programs of one run. Each side has its own schedule, and the earlier event runs first.
  */
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { MembersFailed, RunStopped } from "../../../scenarios/program/run-errors.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import type { Release } from "../../cluster/clients/simulated-transport.ts";
 import { hashOf } from "../../guest/compile/cache.ts";
@@ -28,6 +29,13 @@ export class Stage {
       this.#guests.timeline.moveTo(this.cluster.nowUs);
     }
     return this.#guests;
+  }
+
+  /** Undefined while the run can go on. */
+  get stop(): RunStopped | undefined {
+    const [ofMembers, ofGuests] = [this.cluster.problem, this.#guests?.problem];
+    if (ofMembers !== undefined) return new MembersFailed(`the simulated cluster failed: ${ofMembers}`);
+    return ofGuests === undefined ? undefined : new RunStopped(ofGuests);
   }
 
   /** Counts from the time at which all members served. */
