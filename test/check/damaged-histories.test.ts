@@ -4,11 +4,11 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { storePromises } from "../../chaos/drill/targets/store/store.ts";
 import { checksByNames } from "../../scenarios/check/all.ts";
 import { checksOfPlan } from "../../scenarios/check/of-plan.ts";
 import type { Check } from "../../scenarios/check/verdict.ts";
 import { type CheckName, checkNames } from "../../scenarios/plan/checks.ts";
+import { storePromises } from "../../scenarios/server/store/store.ts";
 import * as cluster from "./damage/cluster-damages.ts";
 import { coreRuns } from "./damage/core-runs.ts";
 import * as keys from "./damage/key-damages.ts";

@@ -1,7 +1,7 @@
 /*
  * What the store file of a subject says about it.
  */
-import type { StoreFacts } from "../../chaos/drill/targets/store/host/load.ts";
+import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
 import type { StoreSubject } from "./subjects.ts";
 
 export const factsOfSubject = ({

@@ -4,7 +4,7 @@
 import { request } from "node:http";
 import { json } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Store } from "../../chaos/drill/targets/store/store.ts";
+import type { Store } from "../../scenarios/server/store/store.ts";
 import { type Answer, type Call, type Connection, clientOf } from "./flawed-store.ts";
 import { factsOfSubject } from "./store-facts.ts";
 import type { StoreSubject } from "./subjects.ts";

@@ -5,8 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { fitPlan } from "../../chaos/drill/commands/fit-plan.ts";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
-import { planOnStore } from "../../chaos/drill/targets/store/store-plan.ts";
-import { storeScenario } from "../../chaos/drill/targets/store/store-scenario.ts";
+import { seededRandom } from "../../chaos/member/random.ts";
 import { type CampaignRuns, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { blobVersion, mergeBlobs, readBlob, writeBlob } from "../../reports/files/blob.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
@@ -19,6 +18,8 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
+import { storeScenario } from "../../scenarios/server/store/store-scenario.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { factsOfSubject } from "./store-facts.ts";
 import { brokenRows, correctRows, type StoreSubject } from "./subjects.ts";
@@ -33,7 +34,7 @@ const outage = scenario({
 
 function drill(subject: StoreSubject, plan: Plan): Promise<RunResult> {
   const facts = factsOfSubject(subject);
-  const fitted = fitPlan(plan, { name: "flawed", fit: (given) => planOnStore(given, facts) });
+  const fitted = fitPlan(plan, { name: "flawed", fit: (given) => planOnStore(given, facts, seededRandom) });
   if ("problem" in fitted) throw new Error(fitted.problem);
   return drillInVirtualTime(fitted, facts, subject.flaws ?? []);
 }

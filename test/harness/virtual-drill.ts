@@ -5,9 +5,7 @@
 import { setImmediate as promisesSettled } from "node:timers/promises";
 import { withCallbacks } from "../../chaos/client/with-callbacks.ts";
 import type { HostResult } from "../../chaos/drill/targets/store/host/host.ts";
-import type { StoreFacts } from "../../chaos/drill/targets/store/host/load.ts";
 import { storeClient } from "../../chaos/drill/targets/store/store-client.ts";
-import { finalReadsOf } from "../../chaos/drill/targets/store/store-cluster.ts";
 import type { StoreProcess } from "../../chaos/drill/targets/store/store-process.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
@@ -25,6 +23,8 @@ import { unreported } from "../../scenarios/history/operations.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { finalReadsOf } from "../../scenarios/server/store/facts.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { virtualClock } from "../scenarios/drive/virtual-clock.ts";
 import { type Answer, type Call, type Connection, clientOf, type Entry, type Flaw, startNode } from "./flawed-store.ts";

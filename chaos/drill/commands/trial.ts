@@ -5,11 +5,12 @@ import { join } from "node:path";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import type { Trial, TrialFinding } from "../../../scenarios/server/store/trial.ts";
 import { ClusterError, RecurringError } from "../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../cluster/process/crash-reason.ts";
 import { type Ability, capabilitiesFrom, type NetworkKind } from "../machine/abilities.ts";
 import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
-import type { Target, Trial, TrialFinding } from "../targets/target.ts";
+import type { Target } from "../targets/target.ts";
 
 interface TrialOptions extends Pick<DrillOptions, "target" | "out" | "signal"> {
   readonly network: NetworkKind;

@@ -4,6 +4,7 @@
  */
 import { fileSystemKinds } from "../../../scenarios/disk/file-tree.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
+import { builtInStores, namesStore } from "../../../scenarios/server/store/store-name.ts";
 import { issueText } from "../../../scenarios/shape.ts";
 import { addressOfEndpoint, endpointsOf } from "../../client/endpoints.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
@@ -16,7 +17,7 @@ import { programTarget } from "./program.ts";
 import { runningTarget } from "./running.ts";
 import { serverTarget } from "./server/server.ts";
 import { checkTemplate } from "./server/template.ts";
-import { builtInStores, type CompileStore, loadStore, namesStore } from "./store/load-store.ts";
+import { type CompileStore, loadStore } from "./store/load-store.ts";
 import type { LoadedStore } from "./store/store-cluster.ts";
 import { storeTarget } from "./store/store-target.ts";
 import type { Problem, Target } from "./target.ts";

@@ -8,7 +8,7 @@ import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { Trial } from "../../../scenarios/server/store/trial.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { FaultMaker } from "../faults/faults.ts";
@@ -56,19 +56,6 @@ export interface Target {
   /** Returns when all members serve. @throws ClusterError; nothing is left behind then */
   open(options: ClusterOptions): Promise<OpenTarget>;
 }
-
-export interface Trial {
-  /** The second is longer. It runs only if the first has shown too little. */
-  readonly plans: readonly [Plan, Plan];
-  /** Returns undefined if the run is as expected. */
-  judge(run: Pick<RunResult, "plan" | "history" | "checks">): TrialFinding | undefined;
-}
-
-/** The drill goes on only after a warning. `needsTime`: a longer run may not have the problem. */
-export type TrialFinding =
-  | (Problem & { readonly needsTime?: true })
-  | { readonly undecided: string }
-  | { readonly warning: string };
 
 /** The target during one run. */
 export interface OpenTarget extends FaultMaker {

@@ -4,10 +4,10 @@
 import { describe, expect, test } from "vitest";
 import { fileBehindEnd } from "../../../chaos/drill/disk/unsupported-files.ts";
 import { BlockWatch, pingEveryMs } from "../../../chaos/drill/targets/store/block-watch.ts";
-import type { StoreFacts } from "../../../chaos/drill/targets/store/host/load.ts";
 import { oneAtATime } from "../../../chaos/drill/targets/store/one-at-a-time.ts";
 import { untilReady, type Wait } from "../../../chaos/drill/targets/store/readiness.ts";
 import { stuckCallOf } from "../../../chaos/drill/targets/store/stuck-calls.ts";
+import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
 
 const facts: StoreFacts = { nodes: 3, ports: ["client"], promises: [], startMs: 30_000, has: ["read", "write"] };
 

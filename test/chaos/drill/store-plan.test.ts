@@ -3,17 +3,18 @@
  */
 import { describe, expect, test } from "vitest";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
-import type { StoreFacts } from "../../../chaos/drill/targets/store/host/load.ts";
-import { builtInStores } from "../../../chaos/drill/targets/store/load-store.ts";
-import { storeFaults } from "../../../chaos/drill/targets/store/store.ts";
-import { planOnStore } from "../../../chaos/drill/targets/store/store-plan.ts";
-import { storeScenario } from "../../../chaos/drill/targets/store/store-scenario.ts";
+import { seededRandom } from "../../../chaos/member/random.ts";
 import { localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
+import { storeFaults } from "../../../scenarios/server/store/store.ts";
+import { builtInStores } from "../../../scenarios/server/store/store-name.ts";
+import { planOnStore } from "../../../scenarios/server/store/store-plan.ts";
+import { storeScenario } from "../../../scenarios/server/store/store-scenario.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
 const facts: StoreFacts = {
@@ -24,7 +25,7 @@ const facts: StoreFacts = {
 };
 
 function fitted(faults: readonly PlannedFault[], changes: Partial<StoreFacts> = {}): Plan {
-  const plan = planOnStore(drillPlanOf(faults, 1_000), { ...facts, ...changes });
+  const plan = planOnStore(drillPlanOf(faults, 1_000), { ...facts, ...changes }, seededRandom);
   if ("problem" in plan) throw new Error(plan.problem);
   return plan;
 }
@@ -35,12 +36,12 @@ describe("a plan for a store", () => {
     const names = ["leader-killed", "two-forget-of-five", "one-way-links", "majority-lost-then-back", "disk-full"];
     const plans = scenarios
       .filter(({ name }) => names.includes(name))
-      .map((scenario) => planOnStore(generateDrill(scenario, 1), { ...facts, nodes }))
+      .map((scenario) => planOnStore(generateDrill(scenario, 1), { ...facts, nodes }, seededRandom))
       .filter((plan): plan is Plan => !("problem" in plan));
     expect(plans.length).toBeGreaterThan(1);
     for (const plan of plans) {
       expect(checkPlan(plan)).toMatchObject({ ok: true });
-      expect(planOnStore(plan, { ...facts, nodes })).toEqual(plan);
+      expect(planOnStore(plan, { ...facts, nodes }, seededRandom)).toEqual(plan);
     }
   });
 

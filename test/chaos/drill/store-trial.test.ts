@@ -2,8 +2,7 @@
  * The verdict of a store's trial. The calls of its real plan run one after the other on a store in memory.
  */
 import { expect, test } from "vitest";
-import type { StoreFacts } from "../../../chaos/drill/targets/store/host/load.ts";
-import { trialOf } from "../../../chaos/drill/targets/store/trial.ts";
+import { seededRandom } from "../../../chaos/member/random.ts";
 import { checkRun } from "../../../scenarios/check/check-run.ts";
 import {
   compareAndSetAnswer,
@@ -15,6 +14,8 @@ import {
 import { unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
+import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
+import { trialOf } from "../../../scenarios/server/store/trial.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
 
 type Data = Map<string, string>;
@@ -40,7 +41,10 @@ function answerOf(calls: Calls, data: Data, operation: Operation): OperationAnsw
 
 /** By default the store promises nothing, so its checks alone would pass most of the broken stores. */
 function trialRun(has: StoreFacts["has"], changes: Partial<Calls> = {}, promises: StoreFacts["promises"] = []) {
-  const { plans, judge } = trialOf({ nodes: 1, ports: ["client"], promises, has, file: { name: "s.ts" } });
+  const { plans, judge } = trialOf(
+    { nodes: 1, ports: ["client"], promises, has, file: { name: "s.ts" } },
+    seededRandom,
+  );
   const [{ clients, phases, ...rest }] = plans;
   const plan = { ...rest, clients, phases, checks: rest.checks.filter((name) => name !== "progress") };
   const planned = clients.flatMap(({ client, calls }) => {

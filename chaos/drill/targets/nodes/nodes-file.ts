@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
 import { messageOf } from "../../../../core/text.ts";
+import { builtInStores, namesStore } from "../../../../scenarios/server/store/store-name.ts";
 import {
   describeValue,
   listOf,
@@ -17,7 +18,7 @@ import { readText } from "../../../client/text-file.ts";
 import { nestingProblem } from "../../../client/yaml-limits.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import type { Credentials } from "../../../cluster/credentials.ts";
-import { builtInStores, namesStore, storeBeside } from "../store/load-store.ts";
+import { storeBeside } from "../store/load-store.ts";
 
 /** Each command that makes a fault, with the command that repairs it. */
 export const repairOf = { cut: "heal", pause: "resume", kill: "start" } as const;

@@ -4,12 +4,14 @@
  */
 import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
+import { finalReadsOf } from "../../../../scenarios/server/store/facts.ts";
+import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
+import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
+import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
+import { seededRandom } from "../../../member/random.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import type { StoreNodes } from "../store/store.ts";
-import { finalReadsOf, type LoadedStore, StoreCluster } from "../store/store-cluster.ts";
-import { planOnStore } from "../store/store-plan.ts";
-import { trialOf } from "../store/trial.ts";
+import { type LoadedStore, StoreCluster } from "../store/store-cluster.ts";
 import type { Aftermath, OpenTarget, Target } from "../target.ts";
 import { effectChecks } from "./fault-effect.ts";
 import { checkLogins } from "./node-commands.ts";
@@ -27,9 +29,9 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
   const target = nodesTarget(file);
   return {
     ...target,
-    trial: trialOf(store),
+    trial: trialOf(store, seededRandom),
     possibleAbilities: ["processes", "cut"],
-    fit: (plan) => planOnStore(plan, store),
+    fit: (plan) => planOnStore(plan, store, seededRandom),
     tested: async () => ({ program: target.name, flags: [] }),
     open: (options) => open(file, store, nodes, options),
   };

@@ -1,8 +1,9 @@
 /*
  * Waits until the nodes of a store are set up and ready, and each function of its file has worked once.
  */
+
+import type { StoreFacts } from "../../../../scenarios/server/store/facts.ts";
 import type { HostResult } from "./host/host.ts";
-import type { StoreFacts } from "./host/load.ts";
 import type { StoreProcess } from "./store-process.ts";
 
 export const startMsOf = ({ startMs = 8_000 }: StoreFacts): number => startMs;

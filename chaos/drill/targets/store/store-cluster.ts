@@ -4,16 +4,15 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { memberIdOf } from "../../../../core/index.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
-import type { FinalReads } from "../../../../scenarios/session/final.ts";
+import { probeKey, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import type { PlanClient } from "../../../client/with-callbacks.ts";
 import { ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
 import { runsAt } from "../../faults/port-probe.ts";
 import { Cluster, type KnownMembers, type MemberStatus } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import type { StoreFacts } from "./host/load.ts";
 import { attemptMs, untilReady } from "./readiness.ts";
-import type { StoreNodes } from "./store.ts";
 import { storeClient } from "./store-client.ts";
 import { loadMs, onThisMachine, type StoreFile, StoreProcess } from "./store-process.ts";
 import { stuckCallOf } from "./stuck-calls.ts";
@@ -22,15 +21,6 @@ import { stuckCallOf } from "./stuck-calls.ts";
 export interface LoadedStore extends StoreFacts {
   readonly file: StoreFile;
 }
-
-export function finalReadsOf({ has, promises, readsAt }: StoreFacts): FinalReads {
-  if (!has.includes("read")) return { keyByKey: "none" };
-  const weak = promises.includes("durable") ? "catching-up" : "stale";
-  return { keyByKey: promises.includes("linearizable-reads") ? "linearizable" : weak, atLeader: readsAt === "leader" };
-}
-
-/** No plan uses this key. */
-export const probeKey = "probe";
 
 interface Place {
   readonly members: KnownMembers;

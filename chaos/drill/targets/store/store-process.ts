@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
+import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { type ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { ExitGuard } from "../../../cluster/process/exit-guard.ts";
 import { ProcessTree } from "../../../cluster/process/process-tree.ts";
@@ -13,7 +14,6 @@ import { programFile } from "../../../cluster/programs.ts";
 import { BlockWatch, pingEveryMs } from "./block-watch.ts";
 import type { HostApi, HostError, HostMessage, HostRequest, HostResult } from "./host/host.ts";
 import type { StoreCode } from "./host/load.ts";
-import type { StoreNodes } from "./store.ts";
 
 export interface StoreFile extends StoreCode {
   /** As the user typed it. */

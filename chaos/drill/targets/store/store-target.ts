@@ -7,6 +7,11 @@ import { assert } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
+import { finalReadsOf, probeKey } from "../../../../scenarios/server/store/facts.ts";
+import type { StoreFault, StoreNodes } from "../../../../scenarios/server/store/store.ts";
+import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
+import { storeScenario, survives } from "../../../../scenarios/server/store/store-scenario.ts";
+import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
 import type { Command } from "../../../cluster/link/links.ts";
@@ -14,6 +19,7 @@ import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../../cluster/process/run-program.ts";
 import { createTemporaryDirectory } from "../../../cluster/process/temporary-directory.ts";
 import { isProgram, programNamed } from "../../../cluster/programs.ts";
+import { seededRandom } from "../../../member/random.ts";
 import type { Answer, Capabilities, NetworkKind } from "../../machine/abilities.ts";
 import { probeWallClockOf } from "../../machine/wall-clock.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
@@ -24,12 +30,8 @@ import type { OpenTarget, Target } from "../target.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
 import { callBeforeStart, type EarlyCalls, refuseOtherServer } from "./other-server.ts";
 import { startMsOf } from "./readiness.ts";
-import type { StoreFault, StoreNodes } from "./store.ts";
-import { finalReadsOf, type LoadedStore, probeKey, StoreCluster } from "./store-cluster.ts";
-import { planOnStore } from "./store-plan.ts";
+import { type LoadedStore, StoreCluster } from "./store-cluster.ts";
 import { loadMs, onThisMachine } from "./store-process.ts";
-import { storeScenario, survives } from "./store-scenario.ts";
-import { trialOf } from "./trial.ts";
 
 type Setup = Pick<MemberSetup, "fileSystem">;
 
@@ -48,7 +50,7 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     throw new OptionError(`${store.file.name}: store.start: is missing; add it, or name the file in a nodes file`);
   }
   const known: Known = { programs: new Set() };
-  const trial = trialOf(store);
+  const trial = trialOf(store, seededRandom);
   const needsFiles = store.promises.includes("durable") && survives(store, "powerLoss");
   const warning = `${store.file.name}: no node has a file in its directory after a write, so power losses and disk faults test nothing; in start, make it the server's data directory`;
   let tested: Promise<Tested> | undefined;
@@ -60,14 +62,14 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     startsMembers: true,
     facilities: [],
     prefersNamespaces: store.nodes > 1,
-    searchScenario: storeScenario(store),
+    searchScenario: storeScenario(store, OptionError),
     trial: {
       ...trial,
       judge: (run) => trial.judge(run) ?? (needsFiles && known.hasFiles === false ? { warning } : undefined),
     },
     possibleAbilities,
     abilities: (network) => abilitiesOf(store, network, [...known.programs]),
-    fit: (plan) => planOnStore(plan, store),
+    fit: (plan) => planOnStore(plan, store, seededRandom),
     tested: () => testedOnce(),
     open: oneAtATime(
       () => known.early?.hasFixedPorts === true,

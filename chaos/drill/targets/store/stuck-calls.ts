@@ -2,7 +2,7 @@
  * Tells a store that no longer answers from a file that no longer asks, for example because it keeps a dead connection
  * in a variable. Both miss the time limits of a run, but only the second recovers in a new process.
  */
-import type { StoreFacts } from "./host/load.ts";
+import type { StoreFacts } from "../../../../scenarios/server/store/facts.ts";
 import type { StoreProcess } from "./store-process.ts";
 
 type Host = Pick<StoreProcess, "ask">;

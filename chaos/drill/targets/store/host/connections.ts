@@ -2,7 +2,7 @@
  * The clients of one node. Each has one call at a time, so that a call may use a transaction of its connection. A client
  * whose call failed or was abandoned is closed: its state is unknown, and it must not send that call later.
  */
-import type { Store, StoreNode, StoreNodes } from "../store.ts";
+import type { Store, StoreNode, StoreNodes } from "../../../../../scenarios/server/store/store.ts";
 
 /** More than the callers of one node. */
 const idleMax = 8;

@@ -3,11 +3,12 @@
  * it never runs in the drill's own process. `../store-process.ts` is the other end.
  */
 import { inspect } from "node:util";
+import { commandShape, factsOf } from "../../../../../scenarios/server/store/facts.ts";
+import type { Store, StoreCommand, StoreNode, StoreNodes } from "../../../../../scenarios/server/store/store.ts";
 import { describeValue, requireShape } from "../../../../../scenarios/shape.ts";
-import type { Store, StoreCommand, StoreNode, StoreNodes } from "../store.ts";
 import { Connections, NotConnected } from "./connections.ts";
 import { dials, recordDials } from "./dials.ts";
-import { commandShape, factsOf, loadStore, type StoreCode } from "./load.ts";
+import { loadStore, type StoreCode } from "./load.ts";
 
 export interface HostError {
   /** The function of the file that has failed. */

@@ -3,24 +3,36 @@
  * its promises. Every later run would repeat that failure, and blame the faults for it. The trial must also show that
  * each call has its effect, because no check can fail on a store whose reads never see a write.
  */
-import { assert } from "../../../../core/index.ts";
-import { checkRun } from "../../../../scenarios/check/check-run.ts";
-import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
-import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
-import type { Plan, PlannedClient, PlannedOperation } from "../../../../scenarios/plan/plan.ts";
-import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
-import { seededRandom } from "../../../member/random.ts";
-import type { Trial } from "../target.ts";
+import { assert } from "../../../core/index.ts";
+import { checkRun } from "../../check/check-run.ts";
+import { generatePlan } from "../../generate/generate-plan.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import type { Plan, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
+import type { Scenario } from "../../plan/scenario.ts";
+import type { RunResult } from "../../run.ts";
 import { missingEffectOf } from "./call-effects.ts";
-import type { StoreFacts } from "./host/load.ts";
-import { planOnStore } from "./store-plan.ts";
+import type { StoreFacts } from "./facts.ts";
+import { planOnStore, type RandomOf } from "./store-plan.ts";
 import { compareAndSet, failoverMsOf, storeLoad, storeScenario } from "./store-scenario.ts";
 
-export function trialOf(store: StoreFacts & { readonly file: { readonly name: string } }): Trial {
+export interface Trial {
+  /** The second is longer. It runs only if the first has shown too little. */
+  readonly plans: readonly [Plan, Plan];
+  /** Returns undefined if the run is as expected. */
+  judge(run: Pick<RunResult, "plan" | "history" | "checks">): TrialFinding | undefined;
+}
+
+/** The drill goes on only after a warning. `needsTime`: a longer run may not have the problem. */
+export type TrialFinding =
+  | { readonly problem: string; readonly needsTime?: true }
+  | { readonly undecided: string }
+  | { readonly warning: string };
+
+export function trialOf(store: StoreFacts & { readonly file: { readonly name: string } }, randomOf: RandomOf): Trial {
   const { name } = store.file;
   return {
     // The second leaves time for reads that lag, and for a slow machine.
-    plans: [planOf(store, 1_500), planOf(store, 3_000 + 2 * failoverMsOf(store))],
+    plans: [planOf(store, randomOf, 1_500), planOf(store, randomOf, 3_000 + 2 * failoverMsOf(store))],
     judge({ checks, history, plan }) {
       const [broken, ...others] = checks.filter(({ verdict }) => verdict === "violated");
       // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
@@ -60,7 +72,7 @@ const promisesUnseenOrder = ({ promises, has }: StoreFacts): boolean =>
   !promises.includes("linearizable-reads") &&
   !has.includes("compareAndSet");
 
-function planOf(store: StoreFacts, durationMs: number): Plan {
+function planOf(store: StoreFacts, randomOf: RandomOf, durationMs: number): Plan {
   const scenario: Scenario = {
     ...storeScenario(store),
     name: "store-trial",
@@ -71,7 +83,11 @@ function planOf(store: StoreFacts, durationMs: number): Plan {
     },
     durationMs: { sim: 0, real: durationMs },
   };
-  const fitted = planOnStore(generatePlan(scenario, { seed: 1, random: seededRandom("1"), world: "real" }), store);
+  const fitted = planOnStore(
+    generatePlan(scenario, { seed: 1, random: randomOf("1"), world: "real" }),
+    store,
+    randomOf,
+  );
   assert(!("problem" in fitted), "a plan without faults fits each store");
   return { ...fitted, phases: { ...fitted.phases, progressBoundMs: 4_000 + 2 * failoverMsOf(store) } };
 }

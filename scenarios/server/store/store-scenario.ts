@@ -2,21 +2,20 @@
  * The load that a store gets, and the scenario of its search. The search of etcd is tuned to elections of a fraction of
  * a second and to calls that stores lack, so this one takes its times from the store's `failoverMs`.
  */
-import { storeFaults } from "../../../../scenarios/catalog/search/index.ts";
-import { times } from "../../../../scenarios/catalog/search/search-scenario.ts";
-import { slowLinks } from "../../../../scenarios/generate/row-faults.ts";
-import { type FaultClass, inSuccession } from "../../../../scenarios/generate/sequence.ts";
-import * as swarm from "../../../../scenarios/generate/swarm.ts";
-import { grouped } from "../../../../scenarios/generate/workload/groups.ts";
-import { gets } from "../../../../scenarios/generate/workload/register.ts";
-import { type OperationSource, uniqueValue } from "../../../../scenarios/generate/workload/source.ts";
-import type { Ability } from "../../../../scenarios/plan/abilities.ts";
-import type { PlannedCompare, PlannedTxn } from "../../../../scenarios/plan/plan.ts";
-import type { Scenario, Workload } from "../../../../scenarios/plan/scenario.ts";
-import { at } from "../../../../scenarios/plan/timeline.ts";
-import { oneOf } from "../../../../scenarios/random-values.ts";
-import { OptionError } from "../../../cluster/cluster-error.ts";
-import type { StoreFacts } from "./host/load.ts";
+import { storeFaults } from "../../catalog/search/index.ts";
+import { times } from "../../catalog/search/search-scenario.ts";
+import { slowLinks } from "../../generate/row-faults.ts";
+import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
+import * as swarm from "../../generate/swarm.ts";
+import { grouped } from "../../generate/workload/groups.ts";
+import { gets } from "../../generate/workload/register.ts";
+import { type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
+import type { Ability } from "../../plan/abilities.ts";
+import type { PlannedCompare, PlannedTxn } from "../../plan/plan.ts";
+import type { Scenario, Workload } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf } from "../../random-values.ts";
+import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
 
 export const failoverMsOf = ({ failoverMs = 1_000 }: StoreFacts): number => failoverMs;
@@ -118,7 +117,8 @@ const classes: readonly ClassRow[] = [
   { kind: "clockJump", faults: swarm.clockJumps, needs: "clockJump", weight: 1 },
 ];
 
-export function storeScenario(store: StoreFacts): Scenario {
+/** @param Refusal thrown by the generation of a plan if the world can make none of the store's faults */
+export function storeScenario(store: StoreFacts, Refusal: new (problem: string) => Error = Error): Scenario {
   const failoverMs = failoverMsOf(store);
   const rhythm = {
     quietMs: { min: 500 + (failoverMs >> 1), max: 1_000 + failoverMs },
@@ -135,7 +135,7 @@ export function storeScenario(store: StoreFacts): Scenario {
         .filter(({ kind, needs }) => survives(store, kind) && abilities.has(needs))
         .flatMap(({ faults, weight }) => times(weight, () => faults));
       if (first !== undefined) return { faults: inSuccession([first, ...others], rhythm) };
-      throw new OptionError("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
+      throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
     },
     durationMs: { sim: 0, real: Math.max(5_000, 12 * failoverMs) },
     healAllAtOnce: true,

@@ -3,15 +3,14 @@
  * load to the store's calls, and its checks to the store's promises. Fitting a fitted plan changes nothing, so a shrunk
  * plan stays as it is.
  */
-import { isDeepStrictEqual } from "node:util";
-import { defaultMemberConfig } from "../../../../core/index.ts";
-import { memberNames } from "../../../../scenarios/generate/generate-plan.ts";
-import { type Fault, type FaultName, isRepair } from "../../../../scenarios/plan/faults.ts";
-import type { Plan, PlannedCall, PlannedClient, PlannedOperation } from "../../../../scenarios/plan/plan.ts";
-import { profiles } from "../../../../scenarios/plan/profile.ts";
-import { seededRandom } from "../../../member/random.ts";
-import type { Problem } from "../target.ts";
-import type { StoreFacts } from "./host/load.ts";
+
+import { defaultMemberConfig, type Random } from "../../../core/index.ts";
+import { memberNames } from "../../generate/generate-plan.ts";
+import { firstDifference } from "../../model/first-difference.ts";
+import { type Fault, type FaultName, isRepair } from "../../plan/faults.ts";
+import type { Plan, PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
+import { profiles } from "../../plan/profile.ts";
+import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
 import { callsPerSecond, compareAndSet, recoveryMsOf, storeLoad, survives } from "./store-scenario.ts";
 
@@ -25,7 +24,10 @@ const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {
   ...{ restart: "repair", resume: "repair", healNetwork: "repair", mendDisk: "repair", healAll: "repair" },
 } as const;
 
-export function planOnStore(plan: Plan, store: StoreFacts): Plan | Problem {
+/** The same seed gives the same stream. */
+export type RandomOf = (seed: string) => Random;
+
+export function planOnStore(plan: Plan, store: StoreFacts, randomOf: RandomOf): Plan | { readonly problem: string } {
   const names = memberNames(store.nodes);
   const faults = plan.faults.flatMap((it) => faultOn(it.fault, store, plan.seed).map((fault) => ({ ...it, fault })));
   const [before, after] = [plan.faults, faults].map((all) => all.some(({ fault }) => !isRepair(fault)));
@@ -46,7 +48,7 @@ export function planOnStore(plan: Plan, store: StoreFacts): Plan | Problem {
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
-    clients: clientsOf(plan, store).map((client) => ({
+    clients: clientsOf(plan, store, randomOf).map((client) => ({
       ...client,
       home: client.home % names.length,
       calls: client.calls.flatMap((call) =>
@@ -90,7 +92,7 @@ function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
 }
 
 /** Keeps a load that has only the calls of stores, and replaces every other. */
-function clientsOf(plan: Plan, store: StoreFacts): readonly PlannedClient[] {
+function clientsOf(plan: Plan, store: StoreFacts, randomOf: RandomOf): readonly PlannedClient[] {
   const isPlain = ({ user, calls }: PlannedClient) =>
     user === undefined && calls.every(({ operation }) => isStoreCall(operation));
   if (plan.clients.every(isPlain)) return plan.clients;
@@ -103,7 +105,7 @@ function clientsOf(plan: Plan, store: StoreFacts): readonly PlannedClient[] {
       config: defaultMemberConfig,
       link: plan.link,
     },
-    ...{ safetyMs, callsUntilMs: safetyMs + recoveryMsOf(store), random: seededRandom(`${plan.seed}/store-load`) },
+    ...{ safetyMs, callsUntilMs: safetyMs + recoveryMsOf(store), random: randomOf(`${plan.seed}/store-load`) },
   }).clients;
 }
 
@@ -114,7 +116,7 @@ function isStoreCall(operation: PlannedOperation): boolean {
   if (operation.op === "put") return hasOnly("value", "prevKv");
   const put = operation.op === "txn" ? operation.success[0] : undefined;
   const equals = (expected: "absent" | "last-seen") =>
-    put?.op === "put" && isDeepStrictEqual(operation, compareAndSet(put.key, expected, put.value));
+    put?.op === "put" && firstDifference(operation, compareAndSet(put.key, expected, put.value)) === undefined;
   return equals("absent") || equals("last-seen");
 }
 

@@ -1,5 +1,6 @@
 /*
- * What a store file imports from "faultline": the description of a store that lacks etcd's API (README.md).
+ * What a store file imports from "faultline": the description of a store that lacks etcd's API
+ * (chaos/drill/targets/store/README.md).
  */
 
 /** One node of the store. Its addresses are the same for clients and for other nodes. */
@@ -57,6 +58,11 @@ export interface Store<Port extends string = string, Client = unknown> {
   readonly version?: StoreCommand;
   /** The shell command that installs the server. The drill prints it if the server is missing. */
   readonly install?: string;
+  /**
+   * The Go package of each program that `start` names: a folder relative to this file, such as "./cmd/kv", or a package
+   * with its version, such as "example.com/kv/cmd/kv@v1.2.0". The simulator and the drill compile it.
+   */
+  readonly go?: { readonly [command: string]: string };
 
   /** Fills the node's directory before its first start. These files count as synced. */
   prepare?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;
@@ -90,19 +96,3 @@ export interface Store<Port extends string = string, Client = unknown> {
 /** Gives the description of a store its types. Make it the default export of the file. */
 export const store = <const Port extends string, Client>(description: Store<Port, Client>): Store<Port, Client> =>
   description;
-
-/** The values after the colon of `--target`, and the settings that the file has asked for. The file's process fills them. */
-export const settings = { given: new Map<string, string>(), asked: new Set<string>() };
-
-/**
- * Returns the value of `name` in `--target FILE:name=value,name=value`. Call it at the top level of a store file.
- *
- * @param choices the allowed values; the first is the default
- */
-export function setting<const Value extends string>(name: string, choices: readonly [Value, ...Value[]]): Value {
-  settings.asked.add(name);
-  const given = settings.given.get(name) ?? choices[0];
-  const value = choices.find((choice) => choice === given);
-  if (value === undefined) throw new Error(`the setting ${name} cannot be "${given}"; use ${choices.join(" or ")}`);
-  return value;
-}

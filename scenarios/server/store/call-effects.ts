@@ -2,11 +2,11 @@
  * Finds a function of a store file whose effect the history of its trial does not show. No value is written twice, so
  * a value that a read returns, or that a successful compare-and-set has expected, names the call that wrote it.
  */
-import { compileHistory } from "../../../../scenarios/history/compile-history.ts";
-import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
-import type { Op } from "../../../../scenarios/history/operations.ts";
-import { RegisterWrites } from "../../../../scenarios/history/register-writes.ts";
-import type { StoreFacts } from "./host/load.ts";
+import { compileHistory } from "../../history/compile-history.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import type { Op } from "../../history/operations.ts";
+import { RegisterWrites } from "../../history/register-writes.ts";
+import type { StoreFacts } from "./facts.ts";
 
 /** @returns the problem and its remedy; undefined if each function had its effect */
 export function missingEffectOf(events: readonly HistoryEvent[], { has }: Pick<StoreFacts, "has">): string | undefined {
