@@ -130,7 +130,7 @@ const targetForms = [
   },
   {
     name: "store",
-    pattern: /^(?:zookeeper|consul|redis|redis-sentinel|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
+    pattern: /^(?:zookeeper|consul|redis|redis-sentinel|nats(?:@[^:]*)?|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
     help: "zookeeper, consul, redis, redis-sentinel, FILE.ts (any other store)",
     elsewhere: "Only faultline drill tests other stores",
   },
