@@ -5,19 +5,14 @@ import { copyFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { arch, platform } from "node:process";
 import { BuildError } from "./build-error.ts";
+import type { BuildObserver } from "./builder.ts";
 import { type CachedProgram, cachedOrBuilt, hashOf, isCachedAs } from "./cache.ts";
 import { copyLinkedFiles, copyMainPackage, localModulesOf, refuseEditedVendor, takeLinuxFiles } from "./checkout.ts";
 import { debugSettingsOf, type EtcdSource, etcdSourceOf, serverModule } from "./etcd-source.ts";
 import { etcdOverlay, overlayFolder, overlayHash } from "./overlay.ts";
-import { findToolchain, GoFailure, goRelease, readWholeProgram, type Toolchain } from "./toolchain.ts";
+import { failedAs, findToolchain, GoFailure, goRelease, readWholeProgram, type Toolchain } from "./toolchain.ts";
 
-export interface BuildObserver {
-  readonly signal: AbortSignal;
-  /** A line that stays. */
-  readonly onNote: (text: string) => void;
-  /** A line that the next one replaces. */
-  readonly onProgress: (text: string) => void;
-}
+export type { BuildObserver };
 
 /** @throws BuildError */
 export function buildEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
@@ -134,9 +129,3 @@ export const showsUnknownRelease = (output: string): boolean =>
   /go: go\.etcd\.io\/etcd\/server\/v3@\S+: .*(?:unknown revision|invalid version|\.info: (?:403|404|410) )/.test(
     output,
   );
-
-const failedAs =
-  (text: string) =>
-  (error: unknown): never => {
-    throw error instanceof GoFailure ? error.explainedAs(text) : error;
-  };

@@ -27,6 +27,10 @@ export interface CachedProgram {
 export interface CacheRequest {
   /** Begins the names of the files. Equal keys must give equal programs. */
   readonly key: string;
+  /** Begins the keys of all builds of one folder or release. Only the last few that were used stay. */
+  readonly series?: string;
+  /** `build` also writes the file {@link factsPathOf}. */
+  readonly hasFacts?: true;
   /** The program runs on this machine, not in the simulator. */
   readonly isNative?: true;
   readonly signal: AbortSignal;
@@ -38,6 +42,7 @@ export interface CacheRequest {
 /** A builder touches its lock this often. A lock that is much older belongs to a command that was killed. */
 const touchEveryMs = 1_000;
 const abandonedAfterMs = 15_000;
+const seriesBuildsMax = 4;
 
 export function cacheFolder(): string {
   const { FAULTLINE_CACHE, XDG_CACHE_HOME } = process.env;
@@ -54,6 +59,9 @@ export function cachedPathOf(hash: string): string {
   if (file === undefined) throw new BuildError(`the build ${hash} was removed from ${folder}: start the command again`);
   return join(folder, file);
 }
+
+/** A file beside the program, for what its build has found out. */
+export const factsPathOf = (key: string): string => join(cacheFolder(), `${key}.json`);
 
 export const isCachedAs = (key: string, hash: string): boolean =>
   existsSync(join(cacheFolder(), `${key}-${hash}.wasm`));
@@ -87,16 +95,43 @@ function lookUp(folder: string, request: CacheRequest): CachedProgram | undefine
   for (const file of readdirSync(folder).filter((name) => name.startsWith(`${key}-`) && name.endsWith(extension))) {
     const path = join(folder, file);
     const hash = hashOf(readFileSync(path));
-    if (file === `${key}-${hash}${extension}`) return { path, hash };
+    if (file === `${key}-${hash}${extension}` && (!request.hasFacts || hasWholeFacts(key))) {
+      if (request.series !== undefined) markAsUsed(path);
+      return { path, hash };
+    }
     onNote(`${path} is damaged, and is built again`);
     rmSync(path, { force: true });
   }
   return undefined;
 }
 
+const hasWholeFacts = (key: string): boolean =>
+  existsSync(factsPathOf(key)) && readFileSync(factsPathOf(key), "utf8").endsWith("}");
+
+function markAsUsed(path: string): void {
+  try {
+    utimesSync(path, new Date(), new Date());
+  } catch (error) {
+    // A cache that this user cannot change still serves its programs.
+    if (!["EROFS", "EPERM", "EACCES"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+  }
+}
+
+/** Each edit of a folder gives a new program of many megabytes. */
+function removeOldBuilds(series: string): void {
+  const folder = cacheFolder();
+  const builds = readdirSync(folder)
+    .filter((name) => name.startsWith(`${series}-`) && /\.(?:wasm|bin)$/.test(name))
+    .map((name) => ({ name, usedMs: statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs ?? 0 }));
+  for (const { name } of builds.sort((a, b) => b.usedMs - a.usedMs).slice(seriesBuildsMax)) {
+    rmSync(join(folder, name), { force: true });
+    rmSync(factsPathOf(name.slice(0, name.lastIndexOf("-"))), { force: true });
+  }
+}
+
 /** Removes the files of all killed builds, because the key of a working tree does not occur again after an edit. */
 function removeAbandonedLocks(folder: string): void {
-  for (const name of readdirSync(folder).filter((each) => /^etcd-.+\.building$/.test(each))) {
+  for (const name of readdirSync(folder).filter((each) => /^(?:etcd|go|native)-.+\.building$/.test(each))) {
     const touchedMs = statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs;
     if (touchedMs !== undefined && Date.now() - touchedMs > abandonedAfterMs) removeLock(join(folder, name));
   }
@@ -104,7 +139,7 @@ function removeAbandonedLocks(folder: string): void {
 
 /** Frees the name first. The removal takes seconds, in which another command may take the lock and begin to build. */
 function removeLock(lock: string): void {
-  const aside = join(dirname(lock), `etcd-${randomUUID()}.building`);
+  const aside = join(dirname(lock), `go-${randomUUID()}.building`);
   try {
     renameSync(lock, aside);
   } catch (error) {
@@ -134,6 +169,7 @@ async function buildLocked(lock: string, request: CacheRequest): Promise<CachedP
     const hash = hashOf(readFileSync(built));
     const path = join(cacheFolder(), `${request.key}-${hash}${extensionOf(request)}`);
     renameSync(built, path);
+    if (request.series !== undefined) removeOldBuilds(request.series);
     return { path, hash };
   } finally {
     clearInterval(touching);

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join, resolve } from "node:path";
 import { BuildError } from "./build-error.ts";
-import { directivesIn } from "./go-mod.ts";
+import { directivesIn, replacedIn, textOf } from "./go-mod.ts";
 import { sourceFilesOf } from "./source-files.ts";
 
 export const serverModule = "go.etcd.io/etcd/server/v3";
@@ -69,8 +69,6 @@ export function debugSettingsOf(root: string): string[] {
   return directivesIn(textOf(join(root, file)), "godebug").flat();
 }
 
-const textOf = (file: string): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
-
 /**
  * The modules that `go build` takes in the folder `server`. A maintainer may point it at a changed Raft or bbolt, and Go
  * obeys such lines only in the main module, or in the modules of its workspace.
@@ -102,11 +100,3 @@ function replacementsOf(root: string): Map<string, string> {
   }
   return replacements;
 }
-
-/** @param folder the folder of the file with this text */
-const replacedIn = (text: string, folder: string): [string, string][] =>
-  directivesIn(text, "replace").map((words) => {
-    const arrow = words.indexOf("=>");
-    const [old, [path = "", version]] = [words.slice(0, arrow), words.slice(arrow + 1)];
-    return [old.join("@"), version === undefined ? resolve(folder, path) : `${path}@${version}`];
-  });

@@ -1,13 +1,19 @@
 /*
  * Sorts the flags in a user's GOFLAGS. Source: `go help environment`, and `go help build`.
  */
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { env, platform } from "node:process";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { textOf } from "./go-mod.ts";
 
 export interface GoFlags {
   /** For each command of Go. */
   readonly tags: readonly string[];
   /** The value of `-ldflags`. */
   readonly linker: string;
+  /** For a build for this machine, beside the tags. */
+  readonly native: readonly string[];
   readonly dropped: readonly Untested[];
 }
 
@@ -24,8 +30,16 @@ export function goFlagsOf(text: string): GoFlags {
   return {
     tags: flags.filter((flag) => nameOf(flag) === "tags"),
     linker: flags.findLast((flag) => nameOf(flag) === "ldflags")?.replace(/^[^=]*=?/, "") ?? "",
+    native: flags.filter((flag) => nameOf(flag) === "ldflags" || ![...accepted, ...ofTests].includes(nameOf(flag))),
     dropped: flags
       .filter((flag) => !accepted.includes(nameOf(flag)))
       .map((flag) => ({ kind: "flag", name: flag, reason: reasonOf(flag) })),
   };
+}
+
+/** As `go env NAME` without its default: from the environment, or from the file that `go env -w` writes. */
+export function goSetting(name: string): string {
+  const ofSystem = platform === "darwin" ? join(homedir(), "Library/Application Support") : env["XDG_CONFIG_HOME"];
+  const file = env["GOENV"] || join(ofSystem || join(homedir(), ".config"), "go", "env");
+  return env[name] || (new RegExp(`^${name}=(.*)`, "m").exec(file === "off" ? "" : textOf(file))?.[1] ?? "");
 }

@@ -18,7 +18,7 @@ interface WorkFile {
 export interface ModuleCopy {
   readonly flags: GoFlags;
   /** Runs a command such as `build` in the folder of the package, with the user's build tags. @throws GoFailure */
-  run(words: readonly string[]): Promise<string>;
+  run(words: readonly string[], variables?: NodeJS.ProcessEnv): Promise<string>;
   /** @param variables such as another GOOS @throws GoFailure */
   list(args: readonly string[], variables?: NodeJS.ProcessEnv): Promise<readonly Listed[]>;
   /**
@@ -29,12 +29,19 @@ export interface ModuleCopy {
   moveOutOfCache(module: ListedModule): Promise<string | undefined>;
 }
 
+interface ModulePlace {
+  readonly folder: string;
+  readonly work: string;
+  /** The module belongs to no workspace, even if it contains a go.work. */
+  readonly isPublished?: boolean;
+}
+
 /** @throws BuildError, GoFailure */
-export async function copyModule(
-  go: Toolchain,
-  { folder, work }: { readonly folder: string; readonly work: string },
-): Promise<ModuleCopy> {
-  const asUser = { folder, variables: { GOWORK: process.env["GOWORK"], GOFLAGS: process.env["GOFLAGS"] } };
+export async function copyModule(go: Toolchain, { folder, work, isPublished }: ModulePlace): Promise<ModuleCopy> {
+  const asUser = {
+    folder,
+    variables: { GOWORK: isPublished ? "off" : process.env["GOWORK"], GOFLAGS: process.env["GOFLAGS"] },
+  };
   const lines = (await go.ask(asUser, "env", "GOMOD", "GOWORK", "GOMODCACHE", "GOFLAGS")).split("\n");
   const [goMod = "", workSetting = "", moduleCache = "", userFlags = ""] = lines;
   if (!goMod.endsWith("go.mod")) throw new BuildError(`${folder} belongs to no Go module; run "go mod init" there`);
@@ -89,7 +96,7 @@ function absolutePaths({ Use: uses, Replace: replacements }: WorkFile, base: str
   ];
 }
 
-/** The program contains this path, so it must be the same in each build. */
+/** Go's own cache recognizes the files only at the same path. */
 function linkTo(folder: string): string {
   const link = join(cacheFolder(), "modules", hashOf(folder));
   mkdirSync(dirname(link), { recursive: true });

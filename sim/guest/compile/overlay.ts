@@ -97,10 +97,12 @@ const filesIn = (folder: string): string[] =>
     .sort();
 
 /** Changes with everything that the overlay adds or edits. */
-export function overlayHash(): string {
+export const overlayHash = (): string => hashOfChanges(overlayFolder, [...libraryEdits, ...moduleEdits]);
+
+export function hashOfChanges(folder: string, edits: readonly Edit[]): string {
   const hash = createHash("sha256");
-  for (const file of filesIn(overlayFolder)) hash.update(file).update(readFileSync(join(overlayFolder, file)));
-  for (const edit of [...libraryEdits, ...moduleEdits]) hash.update(`${edit.file} ${edit.pattern} ${edit.replacement}`);
+  for (const file of filesIn(folder)) hash.update(file).update(readFileSync(join(folder, file)));
+  for (const edit of edits) hash.update(`${edit.file} ${edit.pattern} ${edit.replacement}`);
   return hash.digest("hex");
 }
 

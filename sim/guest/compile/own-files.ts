@@ -102,6 +102,19 @@ export class OwnFiles {
     );
   }
 
+  /** The same files, by names that do not depend on the folder. */
+  get leftOutOfServer(): readonly Untested[] {
+    return this.#parts.flatMap(({ listed, taken, onLinux: wanted, reason }) =>
+      changeOf(taken, wanted).added.map(
+        (file): Untested => ({
+          kind: "file",
+          name: `${listed.ImportPath}/${file}`,
+          reason: `Linux compiles it, but ${reason}; only a drill tests it`,
+        }),
+      ),
+    );
+  }
+
   /** Gives up as few files of Linux as may explain the output of the compiler. Returns false if none is left. */
   retreat(output: string): boolean {
     const words = output.split(/[\s:/]+/);

@@ -3,7 +3,7 @@
  * library. They are apart, because each change of the other overlay changes the builds of etcd.
  */
 import { basename, dirname, join } from "node:path";
-import { type Edit, Overlay, overlayFolder, packagesIn } from "./overlay.ts";
+import { type Edit, hashOfChanges, Overlay, overlayFolder, overlayHash, packagesIn } from "./overlay.ts";
 
 const folder = join(overlayFolder, "../package-overlay");
 const moduleFolders = [join(overlayFolder, "modules"), join(folder, "modules")];
@@ -56,6 +56,10 @@ const moduleEdits: readonly Edit[] = [
   ]),
   ...oldBoltEdits("go.etcd.io/bbolt"),
 ];
+
+/** Changes with everything that the overlay adds or edits. Each table of edits must be a part of it. */
+export const packageOverlayHash = (): string =>
+  overlayHash() + hashOfChanges(folder, [...libraryEdits, ...moduleEdits]);
 
 /** The packages of other modules that get further files or edits. */
 export const changedPackages = (): ReadonlySet<string> =>

@@ -15,7 +15,7 @@ export function sourceFilesOf(module: string): string[] {
 }
 
 /** Returns at least the files that the lines `//go:embed` name: only the first part of each pattern is compared. */
-function embeddedBy(file: string): string[] {
+export function embeddedBy(file: string): string[] {
   const lines = readFileSync(file, "utf8").match(/(?<=^\s*\/\/go:embed\s).*/gm) ?? [];
   const patterns = lines.flatMap((line) => line.match(/"[^"]*"|`[^`]*`|\S+/g) ?? []);
   return patterns.flatMap((pattern) => {

@@ -44,6 +44,13 @@ export class GoFailure extends Error {
   }
 }
 
+/** For `catch`. @throws BuildError in place of a {@link GoFailure} */
+export const failedAs =
+  (usualCause: string) =>
+  (error: unknown): never => {
+    throw error instanceof GoFailure ? error.explainedAs(usualCause) : error;
+  };
+
 /** On a full disk, Go's linker writes a part of a WebAssembly program and reports success. @throws BuildError */
 export function readWholeProgram(path: string): Uint8Array {
   const bytes = readFileSync(path);
