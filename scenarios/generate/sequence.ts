@@ -4,6 +4,8 @@
  */
 import type { Random } from "../../core/index.ts";
 import type { PlannedFault } from "../plan/faults.ts";
+import { allAbilitiesOf } from "../plan/interrupt-faults.ts";
+import type { WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { between, oneOf, type Range } from "../random-values.ts";
 
@@ -18,6 +20,15 @@ export interface FaultClass {
   readonly name: string;
   generate(episode: Episode, context: GenerationContext): readonly PlannedFault[];
 }
+
+/** Leaves out each episode with a fault that the world cannot make. */
+export const withinAbilities = ({ name, generate }: FaultClass, abilities: WorldProfile["abilities"]): FaultClass => ({
+  name,
+  generate: (episode, context) => {
+    const planned = generate(episode, context);
+    return planned.every(({ fault }) => allAbilitiesOf(fault).every((need) => abilities.has(need))) ? planned : [];
+  },
+});
 
 interface Rhythm<Item> {
   readonly firstMs: number;

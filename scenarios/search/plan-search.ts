@@ -1,17 +1,19 @@
 /*
- * The search of every world that runs whole clusters. It chooses seeds of the scenario `combined`: for each run it
- * compares the recipes of many seeds, and takes the most promising one. So a seed alone repeats a plan.
+ * The search of every world that runs whole clusters. It chooses seeds of the target's scenario: for each run it
+ * compares the outlines of many seeds, and takes the most promising one. So a seed alone repeats a plan.
  *
  * It first chooses the main topic that is most behind its share of the runs. Topics and features whose runs reached rare
- * situations get a larger share. Among the recipes of that topic, it prefers pairs of features that have not met yet.
+ * situations get a larger share. Among the outlines of that topic, it prefers pairs of features that have not met yet.
  */
 import type { Random } from "../../core/index.ts";
-import { combined, namesOf, type Recipe, recipeOf } from "../catalog/search/combined.ts";
 import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
+import type { GuidedScenario, Outline } from "../generate/guided-scenario.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { WorldProfile } from "../plan/profile.ts";
 
 export interface PlanSearchOptions {
+  /** `combined` for the API of etcd, or the scenario of a store. */
+  readonly scenario: GuidedScenario;
   readonly profile: WorldProfile;
   /** The seeds are taken from `firstSeed`, `firstSeed + seedStep` and so on. */
   readonly firstSeed: number;
@@ -22,8 +24,6 @@ export interface PlanSearchOptions {
 
 /** Enough that nearly always some of them have the topic that is most behind. */
 const candidatesPerRun = 150;
-/** All runs that take load and faults from different topics share this name, and this many turns in a round. */
-const crossed = { name: "crossed", share: 7 };
 
 export class PlanSearch {
   readonly #options: PlanSearchOptions;
@@ -42,19 +42,19 @@ export class PlanSearch {
 
   /** The plan of the next run. It depends only on the options and on the calls of `learn` so far. */
   next(): Plan {
-    const { profile, firstSeed, seedStep, randomOf } = this.#options;
+    const { scenario, profile, firstSeed, seedStep, randomOf } = this.#options;
     const rarities = this.#rarities();
     const candidates = Array.from({ length: candidatesPerRun }, () => {
       const seed = firstSeed + this.#seeds++ * seedStep;
-      const recipe = recipeOf(variantStreamOf(combined, randomOf(seed)), profile);
-      return { seed, recipe, score: this.#scoreOf(recipe, rarities) };
+      const outline = scenario.outlineOf(variantStreamOf(scenario, randomOf(seed)), profile);
+      return { seed, outline, score: this.#scoreOf(outline, rarities) };
     });
     const best = bestOf(candidates, ({ score }) => score);
-    const ofTopic = candidates.filter(({ recipe }) => turnOf(recipe).name === turnOf(best.recipe).name);
-    const { seed, recipe } = bestOf(ofTopic, (each) => each.score * (1 + this.#newPairsOf(each.recipe)));
-    const plan = generatePlan(combined, { seed, random: randomOf(seed), world: profile });
-    countUp(this.#ofTopic, turnOf(recipe).name);
-    for (const pair of pairsOf(namesOf(recipe))) this.#pairs.add(pair);
+    const ofTopic = candidates.filter(({ outline }) => outline.turn.name === best.outline.turn.name);
+    const { seed, outline } = bestOf(ofTopic, (each) => each.score * (1 + this.#newPairsOf(each.outline)));
+    const plan = generatePlan(scenario, { seed, random: randomOf(seed), world: profile });
+    countUp(this.#ofTopic, outline.turn.name);
+    for (const pair of pairsOf(outline.names)) this.#pairs.add(pair);
     return plan;
   }
 
@@ -81,15 +81,15 @@ export class PlanSearch {
   }
 
   /** Rarity gives a factor below 3, so a topic has its first run before another one has its second. */
-  #scoreOf(recipe: Recipe, rarities: ReadonlyMap<string, number>): number {
-    const { name, share } = turnOf(recipe);
-    const [ofLoad = 0, ofFaults = 0, ...ofOthers] = namesOf(recipe).map((each) => rarities.get(each) ?? 0);
+  #scoreOf(outline: Outline, rarities: ReadonlyMap<string, number>): number {
+    const { name, share } = outline.turn;
+    const [ofLoad = 0, ofFaults = 0, ...ofOthers] = outline.names.map((each) => rarities.get(each) ?? 0);
     const rarity = meanOf([ofLoad, ofFaults, meanOf(ofOthers)]);
     return (share / (0.5 + (this.#ofTopic.get(name) ?? 0))) * (1 + 1.9 * rarity);
   }
 
-  #newPairsOf(recipe: Recipe): number {
-    return pairsOf(namesOf(recipe)).filter((pair) => !this.#pairs.has(pair)).length;
+  #newPairsOf(outline: Outline): number {
+    return pairsOf(outline.names).filter((pair) => !this.#pairs.has(pair)).length;
   }
 }
 
@@ -98,10 +98,6 @@ const bestOf = <Item>(items: readonly Item[], scoreOf: (item: Item) => number): 
   items
     .map((item) => ({ item, score: scoreOf(item) }))
     .reduce((best, other) => (other.score > best.score ? other : best)).item;
-
-/** A topic without faults of its own has its turn with those of any other. */
-const turnOf = ({ load, faults }: Recipe) =>
-  load === faults || load.hasAnyFaults === true ? { name: load.name, share: load.share ?? 1 } : crossed;
 
 function pairsOf(names: readonly string[]): string[] {
   return names.flatMap((name, position) => names.slice(position + 1).map((other) => `${name} ${other}`));

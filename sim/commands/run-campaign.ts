@@ -19,19 +19,14 @@ import { type KnownFailures, lineOfFailure, openKnownFailures } from "../../repo
 import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
-import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
-import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
-import { GuidedSearch } from "../campaign/search/guided-search.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
-import type { RunTask } from "../campaign/worker.ts";
 import { targetNameOf } from "../guest/servers/etcd/builds.ts";
-import { etcdProfile } from "../guest/world/profile.ts";
-import { SimRandom } from "../random.ts";
-import { scenarioScope, scopes } from "../scopes.ts";
+import { scopes } from "../scopes.ts";
+import { searchOf } from "./campaign-search.ts";
 import type { Campaign, TimedSearch } from "./choose-campaign.ts";
 import { type RunOrigin, Tally } from "./tally.ts";
 import { replayLine } from "./write-run-command.ts";
@@ -121,8 +116,7 @@ class CampaignRunner {
     try {
       await this.#runKnown();
       await this.#runSeeds(pool);
-      if (search !== undefined && search.turns.length > 0) await this.#searchInTurn(pool, search);
-      else await (builds === undefined ? this.#search(pool) : this.#searchEtcd(pool));
+      if (search !== undefined) await this.#search(pool, search);
     } finally {
       await pool.close();
     }
@@ -158,53 +152,16 @@ class CampaignRunner {
     }
   }
 
-  async #search(pool: Pool): Promise<void> {
-    const { search: options, known } = this.#campaign;
-    if (options === undefined) return;
-    const search = new GuidedSearch({ ...options, inherited: known === undefined ? [] : readCorpus(known) });
+  /** Only on Faultline's core it ends at the first failure. Another server has bugs that the user cannot repair first. */
+  async #search(pool: Pool, options: TimedSearch): Promise<void> {
+    const search = searchOf(options, this.#campaign);
     const endMs = performance.now() + options.durationMs;
     this.#tally.searchEndMs = endMs;
-    for await (const finished of pool.run(search.batches())) {
-      search.learn(finished.task, finished.reached, finished.result.events ?? 0);
-      if (this.#add(finished, "searched") || performance.now() >= endMs) break;
-    }
-    if (known !== undefined) writeCorpus(known, search.interesting);
-  }
-
-  /** It goes on after a failure, because a release has bugs that the user cannot repair first. */
-  async #searchEtcd(pool: Pool): Promise<void> {
-    const { search: options, builds } = this.#campaign;
-    if (options === undefined) return;
-    const search = new PlanSearch({ ...options, profile: etcdProfile, randomOf: (seed) => new SimRandom(seed) });
-    const endMs = performance.now() + options.durationMs;
-    this.#tally.searchEndMs = endMs;
-    function* batches(): Generator<readonly RunTask[]> {
-      for (;;) {
-        const { scenario, seed } = search.next();
-        yield [{ scope: scenarioScope, scenario, seed, variations: [], builds }];
-      }
-    }
-    for await (const finished of pool.run(batches(), () => performance.now() >= endMs)) {
-      search.learn({ features: finished.feedback?.features ?? [] }, new Set(finished.feedback?.situations));
-      this.#add(finished, "searched");
-    }
-  }
-
-  /** Like the other two searches, it ends at the first failure only on Faultline's core. */
-  async #searchInTurn(pool: Pool, { turns, firstSeed, seedStep, durationMs }: TimedSearch): Promise<void> {
-    const endMs = performance.now() + durationMs;
-    this.#tally.searchEndMs = endMs;
-    function* batches(): Generator<readonly RunTask[]> {
-      for (let seed = firstSeed; ; ) {
-        for (const task of turns) {
-          yield [{ ...task, seed }];
-          seed += seedStep;
-        }
-      }
-    }
-    for await (const finished of pool.run(batches(), () => performance.now() >= endMs)) {
+    for await (const finished of pool.run(search.batches, () => performance.now() >= endMs)) {
+      search.learn?.(finished);
       if (this.#add(finished, "searched") && this.#campaign.builds === undefined) break;
     }
+    search.save?.();
   }
 
   /** Continues from the plans that were shrunk for their explanation. */

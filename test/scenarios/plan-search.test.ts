@@ -30,7 +30,7 @@ const idle: WorldProfile = {
 const randomOf = (seed: number) => new SimRandom(seed);
 
 function searched(runs: number, { firstSeed = 1, profile = frugal, reach = (_plan: Plan): string[] => [] } = {}) {
-  const search = new PlanSearch({ profile, firstSeed, seedStep: 1, randomOf });
+  const search = new PlanSearch({ scenario: combined, profile, firstSeed, seedStep: 1, randomOf });
   return Array.from({ length: runs }, () => {
     const plan = search.next();
     search.learn(plan, new Set(reach(plan)));

@@ -81,6 +81,7 @@ export async function chooseSearch(
   };
   return (profile) => {
     const guided = new PlanSearch({
+      scenario: combined,
       profile,
       firstSeed,
       seedStep: count,

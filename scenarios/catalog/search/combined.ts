@@ -4,13 +4,13 @@
  * Source: Groce et al., Swarm Testing (ISSTA 2012).
  */
 import type { Random } from "../../../core/index.ts";
-import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
+import type { GuidedScenario } from "../../generate/guided-scenario.ts";
+import { inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import { joinTopics, type Topic } from "../../generate/topic.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";
 import { type ExerciseName, exerciseNames, type PlannedExercises, procedureNames } from "../../plan/exercises.ts";
-import { allAbilitiesOf } from "../../plan/interrupt-faults.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
-import type { GenerationContext, Scenario, Variant } from "../../plan/scenario.ts";
+import type { GenerationContext, Variant } from "../../plan/scenario.ts";
 import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
 import { type Feature, featureKinds, hasUnrecordedWrites } from "./features.ts";
 import { checksWithoutOrder, type NamedTopic, topicMsDefault, unvaried, variantOf } from "./search-scenario.ts";
@@ -54,12 +54,23 @@ export const namesOf = ({ load, faults, features }: Recipe): string[] => [
   ...features.keys(),
 ];
 
-export const combined: Scenario = {
+/** All runs that take load and faults from different topics share this name, and this many turns in a round. */
+const crossed = { name: "crossed", share: 7 };
+
+/** A topic without faults of its own has its turn with those of any other. */
+const turnOf = ({ load, faults }: Recipe) =>
+  load === faults || load.hasAnyFaults === true ? { name: load.name, share: load.share ?? 1 } : crossed;
+
+export const combined: GuidedScenario = {
   ...unvaried,
   name: "combined",
   why: "Any load must stay consistent under any faults and settings.",
   worlds: ["sim", "real"],
   variant: combine,
+  outlineOf(variant, profile) {
+    const recipe = recipeOf(variant, profile);
+    return { names: namesOf(recipe), turn: turnOf(recipe) };
+  },
   settleMs: 100,
   awaitsRestarts: true,
 };
@@ -125,15 +136,7 @@ function mainTopicOf(recipe: Recipe, random: Random, { pace }: WorldProfile): To
 /** The faults of the main topic, overlapped by a sequence of the further classes. */
 function faultsOf({ faults, classes = [] }: Topic, context: GenerationContext, { abilities }: WorldProfile) {
   const own = faults?.(context) ?? [];
-  const [first, ...others] = classes.map(
-    ({ name, generate }): FaultClass => ({
-      name,
-      generate: (episode, given) => {
-        const planned = generate(episode, given);
-        return planned.every(({ fault }) => allAbilitiesOf(fault).every((need) => abilities.has(need))) ? planned : [];
-      },
-    }),
-  );
+  const [first, ...others] = classes.map((each) => withinAbilities(each, abilities));
   if (first === undefined) return own;
   const random = context.random.fork("further");
   const quietMs = anyMagnitude(random, own.length === 0 ? { min: 100, max: 800 } : { min: 600, max: 3_000 });

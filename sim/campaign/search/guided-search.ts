@@ -67,7 +67,7 @@ export class GuidedSearch {
     this.#options = options;
     this.#turns = new ScopeTurns(options.scopes);
     const randomOf = (seed: number): Random => new SimRandom(seed);
-    this.#combined = new PlanSearch({ profile: profiles.sim, firstSeed, seedStep, randomOf });
+    this.#combined = new PlanSearch({ scenario: combined, profile: profiles.sim, firstSeed, seedStep, randomOf });
     this.#states = options.scopes.map((scope) => ({
       scope,
       random: new SimRandom(options.firstSeed).fork(`search/${scope}`),

@@ -15,6 +15,7 @@ import { serviceDefinitions } from "../../../chaos/member/calls/service-definiti
 import { flagTable } from "../../../chaos/member/flags/flag-table.ts";
 import { jsonRoutes } from "../../../chaos/member/http/json/routes.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { askForSettings, defragmentAtStart } from "../../../scenarios/drive/member-settings.ts";
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
@@ -122,7 +123,13 @@ const world: WorldProfile = {
   pace: { ...profiles.real.pace, callsMax: 100, probesPerSecond: 1 },
   abilities: new Set([...abilityNames, ...profiles.real.abilities, "ownMember"]),
 };
-const search = new PlanSearch({ profile: world, firstSeed: 1, seedStep: 1, randomOf: (seed) => new SimRandom(seed) });
+const search = new PlanSearch({
+  scenario: combined,
+  profile: world,
+  firstSeed: 1,
+  seedStep: 1,
+  randomOf: (seed) => new SimRandom(seed),
+});
 const plans = Array.from({ length: 100 }, () => search.next());
 
 const offeredCalls = methods.flatMap(({ path, input }) => [path, ...fieldsOf(input, `${path} `)]);
@@ -203,7 +210,13 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   `no flag of the search leaves a run on Debian's etcd without a verdict ${whyNoStockEtcd ?? ""}`,
   async () => {
     const profile = { ...profiles.real, pace: world.pace };
-    const ofEtcd = new PlanSearch({ profile, firstSeed: 1, seedStep: 1, randomOf: (seed) => new SimRandom(seed) });
+    const ofEtcd = new PlanSearch({
+      scenario: combined,
+      profile,
+      firstSeed: 1,
+      seedStep: 1,
+      randomOf: (seed) => new SimRandom(seed),
+    });
     const flags = new Set(Array.from({ length: 60 }, () => ofEtcd.next().members[0]?.flags ?? []).flat());
     expect(flags).toContain(defragmentAtStart);
     const { changed } = await settingsOf(stockEtcd, { config: {}, flags: [...flags] });
