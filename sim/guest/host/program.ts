@@ -104,7 +104,7 @@ export class Program {
   }
 }
 
-function loneMachine(startMs: number): Machine {
+export function loneMachine(startMs: number): Machine {
   const [name, timeline, random] = ["lone", new Timeline(), new SimRandom(0)];
   const clock = new Clock(timeline, startMs);
   const faults = new CallFaults(timeline.later, () => undefined);

@@ -1,0 +1,40 @@
+/*
+ * Runs a Go package on a machine without a world around it.
+ */
+import { type BuiltPackage, buildPackage } from "../../../sim/guest/compile/build-package.ts";
+import type { Machine } from "../../../sim/guest/host/guest.ts";
+import type { GuestProcess } from "../../../sim/guest/host/process.ts";
+import { invocationOf, programOf } from "../../../sim/guest/program/go-program.ts";
+import { SimRandom } from "../../../sim/random.ts";
+
+export const compiled = (folder: string): Promise<BuiltPackage> =>
+  buildPackage(
+    { written: folder, folder, isTest: false },
+    { signal: new AbortController().signal, onProgress: () => undefined, onNote: () => undefined },
+    () => "",
+  );
+
+export class LoneGuest {
+  readonly lines: string[] = [];
+  readonly process: GuestProcess;
+  exitCode: number | undefined;
+  readonly #machine: Machine;
+
+  constructor(built: BuiltPackage, machine: Machine, args: readonly string[]) {
+    this.#machine = machine;
+    const invocation = { ...invocationOf(built, { args, env: {}, hostname: machine.name }), onTest: () => undefined };
+    const onLine = (line: string): void => void this.lines.push(line);
+    const onExit = (code: number): void => {
+      this.exitCode = code;
+    };
+    this.process = programOf(built).start({ machine, invocation, random: new SimRandom(1), onLine, onExit }, 0);
+  }
+
+  /** Runs the machine until the process has printed that line, has ended, or waits for nothing. Returns its lines. */
+  run(untilLine?: string): readonly string[] {
+    const isDone = (): boolean =>
+      this.exitCode !== undefined || (untilLine !== undefined && this.lines.includes(untilLine));
+    while (!isDone() && this.#machine.timeline.step());
+    return this.lines;
+  }
+}
