@@ -1,0 +1,51 @@
+/*
+ * Three NATS servers with JetStream, and a key-value bucket with three replicas. NATS documents that the writes of a
+ * stream are linearizable, and that a replica may answer a read with an old value. With `sync=default` it syncs its
+ * files every two minutes, and documents that a power loss can then lose acknowledged writes. The file claims "durable"
+ * nevertheless, so that a search shows how that happens.
+ */
+import { writeFileSync } from "node:fs";
+import { Kvm } from "@nats-io/kv";
+import { connect } from "@nats-io/transport-node";
+import { setting, store } from "faultline";
+
+const version = setting("version", "2.15.3");
+const sync = setting("sync", ["always", "default"]);
+
+export default store({
+  go: { "nats-server": `github.com/nats-io/nats-server/v2@v${version}` },
+  nodes: 3,
+  ports: ["client", "route"],
+  promises: ["durable"],
+  failoverMs: 5_000,
+  startMs: 30_000,
+
+  prepare({ name, host, ports, directory }, nodes) {
+    const config = {
+      server_name: name,
+      listen: `${host}:${ports.client}`,
+      jetstream: { store_dir: directory, ...(sync === "always" && { sync_interval: "always" }) },
+      cluster: {
+        name: "faultline",
+        listen: `${host}:${ports.route}`,
+        routes: nodes.map((node) => `nats://${node.host}:${node.ports.route}`),
+      },
+    };
+    writeFileSync(`${directory}/nats.conf`, JSON.stringify(config, undefined, 2));
+  },
+  start: ({ directory }) => ["nats-server", "--config", `${directory}/nats.conf`],
+
+  async connect({ host, ports }) {
+    // The client stays with its node, and never sends a message twice.
+    const nats = await connect({ servers: `${host}:${ports.client}`, reconnect: false, ignoreClusterUpdates: true });
+    return { nats, bucket: await new Kvm(nats).open("keys", { allow_direct: true }) };
+  },
+  close: ({ nats }) => nats.close(),
+  setUp: ({ nats }) => new Kvm(nats).create("keys", { replicas: 3 }),
+  isLeader: async ({ bucket }, { name }) => (await bucket.status()).streamInfo.cluster?.leader === name,
+
+  read: async ({ bucket }, key) => (await bucket.get(key))?.string(),
+  write: ({ bucket }, key, value) => bucket.put(key, value),
+  remove: ({ bucket }, key) => bucket.purge(key),
+  isNotDone: ({ message }) => /no responders|not enabled/.test(message),
+});
