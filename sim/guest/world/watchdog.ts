@@ -15,13 +15,16 @@ export interface Watched {
 const stepMsMax = 60_000;
 const portionMs = 200;
 
+/** Node's own clock, also while a client's sandbox has replaced the global one. */
+const realClock = performance;
+
 const script = new Script("work()");
 const context: { work?: () => boolean } = createContext({});
 
 /** Returns the reason if the run could not be completed. */
 export function advance(world: Watched, limitMs = stepMsMax): string | undefined {
   context.work = () => {
-    for (const untilMs = performance.now() + portionMs; performance.now() < untilMs; ) if (!world.step()) return false;
+    for (const untilMs = realClock.now() + portionMs; realClock.now() < untilMs; ) if (!world.step()) return false;
     return true;
   };
   try {

@@ -132,7 +132,7 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     world.server.nodes[0]?.process?.signal(sigabrt);
     while (world.step());
     world.close();
-    expect(world.logs.hasCrashed("n1")).toBe(true);
+    expect(world.checkNodes()[0]?.violations.map(({ member }) => member)).toEqual(["n1"]);
   });
 
   test("a removal that the operator does not know of excuses the end of that member alone", () => {
@@ -146,7 +146,7 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     while (world.step());
     world.close();
     expect(states).toEqual(["now false", "now false", "now true"]);
-    expect([world.server.nodes[2]?.process, world.logs.hasCrashed("n3")]).toEqual([undefined, false]);
+    expect([world.server.nodes[2]?.process, world.checkNodes()[0]?.verdict]).toEqual([undefined, "holds"]);
   });
 
   test("a known plan of another release runs on the target, and its command to repeat names that target", async () => {

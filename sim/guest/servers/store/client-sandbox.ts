@@ -1,0 +1,112 @@
+/*
+ * Runs a store's own client beside the simulated machines, with their time and with seeded random numbers. It replaces
+ * globals of its thread, so nothing else may run there meanwhile.
+ *
+ * The client's promises need Node's event loop. So after each event that reaches the client, the world waits for a turn
+ * of that loop, in which no virtual time passes.
+ */
+import os from "node:os";
+import { format } from "node:util";
+import { detectEscapes } from "../../../sandbox/escapes.ts";
+import { replace } from "../../../sandbox/replace.ts";
+import { ThreadPool } from "../../../sandbox/thread-pool.ts";
+import { catchUncaught } from "../../../sandbox/uncaught.ts";
+import { VirtualTime } from "../../../sandbox/virtual-time.ts";
+import type { Timeline } from "../../host/timeline.ts";
+import { virtualFetch } from "./client-fetch.ts";
+import { type ClientMachine, ClientSockets } from "./client-sockets.ts";
+
+export interface SandboxObserver {
+  /** An error that the client's code has thrown outside a call. */
+  readonly onUncaught: (thrown: unknown) => void;
+  readonly onUnsupported: ClientMachine["onUnsupported"];
+  readonly onLine: (line: string) => void;
+}
+
+/** Node's own function, also while timers are replaced. */
+const realImmediate = setImmediate;
+/** Node's HTTP/2 passes a frame through up to three immediates before it reaches the socket or the caller. */
+const quietTurnsOfHttp2 = 4;
+
+export class ClientSandbox {
+  readonly #observer: SandboxObserver;
+  readonly #time: VirtualTime;
+  readonly #threadPool = new ThreadPool();
+  readonly #restorers: (() => void)[];
+  #sockets: ClientSockets | undefined;
+  #isActive = true;
+  #quietTurnsMin = 1;
+
+  constructor(seed: number, observer: SandboxObserver) {
+    // These modules keep the timers that they find when they are loaded.
+    process.getBuiltinModule("node:http2");
+    new Response("");
+    const print = (...values: unknown[]): void => observer.onLine(format(...values));
+    this.#observer = observer;
+    this.#time = new VirtualTime(seed, { clockOffsetMs: () => 0, startMs: () => 0 }, observer.onUncaught);
+    this.#restorers = [
+      () => this.#time.restore(),
+      catchUncaught(observer.onUncaught),
+      replace(globalThis, { fetch: virtualFetch(observer.onUnsupported) }),
+      replace(console, { log: print, info: print, warn: print, error: print, debug: print }),
+      // Many clients tell these to their server.
+      replace(os, { hostname: () => "client" }),
+      replace(process, { pid: 1, exit: () => observer.onUnsupported("calls process.exit") }),
+    ];
+  }
+
+  /** From now on, the client has no input or output but through the simulated network. */
+  connect(machine: Pick<ClientMachine, "network" | "ip" | "hosts">): void {
+    const { onUnsupported, onUncaught } = this.#observer;
+    const adopt = (type: string, resource: object): void => {
+      if (type === "HTTP2SESSION") this.#quietTurnsMin = quietTurnsOfHttp2;
+      this.#threadPool.adopt(type, resource);
+    };
+    this.#sockets = new ClientSockets({ ...machine, onActivity: this.wake, onUnsupported });
+    this.#restorers.push(
+      this.#sockets.restore,
+      detectEscapes(onUncaught, () => true, adopt),
+    );
+  }
+
+  /** Code of the client is about to run. */
+  readonly wake = (): void => {
+    this.#isActive = true;
+  };
+
+  get needsTurn(): boolean {
+    return this.#isActive;
+  }
+
+  /** Returns when the client waits for a timer or for the network. */
+  async turn(): Promise<void> {
+    for (let quietTurns = 0; quietTurns < this.#quietTurnsMin || this.#threadPool.isBusy; quietTurns++) {
+      this.#isActive = false;
+      if (this.#threadPool.isBusy) await this.#threadPool.untilIdle();
+      await new Promise((resolve) => realImmediate(resolve));
+      if (this.#isActive) quietTurns = 0;
+    }
+    this.#isActive = false;
+  }
+
+  /** Runs the client's next timer, or else the next event of the timeline. Returns false if there is neither. */
+  step(timeline: Timeline): boolean {
+    const time = this.#time;
+    const [timerUs, eventUs] = [time.nextTimerMs * 1_000, timeline.nextUs];
+    if (eventUs < timerUs) {
+      time.moveTo(Math.floor(eventUs / 1_000));
+      return timeline.step();
+    }
+    if (!Number.isFinite(timerUs)) return false;
+    timeline.moveTo(timerUs);
+    this.wake();
+    time.runNextTimer();
+    return true;
+  }
+
+  async close(): Promise<void> {
+    this.#sockets?.closeAll();
+    await this.turn();
+    for (const restore of this.#restorers.reverse()) restore();
+  }
+}
