@@ -12,7 +12,7 @@ import { UsageError } from "./reports/exit-code.ts";
 import { buildsOfTarget } from "./sim/campaign/etcd-builds.ts";
 import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "./sim/guest/compile/build-package.ts";
 import { type GoPackage, goPackageOf, nativeBuildOf } from "./sim/guest/compile/go-package.ts";
-import type { Build } from "./sim/guest/servers/etcd/builds.ts";
+import type { Build } from "./sim/guest/world/target.ts";
 
 /** By the words that name them. */
 export type Packages = ReadonlyMap<string, BuiltPackage>;

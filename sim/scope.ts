@@ -7,12 +7,12 @@ import type { ScopeName } from "../scenarios/plan/step-plan.ts";
 import type { RunResult, Trace } from "../scenarios/run.ts";
 import type { ValidationIssue } from "../scenarios/shape.ts";
 
-/** What commands do with a plan. `Kind` is the type of the plans. */
+/** What commands do with a plan. `Kind` is the type of the plans. A store's client makes a run asynchronous. */
 export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
   /** A small scope has no clients, no scenarios and no timeline. One of its runs takes about a millisecond. */
   readonly isSmall: boolean;
   /** Simulates the plan and checks the run. */
-  run(plan: Kind, mode?: RunMode): RunResult<Kind>;
+  run(plan: Kind, mode?: RunMode): RunResult<Kind> | Promise<RunResult<Kind>>;
   /** The number of parts that {@link shrink} can remove. */
   sizeOf(plan: Kind): number;
   /**
@@ -22,9 +22,9 @@ export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
    */
   shrink(smallest: SmallestPlan<Kind>, historyOfSmallest: () => readonly HistoryEvent[]): Attempts<Kind>;
   /** As {@link run}, but the result also has what only the simulator can tell about a failure. */
-  explain(plan: Kind, mode?: RunMode): RunResult<Kind>;
+  explain(plan: Kind, mode?: RunMode): RunResult<Kind> | Promise<RunResult<Kind>>;
   /** Runs the plan and describes each of its events. */
-  trace(plan: Kind, options: TraceOptions): Trace;
+  trace(plan: Kind, options: TraceOptions): Trace | Promise<Trace>;
   /**
    * For members that may have several bugs at once: returns the run with the finding of the lowest rank first, and with
    * its `causes`. Undefined if no finding has a finite rank. Absent: the first violation is the cause of a run.
@@ -49,6 +49,8 @@ export interface Scope<Kind extends AnyPlan = AnyPlan, Draft = object> extends P
   /** Returns a draft whose run is the same up to the variation, and then meets other faults. */
   vary(draft: Draft, variation: Variation): Draft;
   run(plan: Kind | Draft, mode?: RunMode): RunResult<Kind>;
+  explain(plan: Kind, mode?: RunMode): RunResult<Kind>;
+  trace(plan: Kind, options: TraceOptions): Trace;
   /**
    * The first half of {@link run}, for callers that simulate many plans before they check any.
    *
@@ -97,6 +99,6 @@ export interface TraceOptions {
   readonly untilMs?: number | undefined;
   /** Only so many events are described: the last ones. */
   readonly eventsMax?: number | undefined;
-  /** The etcd member whose goroutines are printed at the end. */
+  /** The Go process whose goroutines are printed at the end. */
   readonly stacksOf?: string | undefined;
 }

@@ -14,7 +14,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
-import { withPresentBuilds } from "./etcd-builds.ts";
+import { withPresentBuilds } from "./guest-targets.ts";
 import { readPlan } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
 

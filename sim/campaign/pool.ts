@@ -7,8 +7,8 @@ import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import type { GuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope } from "../scopes.ts";
 import { cpuMsMaxOf } from "./endless-run.ts";
@@ -16,7 +16,7 @@ import { setV8Flags, youngGenerationMb } from "./v8-flags.ts";
 import { type Batch, type BatchOutcome, type RunTask, runBatch, type TaskOutcome } from "./worker.ts";
 
 export interface PoolOptions {
-  /** Number of threads; 1 runs everything on the current thread. */
+  /** Number of threads; 1 runs short runs on the current thread. */
   readonly jobs: number;
   readonly mode: RunMode;
   /** See {@link setV8Flags}. */
@@ -59,8 +59,8 @@ export class Pool {
    * @param isOver when it returns true, only the batches that have finished by then follow
    */
   async *run(batches: Iterable<readonly RunTask[]>, isOver = (): boolean => false): AsyncGenerator<FinishedTask> {
-    const { jobs, mode, signal } = this.#options;
-    if (jobs > 1) this.#starting ??= startThreads(this.#options);
+    const { jobs, mode, signal, areRunsLong } = this.#options;
+    if (jobs > 1 || areRunsLong) this.#starting ??= startThreads(this.#options);
     this.#threads = await this.#starting;
     const source = batches[Symbol.iterator]();
     let queue: SubmittedBatch[] = [];
@@ -84,10 +84,10 @@ export class Pool {
     }
   }
 
-  /** Runs one plan for etcd members, beside those of other callers. Returns undefined after an abort. */
-  async runOnEtcd(plan: Plan, how: Pick<RunTask, "isExplained"> = {}): Promise<RunResult<AnyPlan> | undefined> {
-    const { scenario, seed, builds = [] } = plan;
-    const task = { scope: scenarioScope, scenario, seed, variations: [], builds, plan, ...how };
+  /** Runs one plan for a Go server, beside those of other callers. Returns undefined after an abort. */
+  async runOnGuests(plan: GuestPlan, how: Pick<RunTask, "isExplained"> = {}): Promise<RunResult<AnyPlan> | undefined> {
+    const { scenario, seed } = plan;
+    const task = { scope: scenarioScope, scenario, seed, variations: [], guest: plan, plan, ...how };
     for await (const { result } of this.run([[task]])) return { ...result, plan };
     return undefined;
   }

@@ -7,7 +7,7 @@ import { causeOf } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import type { Pool } from "./pool.ts";
@@ -20,7 +20,7 @@ export interface FailureShrinking {
   /** Receives the smallest plan so far, before each run. */
   readonly onProgress?: (plan: AnyPlan) => void;
   /** Its threads run the attempts for etcd members. Absent: this thread does. */
-  readonly pool?: Pick<Pool, "runOnEtcd"> | undefined;
+  readonly pool?: Pick<Pool, "runOnGuests"> | undefined;
 }
 
 interface Shrunk<Kind> {
@@ -42,7 +42,7 @@ export async function shrinkFailure(
 ): Promise<Shrunk<AnyPlan>> {
   const scope = scopeOf(failed.plan);
   const run = (plan: AnyPlan) =>
-    pool !== undefined && isEtcdPlan(plan) ? pool.runOnEtcd(plan) : unlessInterrupted(() => scope.run(plan, mode));
+    pool !== undefined && isGuestPlan(plan) ? pool.runOnGuests(plan) : unlessInterrupted(() => scope.run(plan, mode));
   let tries = 0;
   let lastFailed: RunResult<AnyPlan> | undefined;
   const smallest = new SmallestPlan(failed.plan);

@@ -17,8 +17,8 @@ import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
 import { buildNativeEtcd, isSourceOf } from "../guest/compile/build-etcd.ts";
 import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
-import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
-import { buildObserverOf } from "./etcd-builds.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
+import { buildObserverOf } from "./compiling.ts";
 
 export interface DrillOrder {
   /** The directory of the simulated run. */
@@ -31,7 +31,7 @@ export interface DrillOrder {
 /** Returns undefined unless a drill is wanted, and the directory has a shrunk run of etcd. */
 export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefined> {
   const failed = order.attemptsMax === 0 || order.signal.aborted ? undefined : readShrunk(order.path);
-  if (failed === undefined || !isEtcdPlan(failed.plan)) return undefined;
+  if (failed === undefined || !isGuestPlan(failed.plan)) return undefined;
   const { plan } = failed;
   if (plan.builds.filter(({ members }) => members.length > 0).length > 1) {
     return { problem: "a drill starts all members with one release" };
@@ -53,7 +53,7 @@ async function binariesOf(builds: readonly PlannedBuild[], { progress, signal }:
     const source = etcdSourceOf(name);
     // A maintainer may have repaired the bug while the search ran.
     if (!isSourceOf(source, hash)) throw new BuildError(`etcd@${name} has changed since the simulation`);
-    const { path } = await buildNativeEtcd(source, buildObserverOf(name, progress, signal));
+    const { path } = await buildNativeEtcd(source, buildObserverOf(`etcd@${name}`, progress, signal));
     binaries.push(path);
   }
   return binaries;

@@ -12,12 +12,13 @@ import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-fil
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { planOf } from "../cluster/runner.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
-import { etcdScope, runOnEtcd } from "../guest/scope.ts";
-import { type Build, etcdPlanOf, targetNameOf } from "../guest/servers/etcd/builds.ts";
+import { guestScope, runOnGuests } from "../guest/scope.ts";
+import type { GuestSubject } from "../guest/servers/subject.ts";
+import { subjectOf } from "../guest/subject-of.ts";
+import type { GuestTarget } from "../guest/world/target.ts";
 import type { RunMode, SimulatedRun } from "../scope.ts";
 import { scopes } from "../scopes.ts";
 import { endlessRunOf, withinCpuMs } from "./endless-run.ts";
@@ -30,10 +31,10 @@ export interface RunTask extends ScenarioRecipe {
   /** The file that defines the scenario; undefined for a built-in one. */
   readonly file?: CompiledScenario | undefined;
   /** The programs of the members. Undefined: Faultline's core. */
-  readonly builds?: readonly Build[] | undefined;
-  /** With `builds`: runs in place of the plan of the seed. */
+  readonly guest?: GuestTarget | undefined;
+  /** With `guest`: runs in place of the plan of the seed. */
   readonly plan?: Plan;
-  /** With `builds`: the result also has the messages and logs of the members. */
+  /** With `guest`: the result also has the messages and logs of the members. */
   readonly isExplained?: true;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
@@ -49,21 +50,22 @@ export interface Batch {
 export interface TaskOutcome {
   readonly result: RunResult<AnyPlan | undefined>;
   readonly reached: ReachedPoints;
-  /** Instead of points, for a run on etcd: the features of its plan, and the names of what it has reached. */
+  /** Instead of points, for a run on a Go server: the features of its plan, and the names of what it has reached. */
   readonly feedback?: { readonly features: readonly string[]; readonly situations: readonly string[] };
 }
 /** A mistake in a scenario file is a value, because an error loses its class between threads. */
 export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: string };
 
+/** @throws an error that names the scenario and the seed */
+export const runBatch = (batch: Batch): BatchOutcome | Promise<BatchOutcome> =>
+  batch.tasks[0]?.guest === undefined ? runOnCore(batch) : runInTurn(batch, batch.tasks[0].guest).catch(usageErrorOf);
+
 /**
  * Plans all tasks, then simulates all, then checks all, so that the code of each phase stays in the CPU's caches. Larger
  * batches gain nothing more, because the garbage collector must copy their histories.
- *
- * @throws an error that names the scenario and the seed
  */
-export function runBatch({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
+export function runOnCore({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
   try {
-    if (tasks[0]?.builds !== undefined) return tasks.map((task) => forTask(task, () => runEtcdTask(task, mode)));
     const planned = tasks.map((task) => ({ task, plan: forTask(task, () => planOfTask(task, mode)) }));
     const { runs, endless } = simulateWithin(cpuMsMax, planned, mode);
     const outcomes = runs.map(({ task, run, reached }) => {
@@ -71,21 +73,28 @@ export function runBatch({ tasks, mode, cpuMsMax }: Batch): BatchOutcome {
     });
     if (endless === undefined) return outcomes;
     const result = { ...endlessRunOf(endless), ...originOf(endless, mode) };
-    const rest = scopes[endless.scope].isSmall ? [] : runBatch({ tasks: tasks.slice(runs.length + 1), mode, cpuMsMax });
+    const rest = scopes[endless.scope].isSmall
+      ? []
+      : runOnCore({ tasks: tasks.slice(runs.length + 1), mode, cpuMsMax });
     return "usageError" in rest ? rest : [...outcomes, { result, reached: { points: [], moments: [] } }, ...rest];
   } catch (error) {
-    if (isForUser(error)) return { usageError: error.message };
-    throw error;
+    return usageErrorOf(error);
   }
 }
 
-function runEtcdTask(task: RunTask, mode: RunMode): TaskOutcome {
-  const { file, scenario, seed, builds = [] } = task;
-  const generate = (given: Scenario): Plan => etcdPlanOf(given, seed, builds);
-  const plan = task.plan ?? (file ? planOfFile(file, seed, generate) : generate(builtInScenario(scenario)));
+async function runInTurn({ tasks, mode }: Batch, guest: GuestTarget): Promise<BatchOutcome> {
+  const outcomes: TaskOutcome[] = [];
+  for (const task of tasks) outcomes.push(await runGuestTask(task, subjectOf(guest), mode).catch(failedAt(task)));
+  return outcomes;
+}
+
+async function runGuestTask(task: RunTask, { planOf }: GuestSubject, mode: RunMode): Promise<TaskOutcome> {
+  const { file, scenario, seed } = task;
+  const generate = (): Plan => (file ? planOfFile(file, seed, planOf) : planOf(builtInScenario(scenario), seed));
+  const plan = task.plan ?? generate();
   const reached = { points: [], moments: [] };
-  if (task.isExplained) return { result: etcdScope.explain(plan), reached };
-  const { result, reached: situations } = runOnEtcd(plan, mode);
+  if (task.isExplained) return { result: await guestScope.explain(plan), reached };
+  const { result, reached: situations } = await runOnGuests(plan, mode);
   const feedback = { features: plan.features ?? [], situations };
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
@@ -129,12 +138,23 @@ function* simulateAll(planned: Planned, mode: RunMode): Generator<Simulated> {
 
 const isForUser = (error: unknown): error is Error => error instanceof UsageError || error instanceof BuildError;
 
-function forTask<Result>({ scenario, seed }: RunTask, work: () => Result): Result {
+function usageErrorOf(error: unknown): BatchOutcome {
+  if (isForUser(error)) return { usageError: error.message };
+  throw error;
+}
+
+const failedAt =
+  ({ scenario, seed }: RunTask) =>
+  (error: unknown): never => {
+    if (isForUser(error)) throw error;
+    throw new Error(`scenario ${scenario} with seed ${seed} cannot be run or checked`, { cause: error });
+  };
+
+function forTask<Result>(task: RunTask, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
-    if (isForUser(error)) throw error;
-    throw new Error(`scenario ${scenario} with seed ${seed} cannot be run or checked`, { cause: error });
+    return failedAt(task)(error);
   }
 }
 
@@ -151,11 +171,11 @@ function planOfTask(task: RunTask, { verify }: RunMode): object {
 }
 
 function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "varied"> {
-  const { scope, scenario, file, seed, variations, builds } = task;
+  const { scope, scenario, file, seed, variations, guest } = task;
   if (variations.length > 0) return { varied: true };
   const builtIn = scopes[scope].isSmall ? ["--scope", scope] : [scenario];
   const source = file === undefined ? builtIn : ["--from", file.path];
-  const target = builds === undefined ? [] : ["--target", targetNameOf({ builds })];
+  const target = guest === undefined ? [] : ["--target", subjectOf(guest).name];
   const repeat = faultlineLine(["sim", ...source, "--seed", String(seed), ...target, ...flagsOfMode(mode)]);
   return repeat === repeatLine({ scenario, seed, world: "sim", target: "faultline" }) ? {} : { repeat };
 }

@@ -7,7 +7,7 @@ import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import type { FinishedTask } from "../campaign/pool.ts";
 import { GuidedSearch } from "../campaign/search/guided-search.ts";
 import type { RunTask } from "../campaign/worker.ts";
-import { etcdProfile } from "../guest/world/profile.ts";
+import { subjectOf } from "../guest/subject-of.ts";
 import { SimRandom } from "../random.ts";
 import { scenarioScope } from "../scopes.ts";
 import type { Campaign, TimedSearch } from "./choose-campaign.ts";
@@ -20,10 +20,10 @@ export interface CampaignSearch {
   save?(): void;
 }
 
-export function searchOf(options: TimedSearch, { builds, known }: Campaign): CampaignSearch {
+export function searchOf(options: TimedSearch, { guest, known }: Campaign): CampaignSearch {
   if (options.turns.length > 0) return { batches: inTurn(options) };
-  if (builds === undefined) return ofCore(options, known);
-  return ofGuest({ ...options, scenario: combined, profile: etcdProfile }, { builds });
+  if (guest === undefined) return ofCore(options, known);
+  return ofGuest({ ...options, scenario: combined, profile: subjectOf(guest).profile }, { guest });
 }
 
 function* inTurn({ turns, firstSeed, seedStep }: TimedSearch): Generator<readonly RunTask[]> {

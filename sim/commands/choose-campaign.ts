@@ -22,7 +22,7 @@ import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
-import { buildsOfTarget, etcdSourcesOf } from "../campaign/etcd-builds.ts";
+import { guestOfTarget, namesGuest } from "../campaign/guest-targets.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
 import {
   clusterBatches,
@@ -33,8 +33,9 @@ import {
 } from "../campaign/seed-batches.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
-import { type Build, etcdPlanOf } from "../guest/servers/etcd/builds.ts";
-import { scenariosOfEtcd, whyNotOnEtcd } from "../guest/servers/etcd/scenarios.ts";
+import { subjectOf } from "../guest/subject-of.ts";
+import { whyNotOnGuests } from "../guest/world/profile.ts";
+import type { GuestTarget } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import type { ShrinkLimits } from "./failed-runs.ts";
@@ -68,7 +69,7 @@ export interface CampaignFlags {
 export interface Campaign {
   readonly scenarios: readonly Scenario[];
   /** The programs of the members. Undefined: Faultline's core. */
-  readonly builds: readonly Build[] | undefined;
+  readonly guest: GuestTarget | undefined;
   /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */
   readonly seeds: { readonly scope: ScopeName; readonly count: number; readonly batches: Iterable<readonly RunTask[]> };
   readonly search: TimedSearch | undefined;
@@ -98,15 +99,15 @@ interface Selection {
   readonly named: readonly Scenario[];
   readonly scenarios: readonly Scenario[];
   readonly files: readonly ScenarioFile[];
-  readonly builds: Campaign["builds"];
+  readonly guest: Campaign["guest"];
   readonly scopes: readonly ScopeName[];
   readonly shard: Shard | undefined;
 }
 
 /** With --known, the time for shrinking all failures. */
 export const knownShrinkSDefault = 60;
-/** A run on etcd takes seconds. */
-export const etcdShrinkSDefault = 90;
+/** A run on a Go server takes seconds. */
+export const guestShrinkSDefault = 90;
 /** Real processes repeat about half of their own failures. */
 export const drillsDefault = 3;
 export const smallSeedsDefault = 10_000;
@@ -116,10 +117,9 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   checkCombination([...names, ...(flags.from ?? []).map((path) => `--from ${path}`)], flags);
   const files = await loadScenarioFiles(flags.from ?? [], names);
   const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];
-  const isOfEtcd = isEtcdTarget(flags);
-  named.forEach(isOfEtcd ? requireRunsOnEtcd : requireSimulated);
-  const scenarios = named.length > 0 ? named : isOfEtcd ? scenariosOfEtcd() : simulatedScenarios;
-  const only = named.length > 0 || flags.withoutInvariants || isOfEtcd ? scenarioScope : flags.scope;
+  const isOfGuest = isGuestTarget(flags);
+  named.forEach(isOfGuest ? requireRunsOnGuest : requireSimulated);
+  const only = named.length > 0 || flags.withoutInvariants || isOfGuest ? scenarioScope : flags.scope;
   const shard = shardOfFlags(flags);
   // This is no error, because the shard may come from a CI runner, which has none with one job.
   if (shard === undefined && flags.blob !== undefined) {
@@ -127,8 +127,9 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   }
   // Reports a mistake in these flags before a build takes minutes.
   seedsOf(flags);
-  const builds = await buildsOfTarget(flags.target);
-  const selection = { named, scenarios, files, builds, shard, scopes: only === undefined ? scopeNames : [only] };
+  const guest = await guestOfTarget(flags.target);
+  const scenarios = named.length > 0 ? named : guest === undefined ? simulatedScenarios : subjectOf(guest).scenarios();
+  const selection = { named, scenarios, files, guest, shard, scopes: only === undefined ? scopeNames : [only] };
   const seeds = chooseSeeds(selection, flags);
   const search = chooseSearch(selection, flags);
   if (search === undefined) requireRunsInShard(seeds.count, flags);
@@ -136,7 +137,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   const jobs = search === undefined ? Math.min(threads, Math.max(1, seeds.count)) : threads;
   return {
     scenarios,
-    builds,
+    guest,
     seeds,
     search,
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
@@ -145,7 +146,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     known: flags.known,
     excuse: flags.excuse,
     accepted: flags.accepted,
-    shrinking: shrinkLimitsOf(flags, isOfEtcd ? etcdShrinkSDefault : shrinkSDefault),
+    shrinking: shrinkLimitsOf(flags, isOfGuest ? guestShrinkSDefault : shrinkSDefault),
     out: flags.out,
     json: flags.json === true,
     listsPoints: flags.points === true,
@@ -162,11 +163,11 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
     throw new UsageError(`--scope ${scope} has no clients, so it needs its invariants: leave --without-invariants out`);
   }
   const ofCore = scopes[scope].isSmall ? `--scope ${scope}` : flags.points && "--points";
-  if (ofCore !== undefined && isEtcdTarget(flags)) {
+  if (ofCore !== undefined && isGuestTarget(flags)) {
     throw new UsageError(`${ofCore} applies only to Faultline's own core: leave it or --target ${flags.target} out`);
   }
-  if (flags.drills !== undefined && !isEtcdTarget(flags)) {
-    throw new UsageError("--drills applies only to a simulated etcd: add --target etcd@RELEASE, or leave it out");
+  if (flags.drills !== undefined && !isGuestTarget(flags)) {
+    throw new UsageError("--drills applies only to a Go server: add --target, or leave it out");
   }
   const [name, directory] = flags.excuse === undefined ? ["--known", flags.known] : ["--excuse", flags.excuse];
   if (directory !== undefined && resolve(directory) === resolve(flags.out ?? defaultOut)) {
@@ -212,9 +213,8 @@ function clusterTasks(selection: Selection, flags: CampaignFlags): readonly RunT
   return tasksOf(selection, runs, runs.length === 1 && flags.out !== undefined);
 }
 
-function tasksOf({ files, builds }: Selection, runs: readonly ChosenRun[], keep: boolean): readonly RunTask[] {
-  const generate: typeof planOf =
-    builds === undefined ? planOf : (scenario, seed) => etcdPlanOf(scenario, seed, builds);
+function tasksOf({ files, guest }: Selection, runs: readonly ChosenRun[], keep: boolean): readonly RunTask[] {
+  const generate: typeof planOf = guest === undefined ? planOf : subjectOf(guest).planOf;
   // Reports most mistakes in a file before any thread starts.
   for (const { scenario, compiled } of files) {
     const first = runs.find((run) => run.scenario === scenario);
@@ -222,7 +222,7 @@ function tasksOf({ files, builds }: Selection, runs: readonly ChosenRun[], keep:
   }
   return runs.map(({ scenario, seed }) => {
     const file = files.find((one) => one.scenario === scenario)?.compiled;
-    return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], builds, keep };
+    return { scope: scenarioScope, scenario: scenario.name, file, seed, variations: [], guest, keep };
   });
 }
 
@@ -244,11 +244,14 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
 }
 
 /** Describes the campaign. It includes a hash of each scenario file, so that shards of two versions cannot be merged. */
-function configOf({ scenarios, files, builds = [] }: Selection, flags: CampaignFlags): string {
+function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags): string {
   return [
     ...scenarios.map(({ name }) => name),
     ...files.map(({ compiled }) => `--from ${createHash("sha256").update(compiled.code).digest("hex").slice(0, 16)}`),
-    ...builds.map(({ version, hash }) => `--target etcd@${version} (build ${hash})`),
+    ...(guest?.builds ?? []).map(
+      ({ command = "etcd", version, hash }) => `--target ${command}@${version} (build ${hash})`,
+    ),
+    ...(guest?.store === undefined ? [] : [`(store file ${guest.store.hash})`]),
     `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(rangeFrom(flags.seed, flags.seeds))}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
@@ -265,9 +268,9 @@ function requireSimulated({ name, worlds, worldsWhy }: Scenario): void {
   throw new UsageError(`scenario ${name} does not run in the simulator: ${worldsWhy ?? "use faultline drill"}`);
 }
 
-const isEtcdTarget = ({ target }: CampaignFlags): boolean => etcdSourcesOf(target).length > 0;
+const isGuestTarget = ({ target }: CampaignFlags): boolean => namesGuest(target);
 
-function requireRunsOnEtcd(scenario: Scenario): void {
-  const reason = whyNotOnEtcd(scenario);
-  if (reason !== undefined) throw new UsageError(`scenario ${scenario.name} does not run on etcd: ${reason}`);
+function requireRunsOnGuest(scenario: Scenario): void {
+  const reason = whyNotOnGuests(scenario);
+  if (reason !== undefined) throw new UsageError(`scenario ${scenario.name} does not run on a Go server: ${reason}`);
 }

@@ -19,7 +19,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { Pool } from "../campaign/pool.ts";
 import { tryAsDrill } from "../campaign/try-as-drill.ts";
-import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
@@ -131,7 +131,7 @@ export class FailedRuns {
   async #shrinkAll({ causeMs, totalMs }: ShrinkLimits, signal: AbortSignal): Promise<void> {
     const { out, mode, jobs: jobsMax = 1, progress, excused } = this.#options;
     const waiting = [...this.#groups.values()].map(({ smallest }) => smallest);
-    const jobs = waiting.every(({ run }) => isEtcdPlan(run.plan)) ? Math.min(jobsMax, waiting.length) : 1;
+    const jobs = waiting.every(({ run }) => isGuestPlan(run.plan)) ? Math.min(jobsMax, waiting.length) : 1;
     const pool = jobs > 1 ? new Pool({ jobs, mode, signal, plannedRuns: 0, areRunsLong: true }) : undefined;
     const endMs = performance.now() + totalMs;
     const shrinkInTurn = async (): Promise<void> => {

@@ -12,9 +12,9 @@ import { isWithin } from "../../reports/files/output.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
-import { withPresentBuilds } from "../campaign/etcd-builds.ts";
+import { withPresentBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
-import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { explainRun, replayLine, shrinkSDefault } from "./write-run-command.ts";
@@ -47,7 +47,7 @@ export function run(argv: readonly string[]): Promise<number> {
       "stop at this simulated time, and print the last events and the state of each member",
       wholeNumber({ min: 0, max: 2 ** 40 }),
     )
-    .option("--goroutines <member>", "with --until-ms: also print the stacks of this etcd member")
+    .option("--goroutines <member>", "with --until-ms: also print the stacks of this Go process")
     .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
     .option("--trace", "print every event instead of a report")
     .addOption(flag("--without-invariants"))
@@ -69,12 +69,14 @@ async function replay(path: string, flags: Flags): Promise<number> {
     throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
   }
   if (trace || untilMs !== undefined) {
-    return printTrace(scope.trace(plan, { ...mode, untilMs, stacksOf, eventsMax: trace ? undefined : shownEvents }));
+    return printTrace(
+      await scope.trace(plan, { ...mode, untilMs, stacksOf, eventsMax: trace ? undefined : shownEvents }),
+    );
   }
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
   const shrinkMs = scope.isSmall || flags.shrinkS !== undefined ? shrinkLimitsOf(flags).causeMs : 0;
   const result = {
-    ...withRecordedCause(scope.run(plan, mode), path),
+    ...withRecordedCause(await scope.run(plan, mode), path),
     repeat: flags.repeatAs ?? replayLine(path, mode, flags.target),
   };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
@@ -100,8 +102,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
 }
 
 function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | undefined): void {
-  const names = isEtcdPlan(plan) ? plan.members.map(({ name }) => name) : [];
-  if (names.length === 0) throw new UsageError("--goroutines needs etcd members: add --target etcd@RELEASE");
+  const names = isGuestPlan(plan) ? plan.members.map(({ name }) => name) : [];
+  if (names.length === 0) throw new UsageError("--goroutines needs a Go server: add --target etcd@RELEASE");
   if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
 }

@@ -24,7 +24,7 @@ import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
-import { targetNameOf } from "../guest/servers/etcd/builds.ts";
+import { subjectOf } from "../guest/subject-of.ts";
 import { scopes } from "../scopes.ts";
 import { searchOf } from "./campaign-search.ts";
 import type { Campaign, TimedSearch } from "./choose-campaign.ts";
@@ -49,15 +49,15 @@ class CampaignRunner {
   readonly #tally: Tally;
 
   constructor(campaign: Campaign, signal: AbortSignal) {
-    const { seeds, scenarios, mode, jobs, shard, known, excuse, accepted, json, builds, out = defaultOut } = campaign;
+    const { seeds, scenarios, mode, jobs, shard, known, excuse, accepted, json, guest, out = defaultOut } = campaign;
     this.#campaign = campaign;
     this.#signal = signal;
     this.#known = openKnownFailures({ known, excuse });
     const failures = known === undefined ? undefined : this.#known;
     const causes = openKnownFailures({ excuse, accepted });
     this.#excused = causes && new KnownCauses(causes, out);
-    this.#exchange = failures && new FailureExchange(failures, mode, builds && targetNameOf({ builds }));
-    this.#counter = new CoverageCounter(scenarios, builds === undefined);
+    this.#exchange = failures && new FailureExchange(failures, mode, guest && subjectOf(guest).name);
+    this.#counter = new CoverageCounter(scenarios, guest === undefined);
     const planned = seeds.count + (this.#exchange?.knownNames.length ?? 0);
     this.#tally = new Tally({
       planned,
@@ -67,7 +67,7 @@ class CampaignRunner {
       mode,
       jobs,
       excused: this.#excused,
-      searchesOn: campaign.search !== undefined && builds !== undefined,
+      searchesOn: campaign.search !== undefined && guest !== undefined,
     });
   }
 
@@ -110,9 +110,9 @@ class CampaignRunner {
 
   /** @returns the end of the time for shrinking */
   async #runAndExplain(): Promise<number> {
-    const { shrinking, jobs, mode, seeds, search, builds } = this.#campaign;
+    const { shrinking, jobs, mode, seeds, search, guest } = this.#campaign;
     const signal = this.#signal;
-    const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: builds !== undefined });
+    const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: guest !== undefined });
     try {
       await this.#runKnown();
       await this.#runSeeds(pool);
@@ -128,8 +128,8 @@ class CampaignRunner {
   }
 
   async #runKnown(): Promise<void> {
-    const { known = "", mode, builds } = this.#campaign;
-    const target = builds && targetNameOf({ builds });
+    const { known = "", mode, guest } = this.#campaign;
+    const target = guest && subjectOf(guest).name;
     for await (const result of this.#exchange?.runKnown(this.#signal) ?? []) {
       const passed = { plan: undefined, history: [], repeat: replayLine(join(known, result.known), mode, target) };
       this.#tally.add(result.verdict === "holds" ? { ...result, ...passed } : result, "planned");
@@ -159,7 +159,7 @@ class CampaignRunner {
     this.#tally.searchEndMs = endMs;
     for await (const finished of pool.run(search.batches, () => performance.now() >= endMs)) {
       search.learn?.(finished);
-      if (this.#add(finished, "searched") && this.#campaign.builds === undefined) break;
+      if (this.#add(finished, "searched") && this.#campaign.guest === undefined) break;
     }
     search.save?.();
   }
@@ -186,7 +186,7 @@ class CampaignRunner {
     const listed = this.#campaign.listsPoints ? rarestFirst(coverage) : [];
     print(listed.map(({ name, meaning, runs }) => `${countText(runs).padStart(9)} runs  ${name}: ${meaning}`));
     print(linesOfCoverage(coverage));
-    if (!arePointsRecorded && this.#campaign.builds === undefined)
+    if (!arePointsRecorded && this.#campaign.guest === undefined)
       print(["points   not recorded, because the bundles are outdated; run: npm run build"]);
   }
 

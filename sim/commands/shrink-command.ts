@@ -18,7 +18,7 @@ import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
-import { withPresentBuilds } from "../campaign/etcd-builds.ts";
+import { withPresentBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrunkRunOf } from "./write-run-command.ts";
@@ -54,7 +54,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   if (flags.shrinkS === 0) throw new UsageError("--shrink-s 0 shrinks nothing: give more, or use faultline replay");
   const plan = await withPresentBuilds(readPlan(path));
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
-  const failed = withRecordedCause(scopeOf(plan).run(plan, mode), path);
+  const failed = withRecordedCause(await scopeOf(plan).run(plan, mode), path);
   const failure = firstRuleOf(failed);
   if (failure === undefined) {
     const why = noteOnDrill(path) ?? "shrinking needs a plan that violates a check";

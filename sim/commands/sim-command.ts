@@ -12,7 +12,7 @@ import {
   type CampaignFlags,
   chooseCampaign,
   drillsDefault,
-  etcdShrinkSDefault,
+  guestShrinkSDefault,
   knownShrinkSDefault,
   smallSeedsDefault,
 } from "./choose-campaign.ts";
@@ -57,13 +57,13 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       flag(
         "--shrink-s",
-        `for each cause (default: ${shrinkSDefault}, on etcd ${etcdShrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
+        `for each cause (default: ${shrinkSDefault}, on a Go server ${guestShrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
       ),
     )
     .addOption(flag("--no-shrink"))
     .option(
       "--drills <n>",
-      `on etcd: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,
+      `on a Go server: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,
       wholeNumber({ min: 0, max: 100 }),
     )
     .addOption(flag("--verify", "also encode and decode every message"))

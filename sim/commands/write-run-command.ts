@@ -16,9 +16,10 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
-import { isEtcdPlan } from "../guest/servers/etcd/builds.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
+import { ownScopeOf } from "../scopes.ts";
 
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
@@ -48,7 +49,7 @@ export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResu
   if (shrunk !== undefined) writeShrunk(path, shrunk);
   const trial = shrunk && writeClusterTrial(join(path, "cluster"), plan);
   const cluster = trial && { cluster: trial };
-  const steps = scope.isSmall ? { plan, trace: scope.trace(plan, defaultMode), ...cluster } : undefined;
+  const steps = scope.isSmall ? { plan, trace: ownScopeOf(plan).trace(plan, defaultMode), ...cluster } : undefined;
   return directory.writeVerdict({ ...run, ...cluster }, { shrunk, steps, simulator: simulatorScript() });
 }
 
@@ -92,15 +93,15 @@ export async function shrunkRunOf(
   };
 }
 
-/** Runs the plan again for what only the simulator can tell. That takes seconds on etcd, so an abort gives undefined there. */
+/** Runs the plan again for what only the simulator can tell. That takes seconds on a Go server, so an abort gives undefined there. */
 async function explanationRunOf(
   plan: AnyPlan,
   { mode, signal, pool }: Shrinking,
 ): Promise<RunResult<AnyPlan> | undefined> {
-  const explain = (): RunResult<AnyPlan> => scopeOf(plan).explain(plan, mode);
-  if (!isEtcdPlan(plan)) return explain();
+  const explain = () => scopeOf(plan).explain(plan, mode);
+  if (!isGuestPlan(plan)) return explain();
   if (signal?.aborted) return undefined;
-  return pool === undefined ? unlessInterrupted(explain) : pool.runOnEtcd(plan, { isExplained: true });
+  return pool === undefined ? unlessInterrupted(explain) : pool.runOnGuests(plan, { isExplained: true });
 }
 
 /** Writes the directory only if a cluster fails. */

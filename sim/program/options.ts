@@ -23,7 +23,8 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../scenarios/shape.ts";
-import { type Build, withBuilds } from "../guest/servers/etcd/builds.ts";
+import { withBuilds } from "../guest/servers/etcd/builds.ts";
+import type { Build } from "../guest/world/target.ts";
 import { SimRandom } from "../random.ts";
 import { assertPlan, duration, isText, natural, plannedFaultShape } from "./fault-shapes.ts";
 import { configOf, type MemberSettings, memberSettingsShape, simulatedSettings } from "./member-settings.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
-import { isEtcdPlan } from "../../sim/guest/servers/etcd/builds.ts";
+import { isGuestPlan } from "../../sim/guest/world/target.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -21,7 +21,7 @@ const noGo = whyNoGo();
 
 const files = readdirSync(folder).filter((file) => {
   const { plan } = readPlanFile(join(folder, file));
-  return isEtcdPlan(plan) && plan.builds.every(({ source }) => source === release);
+  return isGuestPlan(plan) && plan.builds.every(({ source }) => source === release);
 });
 
 describe.skipIf(noGo !== undefined)(`on etcd ${release}${noGo === undefined ? "" : `: ${noGo}`}`, () => {

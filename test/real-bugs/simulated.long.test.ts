@@ -7,8 +7,8 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { withPresentBuilds } from "../../sim/campaign/etcd-builds.ts";
-import { etcdScope } from "../../sim/guest/scope.ts";
+import { withPresentBuilds } from "../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../sim/guest/scope.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -23,7 +23,7 @@ const variations = 5;
 
 const planOn = async (file: string, target?: string) =>
   (await withPresentBuilds(readPlanFile(join(folder, file)).plan, target)) as Plan;
-const causesOf = (plan: Plan): string[] => findingsOf(etcdScope.run(plan)).map(({ cause }) => cause);
+const causesOf = async (plan: Plan) => findingsOf(await guestScope.run(plan)).map(({ cause }) => cause);
 
 describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `: ${noGo}`}`, () => {
   const files = readdirSync(folder);
@@ -40,14 +40,14 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
     ["false-corruption.json", /^progress: no-progress$/],
     ["negative-lease.json", /^linearizable: revision-claimed-twice /],
   ])("%s shows its bug", async (file, cause) => {
-    expect(causesOf(await planOn(file))).toContainEqual(expect.stringMatching(cause));
+    expect(await causesOf(await planOn(file))).toContainEqual(expect.stringMatching(cause));
   });
 
   describe.each(files.filter((file) => /^\d/.test(file)))("%s", (file) => {
     const bugs = realBugs.filter(({ issue }) => issue === Number.parseInt(file, 10));
 
     test("shows its bug", async () => {
-      const causes = causesOf(await planOn(file));
+      const causes = await causesOf(await planOn(file));
       expect(
         causes.filter((cause) => bugs.some((bug) => bug.cause.test(cause))),
         causes.join("\n"),
@@ -60,7 +60,7 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
     test(`holds in ${variations} variations on ${repaired}`, async () => {
       const plan = await planOn(file, repaired);
       const seeds = Array.from({ length: variations }, (_, step) => plan.seed + step);
-      expect(seeds.map((seed) => etcdScope.run({ ...plan, seed }).verdict)).toEqual(seeds.map(() => "holds"));
+      for (const seed of seeds) expect((await guestScope.run({ ...plan, seed })).verdict, `${seed}`).toBe("holds");
     });
   });
 

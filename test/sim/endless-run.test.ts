@@ -5,7 +5,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { Store } from "../../core/mvcc/store.ts";
 import { ChunkWriter } from "../../core/storage/snapshot-chunk.ts";
 import { SnapshotInbox } from "../../core/store-only.ts";
-import { type RunTask, runBatch } from "../../sim/campaign/worker.ts";
+import { type RunTask, runOnCore } from "../../sim/campaign/worker.ts";
 import { defaultMode } from "../../sim/scope.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -17,7 +17,7 @@ test("an endless loop in a member is a violation with the command that repeats i
   vi.spyOn(Store.prototype, "tick").mockImplementation(() => {
     for (;;);
   });
-  expect(runBatch({ tasks: storeTasks(3), mode: defaultMode, cpuMsMax: 100 })).toMatchObject([
+  expect(runOnCore({ tasks: storeTasks(3), mode: defaultMode, cpuMsMax: 100 })).toMatchObject([
     {
       result: {
         verdict: "violated",
@@ -32,7 +32,7 @@ test("a snapshot whose chunks never end breaks a rule, and keeps its plan", () =
   // No entry fits into a chunk, and the receiver asks for the next one.
   vi.spyOn(ChunkWriter.prototype, "entryBytes", "get").mockReturnValue(Number.POSITIVE_INFINITY);
   const received = vi.spyOn(SnapshotInbox.prototype, "receive");
-  const outcomes = runBatch({ tasks: storeTasks(50), mode: defaultMode });
+  const outcomes = runOnCore({ tasks: storeTasks(50), mode: defaultMode });
   expect(received).toHaveBeenCalled();
   expect("usageError" in outcomes ? undefined : outcomes.at(-1)?.result).toMatchObject({
     checks: [{ violations: [{ rule: "work-never-ends" }] }],

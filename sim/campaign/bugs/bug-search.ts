@@ -8,7 +8,7 @@ import { causeOf } from "../../../scenarios/findings/causes.ts";
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { scopes } from "../../scopes.ts";
-import { type RunTask, runBatch } from "../worker.ts";
+import { type RunTask, runOnCore } from "../worker.ts";
 import type { BugReport, ExhaustiveResult } from "./bugs-report.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
@@ -74,7 +74,7 @@ export async function searchSeeds(
 }
 
 function requireEndWithoutBug(task: RunTask, { mode }: SearchOrder): void {
-  const outcomes = runBatch({ tasks: [task], mode });
+  const outcomes = runOnCore({ tasks: [task], mode });
   if ("usageError" in outcomes || outcomes[0]?.result.verdict !== "holds") {
     throw new Error(`the search found a run that also fails without the bug: ${task.scenario} seed ${task.seed}`);
   }

@@ -15,6 +15,8 @@ export class Timeline {
   /** The time of the code that runs. It is ahead of the event's time while a process computes. */
   nowNs = 0;
   events = 0;
+  /** Receives each effect that enters the digest. The bytes change afterwards. */
+  onNote: ((effect: string, bytes?: Uint8Array) => void) | undefined;
 
   /** The time of the current event, which never decreases. */
   get nowMs(): number {
@@ -53,6 +55,7 @@ export class Timeline {
 
   /** Adds an effect of a process to the digest, with its time. */
   note(effect: string, bytes?: Uint8Array): void {
+    this.onNote?.(effect, bytes);
     this.#hash.update(`${this.nowNs} ${effect}\n`);
     if (bytes !== undefined) this.#hash.update(bytes);
   }

@@ -1,10 +1,12 @@
 /*
  * Describes simulated etcd members to the generators of plans.
  */
+
 import { type Ability, abilities } from "../../../scenarios/plan/abilities.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 
 const ownAbilities: readonly Ability[] = [
   ...(["processes", "otherRelease", "goroutines", "clockJump", "clockDrift"] as const),
@@ -33,3 +35,7 @@ export function whyNotSimulated(fault: Fault): string | undefined {
   if (lacking === "oldDisk") return "etcd does not promise to survive an old or empty disk";
   return lacking && `simulated etcd members lack the ability "${abilities[lacking].title}"`;
 }
+
+/** Returns undefined if the scenario runs. Some of its faults may still be skipped. */
+export const whyNotOnGuests = ({ worlds, worldsWhy }: Scenario): string | undefined =>
+  worlds.includes("real") ? undefined : (worldsWhy ?? "it needs Faultline's own core");

@@ -1,5 +1,5 @@
 /*
- * Shrinks a plan for etcd members. A run takes seconds, so the largest cuts come first. Each stall is then narrowed to
+ * Shrinks a plan for Go servers. A run takes seconds, so the largest cuts come first. Each stall is then narrowed to
  * the functions that matter.
  */
 import { cutPlan, shrinkPlan, shrinkSlowPlan } from "../../../scenarios/findings/shrink-plan.ts";
@@ -19,7 +19,7 @@ const probesOf = ({ clients, phases }: Plan): number =>
     .flatMap(({ calls }) => calls)
     .filter(({ atMs, operation }) => atMs >= phases.safetyMs + probesFromMs && operation.op === "put").length;
 
-export function* shrinkOnEtcd(smallest: SmallestPlan<Plan>, history: HistoryOfSmallest): Attempts<Plan> {
+export function* shrinkOnGuests(smallest: SmallestPlan<Plan>, history: HistoryOfSmallest): Attempts<Plan> {
   const probesMin = Math.min(probesKept, probesOf(smallest.plan));
   function* keepingProbes(attempts: Attempts<Plan>): Attempts<Plan> {
     for (const attempt of attempts) if (probesOf(attempt.plan) >= probesMin) yield attempt;

@@ -32,6 +32,8 @@ export interface WorldOptions {
   readonly isRecorded?: boolean;
   /** The time of the history at which the world stops. */
   readonly untilMs?: number | undefined;
+  /** Receives all that enters the digest, with the time of the history. */
+  readonly onEffect?: (atMs: number, effect: string, bytes?: Uint8Array) => void;
 }
 
 const clientLink = settingsOf({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
@@ -58,8 +60,9 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
 
-  constructor(plan: Plan, kind: ServerKind<Described>, { isRecorded = false, untilMs }: WorldOptions = {}) {
+  constructor(plan: Plan, kind: ServerKind<Described>, { isRecorded, untilMs, onEffect }: WorldOptions = {}) {
     const { timeline, nowMs } = this;
+    timeline.onNote = onEffect && ((effect, bytes) => onEffect(nowMs(), effect, bytes));
     this.plan = plan;
     this.#untilMs = untilMs;
     this.recorder = new Recorder({ plan });

@@ -10,7 +10,7 @@ import { type BuildObserver, buildEtcd } from "../../guest/compile/build-etcd.ts
 import { type BuiltPackage, buildPackage } from "../../guest/compile/build-package.ts";
 import { etcdSourceOf } from "../../guest/compile/etcd-source.ts";
 import { goPackageOf, type NativeBuild } from "../../guest/compile/go-package.ts";
-import type { Build } from "../../guest/servers/etcd/builds.ts";
+import type { Build } from "../../guest/world/target.ts";
 
 /** By absolute path. */
 const built = new Map<string, BuiltPackage>();

@@ -10,8 +10,8 @@ import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/pr
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { nsPerUs } from "../../guest/host/timeline.ts";
-import { resultOfWorld } from "../../guest/scope.ts";
 import { type EtcdServer, etcd } from "../../guest/servers/etcd/server.ts";
+import { resultOfWorld } from "../../guest/world/result.ts";
 import { advance } from "../../guest/world/watchdog.ts";
 import { GuestWorld } from "../../guest/world/world.ts";
 import type { VirtualMembers } from "./members.ts";
@@ -114,7 +114,7 @@ export class EtcdMembers implements VirtualMembers {
         const obstacle = advance(world);
         world.obstacle ??= obstacle;
       }
-      return resultOfWorld(world, performance.now() - this.#startedMs);
+      return { ...resultOfWorld(world), wallMs: Math.round(performance.now() - this.#startedMs) };
     } finally {
       world.close();
     }

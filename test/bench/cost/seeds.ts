@@ -4,7 +4,7 @@
  */
 
 import { clusterBatchRunsMax } from "../../../sim/campaign/seed-batches.ts";
-import { type RunTask, runBatch } from "../../../sim/campaign/worker.ts";
+import { type RunTask, runOnCore } from "../../../sim/campaign/worker.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 
 /** @returns the number of events */
@@ -14,7 +14,7 @@ export function runSeeds(name: string, seeds: { readonly after: number; readonly
   let events = 0;
   for (let done = 0; done < seeds.runs; done += clusterBatchRunsMax) {
     const length = Math.min(clusterBatchRunsMax, seeds.runs - done);
-    const outcomes = runBatch({ tasks: Array.from({ length }, (_, run) => taskOf(done + run)), mode: defaultMode });
+    const outcomes = runOnCore({ tasks: Array.from({ length }, (_, run) => taskOf(done + run)), mode: defaultMode });
     if ("usageError" in outcomes) throw new Error(outcomes.usageError);
     for (const { result } of outcomes) {
       if (result.verdict !== "holds") throw new Error(`seed ${result.seed} of ${name} does not hold`);

@@ -1,10 +1,12 @@
 /*
  * The cache of compiled programs, and the errors of a build. No test here compiles etcd.
  */
+
 import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { buildsOfTarget, withPresentBuilds } from "../../../sim/campaign/etcd-builds.ts";
+import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
+import { withPresentBuilds } from "../../../sim/campaign/guest-targets.ts";
 import { buildEtcd, showsUnknownRelease } from "../../../sim/guest/compile/build-etcd.ts";
 import { cachedOrBuilt, cacheFolder } from "../../../sim/guest/compile/cache.ts";
 import { etcdSourceOf } from "../../../sim/guest/compile/etcd-source.ts";

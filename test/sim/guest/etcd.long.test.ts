@@ -9,9 +9,10 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
-import { etcdScope } from "../../../sim/guest/scope.ts";
-import { type Build, withBuilds } from "../../../sim/guest/servers/etcd/builds.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { withBuilds } from "../../../sim/guest/servers/etcd/builds.ts";
 import { etcd } from "../../../sim/guest/servers/etcd/server.ts";
+import type { Build } from "../../../sim/guest/world/target.ts";
 import { GuestWorld } from "../../../sim/guest/world/world.ts";
 import { defaultMode } from "../../../sim/scope.ts";
 import { printedBy } from "../../kit/printed.ts";
@@ -28,8 +29,8 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     builds = (await buildsOfTarget("etcd@3.5.2")) ?? [];
   }, buildMsMax);
 
-  const madeIn = (faults: Plan["faults"]) => {
-    const { verdict, history } = etcdScope.run(putsPlan(builds, faults));
+  const madeIn = async (faults: Plan["faults"]) => {
+    const { verdict, history } = await guestScope.run(putsPlan(builds, faults));
     const made = history.flatMap((event) => (event.type === "fault" && event.result === "done" ? event : []));
     return { verdict, made };
   };
@@ -47,18 +48,18 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain('"msg":"ready to serve client requests"');
   });
 
-  test("a run repeats exactly, also while it is recorded and after other runs, and another seed differs", () => {
+  test("a run repeats exactly, also while it is recorded and after other runs, and another seed differs", async () => {
     const plan = putsPlan(builds, [at(300).powerLoss("leader"), at(900).restart("all"), at(1_500).pause("follower")]);
-    const [first, other] = [etcdScope.run(plan), etcdScope.run({ ...plan, seed: 2 })];
-    const { digest, history, trace = [] } = etcdScope.explain(plan);
+    const [first, other] = [await guestScope.run(plan), await guestScope.run({ ...plan, seed: 2 })];
+    const { digest, history, trace = [] } = await guestScope.explain(plan);
     expect([first.verdict, first.digest, first.history]).toEqual(["holds", digest, history]);
     expect(other.digest).not.toBe(digest);
     const received = new Set(trace.flatMap(({ kind, label }) => (kind === "receive" ? label?.split(" ")[0] : [])));
     expect([...received]).toEqual(expect.arrayContaining(["MsgApp", "MsgAppResp", "MsgPreVote", "MsgVoteResp"]));
   });
 
-  test("a stall is named by its function, file and line", () => {
-    const { verdict, made } = madeIn([at(100).stall("n1", { byMs: 4, restMs: 500 })]);
+  test("a stall is named by its function, file and line", async () => {
+    const { verdict, made } = await madeIn([at(100).stall("n1", { byMs: 4, restMs: 500 })]);
     expect(verdict).toBe("holds");
     expect(made.map(({ detail }) => detail)).toContainEqual(
       expect.stringMatching(/^\d ms in backend\.\(\*batchTx\)\.Lock \(batch_tx\.go:\d+\), called by /),
@@ -68,27 +69,27 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
   test.each([
     ["isolate", 1],
     ["clogLinks", 0],
-  ] as const)("after the fault %s, a follower installs %d snapshots", (fault, snapshots) => {
+  ] as const)("after the fault %s, a follower installs %d snapshots", async (fault, snapshots) => {
     const plan = putsPlan(builds, [at(0).transferLeader("n1"), at(100)[fault]("n3"), at(1_700).healNetwork()]);
     const members = plan.members.map((member) => ({
       ...member,
       config: { snapshotEntries: 4, snapshotCatchUpEntries: 5 },
     }));
-    const { verdict, situations, history } = etcdScope.run({ ...plan, members });
+    const { verdict, situations, history } = await guestScope.run({ ...plan, members });
     expect([verdict, situations?.snapshotInstalled ?? 0]).toEqual(["holds", snapshots]);
     expect(history.find(({ type }) => type === "fault")).toMatchObject({ fault: "transferLeader", result: "done" });
   });
 
-  test("a member survives a kill between two calls, and ends in order at SIGTERM", () => {
+  test("a member survives a kill between two calls, and ends in order at SIGTERM", async () => {
     const crash = at(100).interrupt({ after: "hostCalled", by: "kill", count: 7, forMs: 100 });
-    const { verdict, made } = madeIn([crash, at(1_500).shutDown("follower", { withinMs: 10_000 })]);
+    const { verdict, made } = await madeIn([crash, at(1_500).shutDown("follower", { withinMs: 10_000 })]);
     expect(verdict).toBe("holds");
     expect(made.map(({ fault }) => fault)).toEqual(["interrupt", "kill", "restart", "shutDown", "healAll"]);
   });
 
-  test("a member that is still shutting down when the faults end is started again", () => {
+  test("a member that is still shutting down when the faults end is started again", async () => {
     const { safetyMs } = putsPlan(builds, []).phases;
-    const { verdict, made } = madeIn([
+    const { verdict, made } = await madeIn([
       at(safetyMs - 50).interrupt({ after: "hostCalled", by: "terminate", forMs: 10 }),
     ]);
     expect([verdict, ...made.map(({ fault }) => fault)]).toEqual([
@@ -105,9 +106,9 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     return { ...plan, members: plan.members.slice(0, 1).map((member) => ({ ...member, flags })) };
   };
 
-  test("a run without a flag of its plan does not hold, and the history names a changed spelling", () => {
+  test("a run without a flag of its plan does not hold, and the history names a changed spelling", async () => {
     const flags = ["--no-such-flag=1", "--compaction-batch-limit=5"];
-    const { verdict, checks, history } = etcdScope.run(soleMemberPlan([], flags));
+    const { verdict, checks, history } = await guestScope.run(soleMemberPlan([], flags));
     expect([verdict, checks.at(-1)?.detail]).toEqual([
       "unknown",
       expect.stringMatching(/^etcd 3.5.2 runs without --no-such/),
@@ -118,8 +119,8 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     ]);
   });
 
-  test("a flag without its value ends the run, and the trace tells why", () => {
-    const [part] = etcdScope.trace(soleMemberPlan([], ["--cors"]), defaultMode).parts;
+  test("a flag without its value ends the run, and the trace tells why", async () => {
+    const [part] = (await guestScope.trace(soleMemberPlan([], ["--cors"]), defaultMode)).parts;
     expect(part?.events.at(-2)).toMatch(/the run ends at 0 ms: n1 does not start: flag needs an argument: -cors/);
   });
 

@@ -38,12 +38,18 @@ function failedRun(of: Plan, rules = ["first"]): RunResult {
 test.each([0, 2])("an abort after %d attempts keeps the smallest plan, and starts no further run", async (attempts) => {
   catchOutput();
   const [path, stop, tried] = [temporaryFolder(), new AbortController(), [] as Plan[]];
-  const runOnEtcd = async (attempt: Plan) => {
+  const runOnGuests = async (attempt: Plan) => {
     if (tried.push(attempt) === attempts) stop.abort();
     return failedRun(attempt);
   };
   if (attempts === 0) stop.abort();
-  const how = { mode: defaultMode, shrinkMs: 1e9, progress: new Progress(), signal: stop.signal, pool: { runOnEtcd } };
+  const how = {
+    mode: defaultMode,
+    shrinkMs: 1e9,
+    progress: new Progress(),
+    signal: stop.signal,
+    pool: { runOnGuests },
+  };
   expect((await explainRun(path, failedRun(plan), how)).verdict).toBe("violated");
   expect(tried).toHaveLength(attempts);
   expect(readShrunk(path)?.plan).toEqual(tried.at(-1));
@@ -59,10 +65,10 @@ test("the shrinking and the drill of a run are told only for the cause that they
   expect(told).toEqual([["shrunk", "drill"], []]);
 });
 
-test("a cache that was deleted during a search is an error of the user, not of the scenario", () => {
+test("a cache that was deleted during a search is an error of the user, not of the scenario", async () => {
   vi.stubEnv("FAULTLINE_CACHE", join(temporaryFolder(), "deleted"));
-  const task = { scope: "cluster", scenario: "puts", seed: 1, variations: [], builds: plan.builds, plan } as const;
-  expect(runBatch({ tasks: [task], mode: defaultMode })).toEqual({
+  const task = { scope: "cluster", scenario: "puts", seed: 1, variations: [], guest: { builds: [] }, plan } as const;
+  expect(await runBatch({ tasks: [task], mode: defaultMode })).toEqual({
     usageError: expect.stringMatching(/was removed from .*deleted: start the command again/),
   });
 });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
-import { etcdScope } from "../../../sim/guest/scope.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
 import { etcdPlanOf } from "../../../sim/guest/servers/etcd/builds.ts";
 import { etcd } from "../../../sim/guest/servers/etcd/server.ts";
 import { advance } from "../../../sim/guest/world/watchdog.ts";
@@ -52,16 +52,16 @@ test("a loop, a lack of memory and a failed start each end their run with the re
     ...plan,
     members: plan.members.map((member) => ({ ...member, flags: [flag] })),
   });
-  const reasonOf = (flag: string) => {
-    const { verdict, checks } = etcdScope.run(planWith(flag));
+  const reasonOf = async (flag: string) => {
+    const { verdict, checks } = await guestScope.run(planWith(flag));
     return `${verdict}: ${checks.at(-1)?.detail}`;
   };
 
   const looping = new GuestWorld(planWith("--spin"), etcd);
   looping.start();
   expect(advance(looping, 3_000)).toMatch(/no goroutine yields .* in n1:.*etcdmain\.Main.*main\.go:11/s);
-  expect(reasonOf("--hoard")).toMatch(/^unknown: n1 needs more than 512 MiB.*etcdmain\.hoard/s);
-  expect(reasonOf("--other")).toBe("unknown: n1 does not start: no such luck");
+  expect(await reasonOf("--hoard")).toMatch(/^unknown: n1 needs more than 512 MiB.*etcdmain\.hoard/s);
+  expect(await reasonOf("--other")).toBe("unknown: n1 does not start: no such luck");
 });
 
 test("a tree that does not compile shows the compiler's message", { timeout: buildMsMax }, async ({ skip }) => {

@@ -1,5 +1,6 @@
 import { type Plan, planFormat, planVersion } from "../../../scenarios/plan/plan.ts";
-import { type Build, withBuilds } from "../../../sim/guest/servers/etcd/builds.ts";
+import { withBuilds } from "../../../sim/guest/servers/etcd/builds.ts";
+import type { Build } from "../../../sim/guest/world/target.ts";
 
 /** Three members and a put every 100 ms. The faults end after two seconds. */
 export function putsPlan(builds: readonly Build[], faults: Plan["faults"]): Plan {

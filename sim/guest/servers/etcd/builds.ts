@@ -1,19 +1,15 @@
 /*
  * The builds that a plan names: which member runs which, and how reports call them.
  */
+
 import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
-import type { AnyPlan } from "../../../../scenarios/plan/any-plan.ts";
 import type { Plan, PlannedBuild, PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
 import { SimRandom } from "../../../random.ts";
 import { etcdProfile } from "../../world/profile.ts";
+import type { Build } from "../../world/target.ts";
 import { programOf } from "./etcd-program.ts";
-
-export type Build = Omit<PlannedBuild, "members">;
-
-export const isEtcdPlan = (plan: AnyPlan): plan is Plan & Required<Pick<Plan, "builds">> =>
-  "builds" in plan && plan.builds !== undefined;
 
 /** The plan that a seed generates for these builds. */
 export const etcdPlanOf = (scenario: Scenario, seed: number, builds: readonly Build[]): Plan =>

@@ -1,0 +1,58 @@
+/*
+ * Provides the Go server that `--target` or a plan names.
+ */
+import { existsSync } from "node:fs";
+import { isAbsolute } from "node:path";
+import { UsageError } from "../../reports/exit-code.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import { subjectOf } from "../guest/subject-of.ts";
+import { type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
+import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
+
+/** False for Faultline's own core. @throws UsageError */
+export const namesGuest = (target: string | undefined): boolean => etcdSourcesOf(target).length > 0;
+
+/** Returns undefined for Faultline's own core. @throws UsageError */
+export async function guestOfTarget(target: string | undefined): Promise<GuestTarget | undefined> {
+  const builds = await buildsOfTarget(target);
+  return builds && { builds };
+}
+
+/**
+ * Returns the plan with builds that exist on this machine. A hash changes with a working tree, and with Faultline's
+ * additions to Go.
+ *
+ * @param target replaces the programs of the plan
+ */
+export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise<AnyPlan> {
+  if (target === undefined) return isGuestPlan(plan) ? withOwnTarget(plan) : plan;
+  if (isStepPlan(plan)) {
+    if (!namesGuest(target)) return plan;
+    throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
+  }
+  const { builds: _builds, store: _store, ...bare } = plan;
+  const guest = await guestOfTarget(target);
+  return guest === undefined ? bare : subjectOf(guest).adopt(bare);
+}
+
+/** Tells if a build differs, because the run then differs too. @throws UsageError */
+async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
+  const sources = plan.builds.map(({ source }) => source);
+  const missing = sources.find((source) => isAbsolute(source) && !existsSync(source));
+  if (missing !== undefined) {
+    throw new UsageError(
+      `the plan ran on the checkout ${missing}, which does not exist here: replay it with --target etcd@PATH`,
+    );
+  }
+  const present = await buildEtcds(sources);
+  const builds = plan.builds.map((old, position) => {
+    const build = { ...old, ...present[position] };
+    tellChange(`etcd@${old.source}`, old.hash, build.hash);
+    return build;
+  });
+  return { ...plan, builds };
+}
+
+function tellChange(name: string, before: string | undefined, now: string): void {
+  if (now !== before) process.stderr.write(`${name} is now build ${now}, not ${before}, so this run may differ\n`);
+}

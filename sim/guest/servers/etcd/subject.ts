@@ -1,0 +1,38 @@
+/*
+ * Simulated etcd as commands see it.
+ */
+import { scenarios } from "../../../../scenarios/catalog/index.ts";
+import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
+import { etcdProfile, whyNotOnGuests, whyNotSimulated } from "../../world/profile.ts";
+import type { Build } from "../../world/target.ts";
+import { advance } from "../../world/watchdog.ts";
+import { GuestWorld } from "../../world/world.ts";
+import type { GuestSubject } from "../subject.ts";
+import { etcdPlanOf, targetNameOf, withBuilds } from "./builds.ts";
+import { etcd } from "./server.ts";
+
+export const etcdSubject = (builds: readonly Build[]): GuestSubject => ({
+  name: targetNameOf({ builds }),
+  profile: etcdProfile,
+  scenarios: () => scenarios.filter(runsCompletely),
+  planOf: (scenario, seed) => etcdPlanOf(scenario, seed, builds),
+  adopt: (plan) => withBuilds(plan, builds),
+  run(plan, options, look) {
+    const world = new GuestWorld(plan, etcd, options);
+    try {
+      world.start();
+      const obstacle = advance(world);
+      world.obstacle ??= obstacle;
+      return look(world);
+    } finally {
+      world.close();
+    }
+  },
+});
+
+/** Whether all faults of the scenario can be made, without a second release. */
+function runsCompletely(scenario: Scenario): boolean {
+  if (whyNotOnGuests(scenario) !== undefined) return false;
+  const { faults } = etcdPlanOf(scenario, 1, []);
+  return faults.every(({ fault }) => whyNotSimulated(fault) === undefined && fault.fault !== "changeRelease");
+}

@@ -1,0 +1,21 @@
+/*
+ * What commands need of a Go server: its scenarios, its plans, and a world in which a plan has run.
+ */
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
+import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { GuestWorld, WorldOptions } from "../world/world.ts";
+
+export interface GuestSubject {
+  /** As the user gives it with `--target`. */
+  readonly name: string;
+  readonly profile: WorldProfile;
+  /** Those that run if the user names none. */
+  scenarios(): readonly Scenario[];
+  /** The plan that a seed generates. @throws BuildError */
+  planOf(scenario: Scenario, seed: number): Plan;
+  /** Returns the plan of another target for this one. @throws BuildError */
+  adopt(plan: Plan): Plan;
+  /** Runs the plan, and calls `look` before the nodes are ended. */
+  run<Result>(plan: Plan, options: WorldOptions, look: (world: GuestWorld) => Result): Result | Promise<Result>;
+}

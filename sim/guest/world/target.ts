@@ -1,0 +1,18 @@
+/*
+ * The programs that the machines of a simulated run have.
+ */
+import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
+import type { Plan, PlannedBuild, PlannedStore } from "../../../scenarios/plan/plan.ts";
+
+export type Build = Omit<PlannedBuild, "members">;
+
+/** Plain data, so that it can be sent to a thread. The cache has the files that its hashes name. */
+export interface GuestTarget {
+  readonly builds: readonly Build[];
+  /** Absent: the builds are etcd. */
+  readonly store?: PlannedStore;
+}
+
+export type GuestPlan = Plan & Required<Pick<Plan, "builds">>;
+
+export const isGuestPlan = (plan: AnyPlan): plan is GuestPlan => "builds" in plan && plan.builds !== undefined;
