@@ -3,10 +3,6 @@
  * real drill; only the process, its disk and the clock are replaced.
  */
 import { setImmediate as promisesSettled } from "node:timers/promises";
-import { withCallbacks } from "../../chaos/client/with-callbacks.ts";
-import type { HostResult } from "../../chaos/drill/targets/store/host/host.ts";
-import { storeClient } from "../../chaos/drill/targets/store/store-client.ts";
-import type { StoreProcess } from "../../chaos/drill/targets/store/store-process.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
 import {
@@ -25,6 +21,9 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { finalReadsOf } from "../../scenarios/server/store/facts.ts";
+import type { Store } from "../../scenarios/server/store/store.ts";
+import { type CallWorld, StoreCalls } from "../../scenarios/server/store/store-calls.ts";
+import { storeClient } from "../../scenarios/server/store/store-client.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { virtualClock } from "../scenarios/drive/virtual-clock.ts";
 import { type Answer, type Call, type Connection, clientOf, type Entry, type Flaw, startNode } from "./flawed-store.ts";
@@ -45,10 +44,7 @@ export async function drillInVirtualTime(plan: Plan, facts: StoreFacts, flaws: r
   };
   let outcome: PlanOutcome | undefined;
   const errors: unknown[] = [];
-  const client = withCallbacks(
-    storeClient(hostOf(node, flaws, clock), 0, (key) => key),
-    (error) => errors.push(error),
-  );
+  const client = storeClient(callsOf(node, flaws, clock, (error) => errors.push(error)).call, 0);
   new PlanRunner({
     ...{ plan, recorder, members: ["n1"], nowMs, later: clock.later, ...finalReadsOf(facts) },
     clientsOf: () => [client],
@@ -141,23 +137,24 @@ class VirtualNode {
   }
 }
 
-/** Stands for the process of the store file. */
-function hostOf(node: VirtualNode, flaws: readonly Flaw[], { later }: Clock): StoreProcess {
+/** Stands for the store file and its process. */
+function callsOf(node: VirtualNode, flaws: readonly Flaw[], { later }: Clock, failed: CallWorld["failed"]): StoreCalls {
   const call = clientOf(flaws);
-  const connection: Connection = {
-    send: (request) => node.send(request),
-    pause: () => new Promise((resolve) => later(50, resolve)),
+  const store: Store<string, Connection> = {
+    ...{ nodes: 1, ports: ["client"], promises: [], isNotDone: () => true },
+    connect: () => ({
+      send: (request) => node.send(request),
+      pause: () => new Promise((resolve) => later(50, resolve)),
+    }),
+    read: async (client, key) => (await call(client, { key })) as string | null,
+    write: (client, key, value) => call(client, { key, value }),
+    compareAndSet: async (client, key, expected = "", value = "") =>
+      (await call(client, { key, expected, value })) === true,
   };
-  const send = (method: string, _node: number, key: string, first?: string, second?: string) => {
-    const request =
-      second === undefined ? { key, ...(first && { value: first }) } : { key, expected: first ?? "", value: second };
-    const result = call(connection, request).then(
-      (value): HostResult => ({ value: value ?? undefined }),
-      ({ message }: Error): HostResult => ({
-        error: { in: method, message, stack: "", isNotDone: true, isMistake: false },
-      }),
+  const settle: CallWorld["settle"] = (work, done) =>
+    void (async () => work())().then(
+      (value) => done({ value }),
+      (thrown: unknown) => done({ thrown }),
     );
-    return { result, cancel: () => undefined };
-  };
-  return { send, failure: undefined } as unknown as StoreProcess;
+  return new StoreCalls(store, [{ name: "n1", id: 1, host: "", ports: {}, directory: "" }], { settle, failed });
 }

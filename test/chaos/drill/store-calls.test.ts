@@ -5,63 +5,68 @@ import { describe, expect, test } from "vitest";
 import { fileBehindEnd } from "../../../chaos/drill/disk/unsupported-files.ts";
 import { BlockWatch, pingEveryMs } from "../../../chaos/drill/targets/store/block-watch.ts";
 import { oneAtATime } from "../../../chaos/drill/targets/store/one-at-a-time.ts";
-import { untilReady, type Wait } from "../../../chaos/drill/targets/store/readiness.ts";
-import { stuckCallOf } from "../../../chaos/drill/targets/store/stuck-calls.ts";
+import { type Comparison, stuckCallOf } from "../../../chaos/drill/targets/store/stuck-calls.ts";
 import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
+import { type NotReady, untilReady, type Wait } from "../../../scenarios/server/store/readiness.ts";
+import type { StoreCall } from "../../../scenarios/server/store/store-calls.ts";
+import { plainError } from "../../../scenarios/server/store/store-error.ts";
+import { virtualClock } from "../../scenarios/drive/virtual-clock.ts";
 
 const facts: StoreFacts = { nodes: 3, ports: ["client"], promises: [], startMs: 30_000, has: ["read", "write"] };
 
 type Works = (method: string, node: unknown) => boolean;
 
-function hostOf(works: Works): Wait["host"] {
-  const ask = async (_timeoutMs: number, method: string, node?: unknown) =>
-    works(method, node) ? { value: undefined } : { error: { in: method, message: "not the primary" } };
-  return { ask: ask as Wait["host"]["ask"], textOf: (error) => `${error.in}: ${error.message}`, failure: undefined };
+const resultOf = (works: Works, method: string, node: unknown) =>
+  works(method, node) ? { value: undefined } : { error: plainError(method, "not the primary") };
+
+function hostOf(works: Works): Comparison["used"] {
+  const ask = async (_timeoutMs: number, method: string, node?: unknown) => resultOf(works, method, node);
+  return { ask: ask as Comparison["used"]["ask"] };
 }
 
 const onlyAtN2: Works = (method, node) => method === "connect" || node === 1;
 
 describe("the wait for a new cluster", () => {
-  async function waitFor(store: StoreFacts, works: Works, check = (): void => undefined) {
-    let nowMs = 0;
+  function waitFor(store: StoreFacts, works: Works, problem: Wait["problem"] = () => undefined) {
+    const { nowMs, later, run } = virtualClock();
     const told: string[] = [];
-    const clock = { nowMs: () => nowMs, pause: async (ms: number) => (nowMs += ms), stretch: (ms: number) => ms };
-    const tell = (text: string) => void told.push(text);
-    const late = await untilReady({
-      store,
-      names: ["n1", "n2", "n3"],
-      host: hostOf(works),
-      key: "k",
-      check,
-      clock,
-      tell,
-    });
-    return { late, told };
+    const ends: (NotReady | undefined)[] = [];
+    const call: StoreCall = (method, node, _args, done) => {
+      later(0, () => done(resultOf(works, method, node) as Parameters<typeof done>[0]));
+      return () => undefined;
+    };
+    const [file, names] = [{ name: "s.ts", placeOf: () => "" }, ["n1", "n2", "n3"]];
+    untilReady({ store, file, names, call, problem, nowMs, later, tell: (text) => told.push(text) }, (late) =>
+      ends.push(late),
+    );
+    run();
+    expect(ends).toHaveLength(1);
+    return { late: ends[0], told };
   }
 
-  test("prints its last error, and names the remedy if only one node answers reads", async () => {
-    const { late, told } = await waitFor(facts, onlyAtN2);
-    expect(late?.problem).toMatch(/^read: not the primary\n.*add readsAt: "leader".*\nn1 is not ready after 30100 ms/);
+  test("prints its last error, and names the remedy if only one node answers reads", () => {
+    const { late, told } = waitFor(facts, onlyAtN2);
+    expect(late?.problem).toMatch(
+      /^s.ts: read: not the primary\n.*add readsAt: "leader".*\nn1 is not ready after 30100 ms/,
+    );
     expect(told.map((text) => text.split("\n")[0])).toEqual(
-      [5, 10, 20].map((seconds) => `waiting for n1 since ${seconds} s: read: not the primary`),
+      [5, 10, 20].map((seconds) => `waiting for n1 since ${seconds} s: s.ts: read: not the primary`),
     );
   });
 
-  test("needs a read at only one node if the file says so", async () => {
-    expect(await waitFor({ ...facts, readsAt: "leader" }, onlyAtN2)).toEqual({ late: undefined, told: [] });
+  test("needs a read at only one node if the file says so", () => {
+    expect(waitFor({ ...facts, readsAt: "leader" }, onlyAtN2)).toEqual({ late: undefined, told: [] });
   });
 
-  test("does not suggest readsAt if no node answers reads", async () => {
-    const { late } = await waitFor(facts, (method) => method !== "read");
-    expect(late?.problem).toMatch(/^read: not the primary\nn\d is not ready/);
+  test("does not suggest readsAt if no node answers reads", () => {
+    const { late } = waitFor(facts, (method) => method !== "read");
+    expect(late?.problem).toMatch(/^s.ts: read: not the primary\nn\d is not ready/);
   });
 
-  test("makes no call after a node has ended", async () => {
+  test("makes no call after a node has ended", () => {
     const calls: string[] = [];
-    const check = (): void => {
-      if (calls.includes("read")) throw new Error("n1 has ended");
-    };
-    await expect(waitFor(facts, (method) => calls.push(method) > 0, check)).rejects.toThrow("n1 has ended");
+    const problem = () => (calls.includes("read") ? "n1 has ended" : undefined);
+    expect(waitFor(facts, (method) => calls.push(method) > 0, problem).late?.problem).toBe("n1 has ended");
     expect(calls).toEqual(["connect", "connect", "connect", "read"]);
   });
 });

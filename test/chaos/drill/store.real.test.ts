@@ -62,7 +62,7 @@ describe("a store file", () => {
     const { host } = await hostOf({
       "s.ts": storeFile("read() { Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0); },"),
     });
-    host.send("read", 0, "k");
+    host.call("read", 0, ["k"], () => undefined);
     vi.useFakeTimers({ toFake: ["setInterval"] });
     onTestFinished(() => void vi.useRealTimers());
     host.watch();

@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
 import { finalReadsOf } from "../../../../scenarios/server/store/facts.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
+import { errorText } from "../../../../scenarios/server/store/store-error.ts";
 import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
@@ -108,7 +109,7 @@ async function clean(cluster: StoreCluster, { has, file }: LoadedStore, prefix: 
     for (let attempts = 1; ; attempts++, node = (node + 1) % cluster.names.length) {
       const result = await cluster.host.ask(removeMs, "remove", node, key);
       if ("value" in result) break;
-      if (attempts > cluster.names.length) throw new ClusterError(`${cluster.host.textOf(result.error)}; ${remedy}`);
+      if (attempts > cluster.names.length) throw new ClusterError(`${errorText(result.error, file)}; ${remedy}`);
     }
   }
 }

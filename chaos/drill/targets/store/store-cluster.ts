@@ -1,19 +1,21 @@
 /*
  * The cluster of a store without etcd's API. It answers the drill's questions with the functions of the store's file.
  */
-import { setTimeout as pause } from "node:timers/promises";
 import { memberIdOf } from "../../../../core/index.ts";
+import { messageOf } from "../../../../core/text.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import { probeKey, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import { attemptMs, type NotReady, untilReady } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
+import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
+import { storeClient } from "../../../../scenarios/server/store/store-client.ts";
 import type { PlanClient } from "../../../client/with-callbacks.ts";
 import { ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
 import { runsAt } from "../../faults/port-probe.ts";
+import { Timers } from "../../load/timers.ts";
 import { Cluster, type KnownMembers, type MemberStatus } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
-import { attemptMs, untilReady } from "./readiness.ts";
-import { storeClient } from "./store-client.ts";
 import { loadMs, onThisMachine, type StoreFile, StoreProcess } from "./store-process.ts";
 import { stuckCallOf } from "./stuck-calls.ts";
 
@@ -55,7 +57,14 @@ export class StoreCluster extends Cluster {
     this.#beforeCalls = place.beforeCalls;
     this.#clientLog = options.logFileOf("client");
     this.host = new StoreProcess(store.file, this.#clientLog);
-    this.#clients = place.nodes.map((_, node) => storeClient(this.host, node, this.#keyOf));
+    this.#clients = place.nodes.map((_, node) => (broken) => storeClient(this.#callOr(broken), node, this.#keyOf));
+  }
+
+  /** After a failure of the file, `broken` gets that failure instead of each result. That ends the run. */
+  #callOr(broken: (error: unknown) => void): StoreCall {
+    const { host } = this;
+    return (method, node, args, done) =>
+      host.call(method, node, args, (result) => (host.failure === undefined ? done(result) : broken(host.failure)));
   }
 
   /** @throws OptionError */
@@ -146,12 +155,23 @@ export class StoreCluster extends Cluster {
   }
 
   /** As `untilReady`, but it goes on after Ctrl-C, and returns a failure of the file as its problem. */
-  untilServing(check: () => void = () => undefined) {
-    return untilReady({
-      ...{ store: this.#store, names: this.names, host: this.host, key: this.#keyOf(probeKey), check },
-      tell: (text) => process.stderr.write(`${text}\n`),
-      clock: { nowMs: () => performance.now(), pause, stretch: onThisMachine },
-    });
+  untilServing(check?: () => void): Promise<NotReady | undefined> {
+    const { host, names } = this;
+    const timers = new Timers();
+    return new Promise<NotReady | undefined>((resolve, reject) => {
+      const problem = (): string | undefined => {
+        try {
+          check?.();
+          return host.failure?.message;
+        } catch (error) {
+          reject(error);
+          return messageOf(error);
+        }
+      };
+      const calls = { store: this.#store, file: host.file, names, call: host.call, key: this.#keyOf(probeKey) };
+      const clock = { nowMs: () => performance.now(), later: timers.later, stretch: onThisMachine };
+      untilReady({ ...calls, ...clock, problem, tell: (text) => process.stderr.write(`${text}\n`) }, resolve);
+    }).finally(() => timers.close());
   }
 
   /** Returns the failure of the store's file during the run, if it had one. Call it while the nodes still run. */

@@ -7,23 +7,25 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
+import type { StoreCall, StoreResult } from "../../../../scenarios/server/store/store-calls.ts";
+import {
+  errorText,
+  isStrayFailure,
+  plainError,
+  type StoreSource,
+} from "../../../../scenarios/server/store/store-error.ts";
 import { type ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { ExitGuard } from "../../../cluster/process/exit-guard.ts";
 import { ProcessTree } from "../../../cluster/process/process-tree.ts";
 import { programFile } from "../../../cluster/programs.ts";
 import { BlockWatch, pingEveryMs } from "./block-watch.ts";
-import type { HostApi, HostError, HostMessage, HostRequest, HostResult } from "./host/host.ts";
+import type { HostApi, HostMessage, HostRequest } from "./host/host.ts";
 import type { StoreCode } from "./host/load.ts";
 
-export interface StoreFile extends StoreCode {
-  /** As the user typed it. */
-  readonly name: string;
-  /** File, line and column of the innermost frame in the user's code; "" if the stack has none. */
-  placeOf(stack: string): string;
-}
+export interface StoreFile extends StoreCode, StoreSource {}
 
-export type Method = keyof HostApi;
-export type ArgsOf<Name extends Method> = Parameters<HostApi[Name]> extends [AbortSignal, ...infer Rest] ? Rest : never;
+type Method = keyof HostApi;
+type ArgsOf<Name extends Method> = Parameters<HostApi[Name]>;
 type ValueOf<Name extends Method> = Awaited<ReturnType<HostApi[Name]>>;
 
 /** A time limit for an idle machine, stretched by the processes that wait for each core. */
@@ -38,7 +40,7 @@ export class StoreProcess {
   /** Resolves when the process accepts requests, or has ended. */
   readonly #started: Promise<unknown>;
   readonly #ended: Promise<void>;
-  readonly #waiting = new Map<number, { readonly method: Method; readonly settle: (result: HostResult) => void }>();
+  readonly #waiting = new Map<number, { readonly method: Method; readonly settle: (result: StoreResult) => void }>();
   readonly #blocks = new BlockWatch(() => this.#tell("ping"));
   /** Ends the messages that point to the file's output. */
   readonly #seeLog: string;
@@ -95,9 +97,9 @@ export class StoreProcess {
   }
 
   /** The result never rejects. After `cancel` it is an error. */
-  send<Name extends Method>(method: Name, ...args: ArgsOf<Name>) {
+  #send(method: Method, args: readonly unknown[]) {
     const id = ++this.#lastId;
-    const result = new Promise<HostResult>((resolve) => {
+    const result = new Promise<StoreResult>((resolve) => {
       if (this.#end === undefined) this.#waiting.set(id, { method, settle: resolve });
       else resolve(failure(method, this.#end));
     }).finally(() => this.#waiting.delete(id));
@@ -106,22 +108,22 @@ export class StoreProcess {
       if (this.#waiting.has(id)) this.#tell({ abandon: id });
       this.#waiting.get(id)?.settle(failure(method, message));
     };
-    return { result: result as Promise<HostResult<ValueOf<Name>>>, cancel };
+    return { result, cancel };
   }
 
-  /** As `send`, with a time limit that begins when the process has started. */
+  /** The time limit begins when the process has started. The result never rejects. */
   async ask<Name extends Method>(timeoutMs: number, method: Name, ...args: ArgsOf<Name>) {
     await this.#started;
-    const { result, cancel } = this.send(method, ...args);
+    const { result, cancel } = this.#send(method, args);
     const timer = setTimeout(() => cancel(`it did not return within ${timeoutMs} ms`), timeoutMs);
-    return result.finally(() => clearTimeout(timer));
+    return result.finally(() => clearTimeout(timer)) as Promise<StoreResult<ValueOf<Name>>>;
   }
 
   /** As `ask`, for a step that needs no node and must succeed. @throws `failure` */
   async require<Name extends Method>(idleMs: number, method: Name, ...args: ArgsOf<Name>): Promise<ValueOf<Name>> {
     const result = await this.ask(onThisMachine(idleMs), method, ...args);
     if ("value" in result) return result.value;
-    this.#failure ??= new OptionError(this.textOf(result.error));
+    this.#failure ??= new OptionError(errorText(result.error, this.file));
     throw this.#failure;
   }
 
@@ -133,14 +135,12 @@ export class StoreProcess {
     return facts;
   }
 
-  /** For example `my-store.ts:12:5: write: x is not defined`. */
-  textOf({ stack, in: method, message }: Pick<HostError, "stack" | "in" | "message">): string {
-    return [
-      this.file.placeOf(stack) || this.file.name,
-      ...(method === "" || method === "load" ? [] : [method]),
-      message,
-    ].join(": ");
-  }
+  /** For the pure code that calls a store. */
+  readonly call: StoreCall = (method, node, args, done) => {
+    const { result, cancel } = this.#send(method, [node, ...args]);
+    void result.then(done as (result: StoreResult) => void);
+    return () => cancel();
+  };
 
   /** Call it after reading `failure`, because it ends the process. */
   async close(): Promise<void> {
@@ -154,15 +154,10 @@ export class StoreProcess {
     if (message === "pong") this.#blocks.answered();
     // The file may send messages too.
     if (typeof message !== "object" || message === null) return;
-    if ("stray" in message) {
-      // Many clients emit an error without a listener when their connection breaks. Its call fails by itself.
-      const isOwn = message.stray.isMistake || this.file.placeOf(message.stray.stack) !== "";
-      if (isOwn) this.#failure ??= new OptionError(`${this.textOf(message.stray)}${this.#seeLog}`);
-    } else if ("result" in message) {
-      const { id, result } = message;
-      if ("error" in result && result.error.isMistake) this.#failure ??= new OptionError(this.textOf(result.error));
-      this.#waiting.get(id)?.settle(result);
-    }
+    if ("stray" in message && isStrayFailure(message.stray, this.file)) {
+      this.#failure ??= new OptionError(`${errorText(message.stray, this.file)}${this.#seeLog}`);
+    } else if ("mistake" in message) this.#failure ??= new OptionError(errorText(message.mistake, this.file));
+    else if ("result" in message) this.#waiting.get(message.id)?.settle(message.result);
   }
 
   #tell(request: HostRequest): void {
@@ -171,9 +166,7 @@ export class StoreProcess {
   }
 }
 
-const failure = (method: string, message: string): HostResult<never> => ({
-  error: { in: method, message, stack: "", isNotDone: false, isMistake: false },
-});
+const failure = (method: string, message: string): StoreResult => ({ error: plainError(method, message) });
 
 /** Time for the file and the client's package to load. */
 export const loadMs = 8_000;

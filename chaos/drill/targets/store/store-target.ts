@@ -8,6 +8,7 @@ import { shellWord } from "../../../../core/text.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
 import { finalReadsOf, probeKey } from "../../../../scenarios/server/store/facts.ts";
+import { startMsOf } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreFault, StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
 import { storeScenario, survives } from "../../../../scenarios/server/store/store-scenario.ts";
@@ -29,7 +30,6 @@ import { localAbilities } from "../local-abilities.ts";
 import type { OpenTarget, Target } from "../target.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
 import { callBeforeStart, type EarlyCalls, refuseOtherServer } from "./other-server.ts";
-import { startMsOf } from "./readiness.ts";
 import { type LoadedStore, StoreCluster } from "./store-cluster.ts";
 import { loadMs, onThisMachine } from "./store-process.ts";
 

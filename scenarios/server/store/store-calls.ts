@@ -1,0 +1,107 @@
+/*
+ * Calls the functions of a store file, in any world. A client whose call failed or was abandoned is closed: its state is
+ * unknown, and it must not send that call later.
+ */
+import { assert } from "../../../core/index.ts";
+import type { Cancel } from "../../drive/member-client.ts";
+import { type Connection, Connections } from "./connections.ts";
+import type { Store, StoreNodes } from "./store.ts";
+import { errorOf, type StoreError } from "./store-error.ts";
+import { type ArgsOf, type StoreMethod, storeFunctions, type ValueOf } from "./store-functions.ts";
+
+export type Outcome<Value = unknown> = { readonly value: Value } | { readonly thrown: unknown };
+export type StoreResult<Value = unknown> = { readonly value: Value } | { readonly error: StoreError };
+
+/**
+ * Calls a function for the node at that position. It never calls `done` before it returns. After the call was given up, a
+ * result that still arrives has no meaning.
+ */
+export type StoreCall = <Name extends StoreMethod>(
+  method: Name,
+  node: number,
+  args: ArgsOf<Name>,
+  done: (result: StoreResult<ValueOf<Name>>) => void,
+) => Cancel;
+
+export interface CallWorld {
+  /** Runs code of the file, and waits for what it returns. It never calls `done` before it returns. */
+  readonly settle: (work: () => unknown, done: (outcome: Outcome) => void) => void;
+  /** Receives each failure of the file, before the result of its call. */
+  readonly failed: (mistake: StoreError) => void;
+  /** Receives each error of `close`. A broken connection may fail to close. */
+  readonly notClosed?: (thrown: unknown) => void;
+}
+
+export class StoreCalls {
+  readonly #store: Store;
+  readonly #nodes: StoreNodes;
+  readonly #world: CallWorld;
+  readonly #connections: readonly Connections[];
+
+  constructor(store: Store, nodes: StoreNodes, world: CallWorld) {
+    this.#store = store;
+    this.#nodes = nodes;
+    this.#world = world;
+    this.#connections = nodes.map(() => new Connections((connection) => this.#close(connection)));
+  }
+
+  readonly call: StoreCall = (method, position, args, done) => {
+    const [store, nodes, { settle }] = [this.#store, this.#nodes, this.#world];
+    const [node, connections] = [nodes[position], this.#connections[position]];
+    assert(node !== undefined && connections !== undefined, "the store has a node at each position", position);
+    const { needsClient, invoke, checked } = storeFunctions[method];
+    let isAbandoned = false;
+    /** The client, while the function runs. */
+    let busy: Connection | undefined;
+    const fail = (error: StoreError): void => {
+      if (error.isMistake) this.#world.failed(error);
+      if (!isAbandoned) done({ error });
+    };
+    const run = (connection: Connection | undefined): void => {
+      busy = connection;
+      settle(
+        () => invoke({ store, node, nodes, client: connection?.client }, ...args),
+        (returned) => {
+          const outcome = checkedOutcome(returned, checked);
+          if (busy !== undefined) connections["value" in outcome ? "keep" : "closeFailed"](busy);
+          busy = undefined;
+          if ("thrown" in outcome) fail(errorOf(method, outcome.thrown, store));
+          else if (!isAbandoned) done(outcome);
+        },
+      );
+    };
+    const connected = (outcome: Outcome): void => {
+      if ("thrown" in outcome) fail({ ...errorOf("connect", outcome.thrown), isNotDone: true });
+      else if (isAbandoned) connections.keep({ client: outcome.value });
+      else run({ client: outcome.value });
+    };
+    const idle = needsClient ? connections.take() : undefined;
+    if (needsClient && idle === undefined) settle(() => store.connect(node, nodes), connected);
+    else run(idle);
+    return () => {
+      isAbandoned = true;
+      if (busy !== undefined) connections.close(busy);
+      busy = undefined;
+    };
+  };
+
+  #close({ client }: Connection): void {
+    this.#world.settle(
+      () => this.#store.close?.(client),
+      (outcome) => {
+        if ("value" in outcome) return;
+        this.#world.notClosed?.(outcome.thrown);
+        const error = errorOf("close", outcome.thrown);
+        if (error.isMistake) this.#world.failed(error);
+      },
+    );
+  }
+}
+
+function checkedOutcome<Value>(outcome: Outcome, checked: (result: unknown) => Value): Outcome<Value> {
+  try {
+    return "value" in outcome ? { value: checked(outcome.value) } : outcome;
+  } catch (thrown) {
+    return { thrown };
+  }
+}
