@@ -54,12 +54,18 @@ const specialRows: { readonly [Name in FaultName]?: FaultClass | string } = {
   enableDowngrade: ofReleases,
 };
 
+/** Makes the fault with arbitrary values, and repairs it. */
+export const classOfRow = (name: FaultName): FaultClass => ({
+  name,
+  generate: (episode, context) => episodeOf(name, episode, context),
+});
+
 /** The rows that break something and have a class. */
 export const classesOfRows: ReadonlyMap<FaultName, FaultClass> = new Map(
   faultNames.flatMap((name) => {
     const special = specialRows[name];
     if (faultTable[name].isRepair === true || typeof special === "string") return [];
-    return [[name, special ?? { name, generate: (episode, context) => episodeOf(name, episode, context) }] as const];
+    return [[name, special ?? classOfRow(name)] as const];
   }),
 );
 

@@ -1,8 +1,7 @@
 /*
  * The ways in which a campaign chooses its next runs while it has time.
  */
-import { combined } from "../../scenarios/catalog/search/combined.ts";
-import { PlanSearch, type PlanSearchOptions } from "../../scenarios/search/plan-search.ts";
+import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import type { FinishedTask } from "../campaign/pool.ts";
 import { GuidedSearch } from "../campaign/search/guided-search.ts";
@@ -22,8 +21,7 @@ export interface CampaignSearch {
 
 export function searchOf(options: TimedSearch, { guest, known }: Campaign): CampaignSearch {
   if (options.turns.length > 0) return { batches: inTurn(options) };
-  if (guest === undefined) return ofCore(options, known);
-  return ofGuest({ ...options, scenario: combined, profile: subjectOf(guest).profile }, { guest });
+  return guest === undefined ? ofCore(options, known) : ofGuest(options, guest);
 }
 
 function* inTurn({ turns, firstSeed, seedStep }: TimedSearch): Generator<readonly RunTask[]> {
@@ -45,13 +43,13 @@ function ofCore(options: TimedSearch, known: string | undefined): CampaignSearch
   };
 }
 
-/** @param target the fields of a task that name the programs */
-function ofGuest(options: Omit<PlanSearchOptions, "randomOf">, target: Partial<RunTask>): CampaignSearch {
-  const search = new PlanSearch({ ...options, randomOf: (seed) => new SimRandom(seed) });
+function ofGuest(options: TimedSearch, guest: NonNullable<Campaign["guest"]>): CampaignSearch {
+  const { searched, profile } = subjectOf(guest);
+  const search = new PlanSearch({ ...options, scenario: searched, profile, randomOf: (seed) => new SimRandom(seed) });
   function* batches(): Generator<readonly RunTask[]> {
     for (;;) {
       const { scenario, seed } = search.next();
-      yield [{ ...target, scope: scenarioScope, scenario, seed, variations: [] }];
+      yield [{ guest, scope: scenarioScope, scenario, seed, variations: [] }];
     }
   }
   return {

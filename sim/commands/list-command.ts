@@ -38,7 +38,7 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
     {
       name: storeFaults.name,
       meaning: storeFaults.why,
-      note: "real: other stores",
+      note: "other stores",
       more: { of: "stores", worlds: storeFaults.worlds, checks: [] },
     },
     ...smallScenarios.map(({ name, why }) => ({

@@ -65,23 +65,23 @@ export async function chooseSearch(
 ): Promise<ChosenSearch | undefined> {
   const { searchS, shrinkS, jobs } = flags;
   if (searchS === undefined) return undefined;
-  const { scenarios, files } = await chooseScenarios({ ...flags, names }, target, [target.searchScenario ?? combined]);
+  const searched = target.searchScenario ?? combined;
+  const { scenarios, files } = await chooseScenarios({ ...flags, names }, target, [searched]);
   const shard = shardOfFlags(flags);
   const { index, count } = shard ?? { index: 1, count: 1 };
   const firstSeed = flags.seed + ((((index - 1 - flags.seed) % count) + count) % count);
   const knownFailures = openKnownFailures(flags);
-  const planOf = (run: number, guided: PlanSearch, world: WorldProfile): Plan => {
+  const planOf = (run: number, guided: PlanSearch): Plan => {
     const seed = firstSeed + run * count;
     // Every shard takes all scenarios in turn. Its first seed decides with which one it starts.
     const scenario = scenarios[(run + firstSeed) % scenarios.length] as Scenario;
     const file = files.find((one) => one.scenario === scenario);
     if (file !== undefined) return verifiedPlanOfFile(file.compiled, seed, generateDrill);
-    if (scenario === target.searchScenario) return generateDrill(scenario, seed, world);
-    return scenario === combined ? guided.next() : generateDrill(scenario, seed);
+    return scenario === searched ? guided.next() : generateDrill(scenario, seed);
   };
   return (profile) => {
     const guided = new PlanSearch({
-      scenario: combined,
+      scenario: searched,
       profile,
       firstSeed,
       seedStep: count,
@@ -93,7 +93,7 @@ export async function chooseSearch(
         const file = files.find(({ scenario }) => scenario.name === name);
         return file === undefined ? [name] : ["--from", file.compiled.path];
       },
-      planOf: (run) => planOf(run, guided, profile),
+      planOf: (run) => planOf(run, guided),
       learn: (run) =>
         guided.learn(run.plan, new Set([...reachedIn(run.history), ...situationsMetIn(run.situations ?? {})])),
       searchMs: searchS * 1_000,

@@ -4,10 +4,10 @@
  */
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { GuidedScenario } from "../../../scenarios/generate/guided-scenario.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility } from "../../../scenarios/plan/profile.ts";
-import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import type { Trial } from "../../../scenarios/server/store/trial.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
@@ -38,7 +38,7 @@ export interface Target {
   /** Proxies cannot break its links, so `--network` is `auto` by default. */
   readonly prefersNamespaces?: boolean;
   /** What a search runs unless the user names scenarios. Absent: `combined`, which is made for etcd's API. */
-  readonly searchScenario?: Scenario;
+  readonly searchScenario?: GuidedScenario;
   /** A run without faults that precedes all others, for a target whose client is the user's code. */
   readonly trial?: Trial;
   /** The abilities that targets of its kind can have, on any machine. Absent: a probe lists all. */

@@ -13,7 +13,7 @@ export function builtInScenario(name: string): Scenario {
   const scenario = scenarioNamed(name);
   if (scenario !== undefined) return scenario;
   if (name === storeFaults.name)
-    throw new UsageError(`scenario ${name} needs another store: use faultline drill with a --target such as redis`);
+    throw new UsageError(`scenario ${name} needs another store: add a --target such as nats@2.15.3 or ./my-store.ts`);
   if (mainTopics.some((topic) => topic.name === name))
     throw new UsageError(`the topic ${name} runs only in the scenario combined: give that name instead`);
   const known = [...scenarios, ...searchScenarios].map((one) => one.name);

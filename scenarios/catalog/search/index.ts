@@ -11,9 +11,9 @@ export const searchScenarios: readonly Scenario[] = [
   ...mainTopics.filter(({ isOnlyCombined }) => isOnlyCombined !== true).map(searchScenario),
 ];
 
-/** The scenario that searches another store. A drill generates its load and faults from the file of that store. */
+/** The scenario that searches another store. Its load and faults follow from the file of that store. */
 export const storeFaults = {
   name: "store-faults",
   why: "A store keeps its promises under each fault that it claims to survive.",
-  worlds: ["real"],
+  worlds: ["sim", "real"],
 } as const satisfies Partial<Scenario>;

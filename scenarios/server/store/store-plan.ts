@@ -8,26 +8,44 @@ import { defaultMemberConfig, type Random } from "../../../core/index.ts";
 import { memberNames } from "../../generate/generate-plan.ts";
 import { firstDifference } from "../../model/first-difference.ts";
 import { type Fault, type FaultName, isRepair } from "../../plan/faults.ts";
+import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
+import type { CriticalMoment } from "../../plan/moments.ts";
 import type { Plan, PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
-import { profiles } from "../../plan/profile.ts";
+import { type Pace, profiles } from "../../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
-import { callsPerSecond, compareAndSet, recoveryMsOf, storeLoad, survives } from "./store-scenario.ts";
+import { callsPerSecond, compareAndSet, storeLoad } from "./store-load.ts";
+import { canHave, recoveryMsOf, survives } from "./store-scenario.ts";
+import { fileSteps } from "./store-topics.ts";
 
 /** A fault without a row needs etcd's API, its files or its log. */
 const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {
-  ...{ kill: "kill", killAll: "kill", terminate: "kill", shutDown: "kill", pause: "pause", clockJump: "clockJump" },
+  ...{ kill: "kill", killAll: "kill", terminate: "kill", shutDown: "kill", pause: "pause", stall: "pause" },
+  ...{ clockJump: "clockJump", clockDrift: "clockJump" },
   ...{ isolate: "partition", cutOneWay: "partition", partition: "partition" },
-  ...{ linkLaw: "slowLinks", slowLinks: "slowLinks", clogLinks: "slowLinks" },
+  ...{ linkLaw: "slowLinks", slowLinks: "slowLinks", clogLinks: "slowLinks", delayLink: "slowLinks" },
   ...{ slowDisk: "slowDisk", slowFile: "slowDisk" },
   ...{ failSync: "failingDisk", failFile: "failingDisk", fillDisk: "failingDisk" },
   ...{ restart: "repair", resume: "repair", healNetwork: "repair", mendDisk: "repair", healAll: "repair" },
 } as const;
 
+/** The other moments need etcd's log or files. */
+const moments: readonly CriticalMoment[] = [...fileSteps, "hostCalled", "goroutineStalled"];
+
 /** The same seed gives the same stream. */
 export type RandomOf = (seed: string) => Random;
 
-export function planOnStore(plan: Plan, store: StoreFacts, randomOf: RandomOf): Plan | { readonly problem: string } {
+/**
+ * The result may have faults that only the simulator can make. A drill records them as skipped.
+ *
+ * @param pace limits a load that replaces the plan's own
+ */
+export function planOnStore(
+  plan: Plan,
+  store: StoreFacts,
+  randomOf: RandomOf,
+  pace: Pace = profiles.real.pace,
+): Plan | { readonly problem: string } {
   const names = memberNames(store.nodes);
   const faults = plan.faults.flatMap((it) => faultOn(it.fault, store, plan.seed).map((fault) => ({ ...it, fault })));
   const [before, after] = [plan.faults, faults].map((all) => all.some(({ fault }) => !isRepair(fault)));
@@ -36,7 +54,7 @@ export function planOnStore(plan: Plan, store: StoreFacts, randomOf: RandomOf): 
       problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or is in the store's exceptFaults`,
     };
   }
-  const { format, version, scenario, seed, link, syncMs, phases } = plan;
+  const { format, version, scenario, seed, link, syncMs, phases, features, builds } = plan;
   const { safetyMs, awaitsRestarts } = phases;
   const { promises } = store;
   const checks = [
@@ -47,8 +65,10 @@ export function planOnStore(plan: Plan, store: StoreFacts, randomOf: RandomOf): 
   ];
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
+    ...(features && { features }),
+    ...(plan.store && builds && { builds, store: plan.store }),
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
-    clients: clientsOf(plan, store, randomOf).map((client) => ({
+    clients: clientsOf(plan, store, randomOf, pace).map((client) => ({
       ...client,
       home: client.home % names.length,
       calls: client.calls.flatMap((call) =>
@@ -67,16 +87,21 @@ export function planOnStore(plan: Plan, store: StoreFacts, randomOf: RandomOf): 
 }
 
 function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
-  const kind = kinds[fault.fault];
-  if (kind === undefined || (kind !== "repair" && !survives(store, kind))) return [];
-  if (store.nodes === 1 && (kind === "partition" || kind === "slowLinks")) return [];
+  if (fault.fault === "interrupt" && !moments.includes(fault.after)) return [];
+  const kind = kinds[(fault.fault === "interrupt" ? faultsOfInterrupt(fault, fault.target).fault : fault).fault];
+  if (kind === undefined || (kind !== "repair" && !canHave(store, kind))) return [];
   const names = memberNames(store.nodes);
   const nodeOf = (target: string): string => {
     const role = ["leader", "follower"].indexOf(target);
-    if (target === "all" || (role >= 0 && store.nodes > 1 && store.has.includes("isLeader"))) return target;
+    const isKnownRole = role >= 0 && store.nodes > 1 && store.has.includes("isLeader");
+    if (target === "all" || target === "self" || isKnownRole) return target;
     return names[(role >= 0 ? seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
   };
-  if (fault.fault === "cutOneWay") return [{ ...fault, from: nodeOf(fault.from), to: nodeOf(fault.to) }];
+  if ("from" in fault) return [{ ...fault, from: nodeOf(fault.from), to: nodeOf(fault.to) }];
+  if (fault.fault === "interrupt") {
+    const isBeyondPromise = fault.by.startsWith("powerLoss") && !survives(store, "powerLoss");
+    return [{ ...fault, target: nodeOf(fault.target), by: isBeyondPromise ? "kill" : fault.by }];
+  }
   if (fault.fault === "partition") {
     const groups = fault.groups.map((group) => group.filter((name) => names.includes(name)));
     return [{ ...fault, groups: groups.filter(({ length }) => length > 0) }];
@@ -92,14 +117,15 @@ function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
 }
 
 /** Keeps a load that has only the calls of stores, and replaces every other. */
-function clientsOf(plan: Plan, store: StoreFacts, randomOf: RandomOf): readonly PlannedClient[] {
+function clientsOf(plan: Plan, store: StoreFacts, randomOf: RandomOf, pace: Pace): readonly PlannedClient[] {
   const isPlain = ({ user, calls }: PlannedClient) =>
     user === undefined && calls.every(({ operation }) => isStoreCall(operation));
   if (plan.clients.every(isPlain)) return plan.clients;
   const { safetyMs } = plan.phases;
   return storeLoad(callsPerSecond)({
     ...{
-      ...profiles.real,
+      world: "real",
+      pace,
       members: memberNames(store.nodes),
       spares: [],
       config: defaultMemberConfig,

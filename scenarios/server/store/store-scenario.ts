@@ -1,22 +1,21 @@
 /*
- * The load that a store gets, and the scenario of its search. The search of etcd is tuned to elections of a fraction of
- * a second and to calls that stores lack, so this one takes its times from the store's `failoverMs`.
+ * The scenario of a store's search. Like `combined`, its seed selects a recipe: a load, a topic of faults, and a random
+ * part of the features. It has only what the store promises to survive, and its times grow with `failoverMs`.
  */
+import type { Random } from "../../../core/index.ts";
 import { storeFaults } from "../../catalog/search/index.ts";
 import { times } from "../../catalog/search/search-scenario.ts";
-import { slowLinks } from "../../generate/row-faults.ts";
-import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
-import * as swarm from "../../generate/swarm.ts";
-import { grouped } from "../../generate/workload/groups.ts";
-import { gets } from "../../generate/workload/register.ts";
-import { type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
-import type { Ability } from "../../plan/abilities.ts";
-import type { PlannedCompare, PlannedTxn } from "../../plan/plan.ts";
-import type { Scenario, Workload } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
-import { oneOf } from "../../random-values.ts";
+import type { GuidedScenario } from "../../generate/guided-scenario.ts";
+import { laggingMembers, overlapping } from "../../generate/outages.ts";
+import { type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
+import type { GenerationContext, Workload } from "../../plan/scenario.ts";
+import { anyMagnitude, oneOf, someOf, withProbability } from "../../random-values.ts";
 import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
+import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
+import { type ClassRow, type Condition, classRows, type LastingRow, lastingRows } from "./store-topics.ts";
 
 export const failoverMsOf = ({ failoverMs = 1_000 }: StoreFacts): number => failoverMs;
 /** Time limit for progress after healing, and for each node's final reads. */
@@ -26,120 +25,145 @@ export const recoveryMsOf = (store: StoreFacts): number => Math.max(20_000, 15 *
 export const survives = ({ exceptFaults = [] }: StoreFacts, kind: StoreFault): boolean =>
   !exceptFaults.includes(kind) && (kind !== "powerLoss" || !exceptFaults.includes("kill"));
 
-/** @param expected "absent": the key must not exist. "last-seen": it must be as its client last saw it */
-export function compareAndSet(key: string, expected: "absent" | "last-seen", value: string): PlannedTxn {
-  const compare: PlannedCompare =
-    expected === "absent"
-      ? { target: "version", result: "equal", key, operand: 0 }
-      : { target: "value", result: "equal", key, operand: { lastSeen: "value" } };
-  return { op: "txn", compares: [compare], success: [{ op: "put", key, value }], failure: [] };
+/** A sole node has no links. */
+export const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
+  survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
+
+type Named<Row> = Row & { readonly name: string };
+
+interface StoreTopic {
+  readonly name: string;
+  /** Its runs in each round of a search. */
+  readonly share: number;
+  /** Each episode takes one of them. */
+  readonly classes: readonly FaultClass[];
+  /** The rows that this seed has chosen for it. */
+  readonly rows?: readonly Named<ClassRow>[];
 }
 
-const writes: OperationSource = {
-  name: "writes",
-  weight: 2,
-  begin:
-    ({ keys }) =>
-    (call) => ({ op: "put", key: oneOf(call.random, keys), value: uniqueValue(call) }),
-};
-
-/** No later write hides the loss of such a key. */
-const newKeys: OperationSource = {
-  name: "newKeys",
-  weight: 2,
-  begin: () => (call) => ({ op: "put", key: `w${call.callId}`, value: uniqueValue(call) }),
-};
-
-/** Reads a key, and then replaces the value that it has read. */
-const updates: OperationSource = {
-  name: "updates",
-  weight: 8,
-  begin({ keys }) {
-    let read: string | undefined;
-    return (call) => {
-      const key = read ?? oneOf(call.random, keys);
-      read = read === undefined ? key : undefined;
-      return read === undefined ? compareAndSet(key, "last-seen", uniqueValue(call)) : { op: "range", key };
-    };
-  },
-};
-
-/**
- * Two clients stay at each node, so that they see what it answers while it is cut off. One of them only reads, because a
- * write would block it. Calls come in bursts, so that they overlap.
- */
-export const storeLoad =
-  (callsPerSecond: number): Workload =>
-  (context) => {
-    const sources = [gets(1), writes, newKeys, updates];
-    const moving = { clients: 3, callsPerSecond: callsPerSecond / 3, sources, burstEveryMs: 50, timeoutMs: 2_000 };
-    const staying = { ...moving, clients: context.members.length, stays: true };
-    const load = grouped({ keys: 3, groups: [staying, { ...staying, sources: [gets(1)] }, moving], isWatched: false });
-    return load({ ...context, pace: { ...context.pace, probesPerSecond: 10 } });
-  };
-
-/** Low enough that the nodes and the drill mostly wait. */
-export const callsPerSecond = 60;
-
-const allLosePower: FaultClass = {
-  name: "allLosePower",
-  generate: ({ fromMs }) => [at(fromMs).powerLossOfAll(), at(fromMs + 100).restart("all")],
-};
-
-/** The other nodes need no election and keep writing, so the isolated follower has stale data at once. */
-const isolatedFollower: FaultClass = {
-  name: "isolatedFollower",
-  generate: ({ fromMs, untilMs }) => [at(fromMs).isolate("follower"), at(untilMs).healNetwork()],
-};
-
-interface ClassRow {
-  readonly kind: StoreFault;
-  readonly faults: FaultClass;
-  readonly needs: Ability;
-  readonly weight: number;
+interface Recipe {
+  readonly load: Named<LoadShape>;
+  readonly topic: StoreTopic;
+  /** A second sequence of episodes, which overlaps that of the topic. */
+  readonly further: readonly Named<ClassRow>[];
+  readonly lasting: readonly Named<LastingRow>[];
 }
 
-const classes: readonly ClassRow[] = [
-  { kind: "kill", faults: swarm.kills, needs: "processes", weight: 2 },
-  { kind: "powerLoss", faults: swarm.powerLosses, needs: "powerLoss", weight: 2 },
-  { kind: "powerLoss", faults: allLosePower, needs: "powerLoss", weight: 3 },
-  { kind: "pause", faults: swarm.pauses, needs: "processes", weight: 2 },
-  { kind: "partition", faults: swarm.isolation, needs: "cut", weight: 4 },
-  { kind: "partition", faults: isolatedFollower, needs: "cut", weight: 5 },
-  { kind: "partition", faults: swarm.partitions, needs: "cut", weight: 1 },
-  { kind: "partition", faults: swarm.oneWayCuts, needs: "cut", weight: 1 },
-  { kind: "slowLinks", faults: slowLinks, needs: "slowLinks", weight: 1 },
-  { kind: "slowLinks", faults: swarm.badLinks, needs: "loss", weight: 1 },
-  { kind: "slowLinks", faults: swarm.clogs, needs: "clog", weight: 1 },
-  { kind: "slowDisk", faults: swarm.slowDisks, needs: "slowSync", weight: 1 },
-  { kind: "failingDisk", faults: swarm.failedSyncs, needs: "failingSync", weight: 1 },
-  { kind: "failingDisk", faults: swarm.fullDisks, needs: "fullDisk", weight: 1 },
-  { kind: "clockJump", faults: swarm.clockJumps, needs: "clockJump", weight: 1 },
-];
+const electionTicks = 10;
 
-/** @param Refusal thrown by the generation of a plan if the world can make none of the store's faults */
-export function storeScenario(store: StoreFacts, Refusal: new (problem: string) => Error = Error): Scenario {
+/** @param Refusal is thrown for a world in which the store can have no fault */
+export function storeScenario(store: StoreFacts, Refusal: new (problem: string) => Error = Error): GuidedScenario {
   const failoverMs = failoverMsOf(store);
-  const rhythm = {
-    quietMs: { min: 500 + (failoverMs >> 1), max: 1_000 + failoverMs },
-    lengthMs: { min: failoverMs, max: 3 * failoverMs },
+  const recipeFor = (variant: Random, profile: WorldProfile): Recipe => {
+    const recipe = recipeOf(variant.fork("recipe"), store, profile);
+    if (recipe !== undefined) return recipe;
+    throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
   };
+  const workloadOf =
+    (shape?: LoadShape): Workload =>
+    (context) =>
+      storeLoad(callsPerSecond, shape)({ ...context, callsUntilMs: context.safetyMs + recoveryMsOf(store) });
   return {
     ...storeFaults,
-    cluster: { voters: store.nodes, swarm: false },
-    workload: (context) =>
-      storeLoad(callsPerSecond)({ ...context, callsUntilMs: context.safetyMs + recoveryMsOf(store) }),
-    faults: [],
-    variant(_random, { abilities }) {
-      const [first, ...others] = classes
-        .filter(({ kind, needs }) => survives(store, kind) && abilities.has(needs))
-        .flatMap(({ faults, weight }) => times(weight, () => faults));
-      if (first !== undefined) return { faults: inSuccession([first, ...others], rhythm) };
-      throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
+    // No node gets these settings. Fault classes take their times from the election timeout.
+    cluster: {
+      voters: store.nodes,
+      swarm: false,
+      config: { tickMs: Math.ceil(failoverMs / electionTicks), electionTicks },
     },
-    durationMs: { sim: 0, real: Math.max(5_000, 12 * failoverMs) },
+    workload: workloadOf(),
+    faults: [],
+    outlineOf(variant, profile) {
+      const recipe = recipeFor(variant, profile);
+      return { names: namesOf(recipe), turn: recipe.topic };
+    },
+    variant(random, profile) {
+      const recipe = recipeFor(random, profile);
+      const ms = Math.round((6_000 + 8 * failoverMs) * oneOf(random.fork("length"), profile.pace.lengthFactors));
+      return {
+        workload: workloadOf(recipe.load),
+        faults: (context) => faultsOf(recipe, failoverMs, context, profile),
+        durationMs: { sim: ms, real: ms },
+        features: namesOf(recipe),
+      };
+    },
+    durationMs: { sim: 0, real: 0 },
     healAllAtOnce: true,
     awaitsRestarts: true,
     checks: [],
   };
+}
+
+const named = <Row>(table: { readonly [name: string]: Row }): Named<Row>[] =>
+  Object.entries(table).map(([name, row]) => ({ ...row, name }));
+
+const byWeight = (rows: readonly Named<ClassRow>[]) => rows.flatMap((row) => times(row.weight ?? 1, () => row));
+const classesOf = (rows: readonly Named<ClassRow>[]): FaultClass[] => byWeight(rows).map(({ faults }) => faults);
+
+/** @returns undefined if no fault applies */
+function recipeOf(random: Random, store: StoreFacts, { abilities }: WorldProfile): Recipe | undefined {
+  const applies = ({ kind, needs }: Condition): boolean => canHave(store, kind) && abilities.has(needs);
+  const rows = named(classRows).filter(applies);
+  const turns = topicsOf(random, rows, store).flatMap((topic) => times(topic.share, () => topic));
+  const [[topic], [load]] = [someOf(random, turns, 1), someOf(random, named(loadShapes), 1)];
+  if (topic === undefined || load === undefined) return undefined;
+  const partOf = <Row>(all: readonly Row[], percent: number) => all.filter(() => withProbability(random, percent));
+  return {
+    load,
+    topic,
+    further: topic.rows === undefined ? partOf(rows, oneOf(random, [0, 0, 10, 25])) : [],
+    lasting: partOf(named(lastingRows).filter(applies), oneOf(random, [0, 30, 60])),
+  };
+}
+
+/** A search begins with the largest share. So a drill, which has few runs, first gets all kinds of faults. */
+function topicsOf(random: Random, rows: readonly Named<ClassRow>[], { nodes }: StoreFacts): StoreTopic[] {
+  const pair = someOf(random, byWeight(rows), 2);
+  const [one, ...other] = pair.map(({ faults }) => faults);
+  const [outage, ...outages] = rows.flatMap(({ outage }) => outage ?? []);
+  const ofRelatives = [...new Set(rows.flatMap(({ topic }) => topic ?? []))].map((name) => {
+    const classes = classesOf(rows.filter(({ topic }) => topic === name));
+    return { name, share: classes.length > 5 ? 2 : 1, classes };
+  });
+  const topics: StoreTopic[] = [
+    { name: "any-faults", share: 4, classes: classesOf(rows) },
+    { name: "pairs", share: 3, classes: one ? [overlapping([one, ...other])] : [], rows: [...new Set(pair)] },
+    { name: "lagging-node", share: 2, classes: outage && nodes > 1 ? [laggingMembers([outage, ...outages])] : [] },
+    ...ofRelatives,
+  ];
+  return topics.filter(({ classes }) => classes.length > 0);
+}
+
+const namesOf = ({ load, topic, further, lasting }: Recipe): string[] => [
+  `load-of/${load.name}`,
+  `faults-of/${topic.name}`,
+  ...[...(topic.rows ?? []), ...further].map(({ name }) => `fault/${name}`),
+  ...lasting.map(({ name }) => `lasting/${name}`),
+];
+
+function faultsOf(
+  { topic, further, lasting }: Recipe,
+  failoverMs: number,
+  context: GenerationContext,
+  { abilities }: WorldProfile,
+): PlannedFault[] {
+  const episodesOf = (classes: readonly FaultClass[], stream: string, quietMsMin: number): PlannedFault[] => {
+    const [first, ...others] = classes.map((each) => withinAbilities(each, abilities));
+    if (first === undefined) return [];
+    const random = context.random.fork(stream);
+    const quietMs = 500 + anyMagnitude(random, { min: quietMsMin, max: 4 * quietMsMin });
+    const lengthMs = oneOf(random, [
+      { min: failoverMs, max: 3 * failoverMs },
+      { min: failoverMs >> 2, max: 2 * failoverMs },
+    ]);
+    const rhythm = { quietMs: { min: quietMs >> 1, max: quietMs }, lengthMs };
+    return inSuccession([first, ...others], rhythm)({ ...context, random });
+  };
+  return [
+    ...lasting.flatMap(({ name, generate }) =>
+      generate({ ...context, random: context.random.fork(`lasting/${name}`) }),
+    ),
+    ...episodesOf(topic.classes, "topic", Math.ceil(0.4 * failoverMs)),
+    ...episodesOf(classesOf(further), "further", failoverMs),
+  ];
 }

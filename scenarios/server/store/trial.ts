@@ -12,8 +12,9 @@ import type { Scenario } from "../../plan/scenario.ts";
 import type { RunResult } from "../../run.ts";
 import { missingEffectOf } from "./call-effects.ts";
 import type { StoreFacts } from "./facts.ts";
+import { compareAndSet, storeLoad } from "./store-load.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
-import { compareAndSet, failoverMsOf, storeLoad, storeScenario } from "./store-scenario.ts";
+import { failoverMsOf, storeScenario } from "./store-scenario.ts";
 
 export interface Trial {
   /** The second is longer. It runs only if the first has shown too little. */

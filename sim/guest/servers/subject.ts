@@ -1,6 +1,7 @@
 /*
  * What commands need of a Go server: its scenarios, its plans, and a world in which a plan has run.
  */
+import type { GuidedScenario } from "../../../scenarios/generate/guided-scenario.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
@@ -10,6 +11,8 @@ export interface GuestSubject {
   /** As the user gives it with `--target`. */
   readonly name: string;
   readonly profile: WorldProfile;
+  /** The scenario among whose seeds a search chooses. */
+  readonly searched: GuidedScenario;
   /** Those that run if the user names none. */
   scenarios(): readonly Scenario[];
   /** The plan that a seed generates. @throws BuildError */

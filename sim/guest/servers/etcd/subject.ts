@@ -2,6 +2,7 @@
  * Simulated etcd as commands see it.
  */
 import { scenarios } from "../../../../scenarios/catalog/index.ts";
+import { combined } from "../../../../scenarios/catalog/search/combined.ts";
 import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
 import { etcdProfile, whyNotOnGuests, whyNotSimulated } from "../../world/profile.ts";
 import type { Build } from "../../world/target.ts";
@@ -14,6 +15,7 @@ import { etcd } from "./server.ts";
 export const etcdSubject = (builds: readonly Build[]): GuestSubject => ({
   name: targetNameOf({ builds }),
   profile: etcdProfile,
+  searched: combined,
   scenarios: () => scenarios.filter(runsCompletely),
   planOf: (scenario, seed) => etcdPlanOf(scenario, seed, builds),
   adopt: (plan) => withBuilds(plan, builds),

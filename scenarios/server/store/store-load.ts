@@ -1,0 +1,82 @@
+/*
+ * The loads that a store gets. Each has every kind of call, because each check needs its evidence in every run.
+ */
+import { grouped } from "../../generate/workload/groups.ts";
+import { gets } from "../../generate/workload/register.ts";
+import { type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
+import type { PlannedCompare, PlannedTxn } from "../../plan/plan.ts";
+import type { Workload } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
+
+/** @param expected "absent": the key must not exist. "last-seen": it must be as its client last saw it */
+export function compareAndSet(key: string, expected: "absent" | "last-seen", value: string): PlannedTxn {
+  const compare: PlannedCompare =
+    expected === "absent"
+      ? { target: "version", result: "equal", key, operand: 0 }
+      : { target: "value", result: "equal", key, operand: { lastSeen: "value" } };
+  return { op: "txn", compares: [compare], success: [{ op: "put", key, value }], failure: [] };
+}
+
+const writes = (weight: number): OperationSource => ({
+  name: "writes",
+  weight,
+  begin:
+    ({ keys }) =>
+    (call) => ({ op: "put", key: oneOf(call.random, keys), value: uniqueValue(call) }),
+});
+
+/** No later write hides the loss of such a key. */
+const newKeys = (weight: number): OperationSource => ({
+  name: "newKeys",
+  weight,
+  begin: () => (call) => ({ op: "put", key: `w${call.callId}`, value: uniqueValue(call) }),
+});
+
+/** Reads a key, and then replaces the value that it has read. */
+const updates = (weight: number): OperationSource => ({
+  name: "updates",
+  weight,
+  begin({ keys }) {
+    let read: string | undefined;
+    return (call) => {
+      const key = read ?? oneOf(call.random, keys);
+      read = read === undefined ? key : undefined;
+      return read === undefined ? compareAndSet(key, "last-seen", uniqueValue(call)) : { op: "range", key };
+    };
+  },
+});
+
+export interface LoadShape {
+  /** The number of keys that all clients share. */
+  readonly keys: number;
+  readonly sources: readonly OperationSource[];
+  /** The calls of each such period are due together, so that they overlap. */
+  readonly burstEveryMs: number;
+}
+
+const mixed: LoadShape = { keys: 3, sources: [gets(1), writes(2), newKeys(2), updates(8)], burstEveryMs: 50 };
+
+export const loadShapes: { readonly [name: string]: LoadShape } = {
+  mixed,
+  bursts: { ...mixed, burstEveryMs: 500 },
+  writes: { keys: 5, sources: [writes(6), newKeys(3), updates(4)], burstEveryMs: 1 },
+  "one-key": { keys: 1, sources: [writes(3), newKeys(1), updates(8)], burstEveryMs: 200 },
+  reads: { keys: 2, sources: [gets(4), writes(4), newKeys(1), updates(3)], burstEveryMs: 1 },
+};
+
+/**
+ * Two clients stay at each node, so that they see what it answers while it is cut off. One of them only reads, because a
+ * write would block it.
+ */
+export const storeLoad =
+  (callsPerSecond: number, { keys, sources, burstEveryMs }: LoadShape = mixed): Workload =>
+  (context) => {
+    const moving = { clients: 3, callsPerSecond: callsPerSecond / 3, sources, burstEveryMs, timeoutMs: 2_000 };
+    const staying = { ...moving, clients: context.members.length, stays: true };
+    const load = grouped({ keys, groups: [staying, { ...staying, sources: [gets(1)] }, moving], isWatched: false });
+    const probesPerSecond = Math.min(10, context.pace.probesPerSecond);
+    return load({ ...context, pace: { ...context.pace, probesPerSecond } });
+  };
+
+/** Low enough that the nodes and the drill mostly wait. The pace of a simulator limits it further. */
+export const callsPerSecond = 60;

@@ -1,0 +1,90 @@
+/*
+ * The tables from which the search of a store takes its faults. A new row takes part without further code.
+ */
+import { diskTraps } from "../../drive/interrupts.ts";
+import { electionMsOf } from "../../generate/dense-faults.ts";
+import { crashesAtCalls, lastingStalls, oneWayDelays, rareStalls, stalls } from "../../generate/host-faults.ts";
+import { crashes, crashesAt, isolatedFollowers, type Outage, repeatedCrashes } from "../../generate/outages.ts";
+import { classOfRow, slowLinks } from "../../generate/row-faults.ts";
+import type { FaultClass } from "../../generate/sequence.ts";
+import * as swarm from "../../generate/swarm.ts";
+import type { Ability } from "../../plan/abilities.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { type CriticalMoment, isDiskMoment, momentNames } from "../../plan/moments.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { anyMagnitude } from "../../random-values.ts";
+import type { StoreFault } from "./store.ts";
+
+/** The moments of the disk that need no knowledge of a server's files. */
+export const fileSteps: readonly CriticalMoment[] = momentNames.filter(
+  (moment) => isDiskMoment(moment) && diskTraps[moment].file === "any",
+);
+
+/** A row applies if the store promises to survive its kind, and the world has its ability. */
+export interface Condition {
+  readonly kind: StoreFault;
+  readonly needs: Ability;
+}
+
+export interface ClassRow extends Condition {
+  readonly faults: FaultClass;
+  /** The topic that has only this class and its relatives. Absent: it shows nothing without other faults. */
+  readonly topic?: string;
+  /** Its frequency among other classes. Absent: 1. */
+  readonly weight?: number;
+  /** Its fault, if that can make a member lag. */
+  readonly outage?: Outage;
+}
+
+const kill = { kind: "kill", needs: "processes", topic: "kills" } as const;
+const powerLoss = { kind: "powerLoss", needs: "powerLoss", topic: "power-losses" } as const;
+const cut = { kind: "partition", needs: "cut", topic: "partitions" } as const;
+const links = { kind: "slowLinks", topic: "slow-links" } as const;
+const slowDisk = { kind: "slowDisk", topic: "disks" } as const;
+const failingDisk = { kind: "failingDisk", topic: "disks" } as const;
+
+export const classRows: { readonly [name: string]: ClassRow } = {
+  kills: { ...kill, faults: crashes("kill"), weight: 3, outage: "kill" },
+  repeatedKills: { ...kill, faults: repeatedCrashes("kill"), weight: 2 },
+  terminations: { ...kill, faults: crashes("terminate") },
+  powerLosses: { ...powerLoss, faults: crashes("powerLoss"), weight: 5, outage: "powerLoss" },
+  repeatedPowerLosses: { ...powerLoss, faults: repeatedCrashes("powerLoss"), weight: 2 },
+  crashesAtCalls: { kind: "kill", needs: "goroutines", topic: "crashes-at-calls", faults: crashesAtCalls, weight: 2 },
+  crashesAtFileSteps: { kind: "kill", needs: "fileCalls", topic: "crashes-at-calls", faults: crashesAt(fileSteps) },
+  pauses: { kind: "pause", needs: "processes", topic: "pauses", faults: swarm.pauses, weight: 2, outage: "pause" },
+  stalls: { kind: "pause", needs: "goroutines", topic: "pauses", faults: stalls, weight: 3 },
+  isolation: { ...cut, faults: swarm.isolation, weight: 4, outage: "isolate" },
+  isolatedFollowers: { ...cut, faults: isolatedFollowers, weight: 4 },
+  partitions: { ...cut, faults: swarm.partitions },
+  oneWayCuts: { ...cut, faults: swarm.oneWayCuts },
+  slowLinks: { ...links, needs: "slowLinks", faults: slowLinks },
+  badLinks: { ...links, needs: "loss", faults: swarm.badLinks },
+  clogs: { ...links, needs: "clog", faults: swarm.clogs, outage: "clogLinks" },
+  oneWayDelays: { ...links, needs: "oneWayDelay", faults: oneWayDelays },
+  slowDisks: { ...slowDisk, needs: "slowSync", faults: swarm.slowDisks },
+  slowFiles: { ...slowDisk, needs: "fileCalls", faults: classOfRow("slowFile") },
+  failedSyncs: { ...failingDisk, needs: "failingSync", faults: swarm.failedSyncs },
+  failedFiles: { ...failingDisk, needs: "fileCalls", faults: classOfRow("failFile") },
+  fullDisks: { ...failingDisk, needs: "fullDisk", faults: swarm.fullDisks },
+  clockJumps: { kind: "clockJump", needs: "clockJump", faults: swarm.clockJumps },
+  clockDrifts: { kind: "clockJump", needs: "clockDrift", faults: swarm.clockDrifts },
+};
+
+export interface LastingRow extends Condition {
+  readonly generate: (context: GenerationContext) => readonly PlannedFault[];
+}
+
+/** Faults for a whole run. They lengthen the steps of a server, so that other faults and calls fall between them. */
+export const lastingRows: { readonly [name: string]: LastingRow } = {
+  stalls: { kind: "pause", needs: "goroutines", generate: lastingStalls },
+  rareStalls: { kind: "pause", needs: "goroutines", generate: rareStalls },
+  slowDisks: {
+    kind: "slowDisk",
+    needs: "slowSync",
+    generate: (context) => {
+      const limits = { min: 2, max: Math.min(200, electionMsOf(context) >> 3) };
+      return context.members.map((name) => at(0).slowDisk(name, anyMagnitude(context.random, limits)));
+    },
+  },
+};
