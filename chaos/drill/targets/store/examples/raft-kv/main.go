@@ -114,18 +114,13 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 
 func (s snapshot) Release() {}
 
-type service struct {
-	node  *raft.Raft
-	state *machine
-}
-
 // submit sends reads through the log too. A leader may have been deposed, or may not have applied its log yet.
-func (s service) submit(c command) (any, error) {
+func submit(node *raft.Raft, c command) (any, error) {
 	data, err := json.Marshal(c)
 	if err != nil {
 		return nil, err
 	}
-	future := s.node.Apply(data, time.Second)
+	future := node.Apply(data, time.Second)
 	err = future.Error()
 	assert.Sometimes(errors.Is(err, raft.ErrLeadershipLost), "a leader is deposed during a command", nil)
 	if err != nil {
@@ -134,7 +129,7 @@ func (s service) submit(c command) (any, error) {
 	return future.Response(), nil
 }
 
-func (s service) routes() http.Handler {
+func routes(node *raft.Raft) http.Handler {
 	mux := http.NewServeMux()
 	handle := func(path string, answer func(*http.Request) (any, error)) {
 		mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
@@ -155,10 +150,10 @@ func (s service) routes() http.Handler {
 		if err := json.NewDecoder(r.Body).Decode(&c); err != nil {
 			return nil, err
 		}
-		return s.submit(c)
+		return submit(node, c)
 	})
-	handle("/leads", func(*http.Request) (any, error) { return s.node.State() == raft.Leader, nil })
-	handle("/snapshot", func(*http.Request) (any, error) { return true, s.node.Snapshot().Error() })
+	handle("/leads", func(*http.Request) (any, error) { return node.State() == raft.Leader, nil })
+	handle("/snapshot", func(*http.Request) (any, error) { return true, node.Snapshot().Error() })
 	return mux
 }
 
@@ -205,5 +200,5 @@ func main() {
 
 	state := &machine{contents: contents{Values: map[string]string{}, Lists: map[string][]string{}}}
 	node := startRaft(state, *raftAddress, *dir, strings.Split(*peers, ","))
-	must(http.ListenAndServe(*httpAddress, service{node, state}.routes()))
+	must(http.ListenAndServe(*httpAddress, routes(node)))
 }
