@@ -31,6 +31,10 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "No member logs an error that no client sees, such as a survived panic or a loss of state.",
     addedBy: ["etcd simulator", "drill"],
   },
+  assertions: {
+    meaning: "A Go program breaks none of its own assertions, which it makes with Antithesis' SDK.",
+    addedBy: ["simulator", "drill", "program"],
+  },
   shutdowns: {
     meaning: "A member that is shut down ends in time and without an error.",
     addedBy: ["etcd simulator", "drill"],

@@ -1,6 +1,7 @@
 /*
  * What a user can ask of the rules and situations for programs, in `faultline run` and in `simulate`.
  */
+import { assertionsCheck } from "../drive/assertions.ts";
 import { standardChecks } from "../plan/checks.ts";
 import type { RunResult } from "../run.ts";
 import type { Aim, Lessons } from "./aim/lessons.ts";
@@ -40,6 +41,7 @@ export const ignorableNames: readonly string[] = [
   ...situationNames,
   allSituations,
   allFiles,
+  assertionsCheck,
   ...storeCheckNames,
 ];
 

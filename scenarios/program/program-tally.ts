@@ -1,6 +1,7 @@
 /*
  * What all runs of one `faultline run` or `simulate` have tested together, as `judge` needs it.
  */
+import { assertionsCheck } from "../drive/assertions.ts";
 import type { Work } from "../findings/judgement.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { RunResult } from "../run.ts";
@@ -103,7 +104,7 @@ export class ProgramTally {
 
   #ofIgnoredChecks(): Untested[] {
     return [...new Set(this.#checks.ignored)]
-      .filter((name) => isProgramRule(name) || storeCheckNames.includes(name))
+      .filter((name) => isProgramRule(name) || name === assertionsCheck || storeCheckNames.includes(name))
       .map((name) => ({ kind: "setting", name, reason: `the check ${name} is ignored` }));
   }
 }

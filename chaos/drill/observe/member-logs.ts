@@ -6,6 +6,7 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { Assertions } from "../../../scenarios/drive/assertions.ts";
 import { alarmingLines, logMessageOf, noSpaceLine, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { tailOf } from "../../cluster/process/crash-reason.ts";
@@ -70,6 +71,16 @@ export class MemberLogs {
     }
     const holds = "no member logged a panic, a rejected frame, or a loss of connections or state without a fault";
     return { check: resultOf("member-logs", violations, this.#files.size, holds), snapshots, withoutSpace };
+  }
+
+  /** Empty unless a Go program that Faultline has compiled has logged a broken assertion. */
+  checkAssertions(hasDiskFailed: (member: string, log: readonly string[]) => boolean): readonly CheckResult[] {
+    const assertions = new Assertions();
+    for (const [member, file] of this.#files) {
+      const log = sizeOf(file) === 0 ? "" : readFileSync(file, "utf8");
+      assertions.noteLog(member, log, { hasDiskFailed: hasDiskFailed(member, log.split("\n")) });
+    }
+    return assertions.checks.filter(({ verdict }) => verdict === "violated");
   }
 
   #sizes(): ReadonlyMap<string, number> {

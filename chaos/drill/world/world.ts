@@ -306,12 +306,14 @@ class DrillRun {
     const situations = situationsOf(history, logs?.snapshots);
     const planned = await checkHistory(history, this.#plan, this.#options.signal);
     const { meets, faults, phases } = this.#plan;
+    const disks = this.#open?.processes?.disks;
     const all = [
       ...(revise?.(planned) ?? planned),
       ...this.#ownChecks(outcome),
       ...checkFlags(history),
       ...this.#liveChecks,
       ...(logs === undefined || this.#open?.processes?.setup.hasUnknownLog === true ? [] : [logs.check]),
+      ...(this.#logs?.checkAssertions((name, log) => disks?.failedAtMs(name, log) !== undefined) ?? []),
       ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
     ];
     const promised = this.#options.target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);

@@ -12,8 +12,10 @@ import { goSetting } from "./go-flags.ts";
 import type { GoPackage } from "./go-package.ts";
 import { onLinux } from "./linux-files.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
+import { openForOverlay } from "./overlaid-modules.ts";
+import { Overlay } from "./overlay.ts";
 import { compileGuest } from "./package-build.ts";
-import { packageOverlayHash } from "./package-overlay.ts";
+import { changeModules, isOfAssertions, packageOverlayHash } from "./package-overlay.ts";
 import { unpack } from "./published-module.ts";
 import { failedAs, goRelease } from "./toolchain.ts";
 
@@ -60,7 +62,7 @@ export async function buildCommand(command: GoCommand, observer: BuildObserver, 
   return { ...JSON.parse(readFileSync(factsPath, "utf8")), hash };
 }
 
-/** The same package with its files for this machine, for drills. It may use cgo. @throws BuildError */
+/** The same package with its files for this machine, for drills. It may use cgo, and logs its broken assertions. @throws BuildError */
 export async function buildNativeCommand(command: GoCommand, observer: BuildObserver): Promise<CachedProgram> {
   const source = commandSourceOf(command);
   const recipe: Recipe = {
@@ -69,14 +71,24 @@ export async function buildNativeCommand(command: GoCommand, observer: BuildObse
     note: `compiling ${command.written} for real processes; the first build can take minutes`,
     async compile(workshop) {
       const { module } = await open(command, source, workshop);
-      const here = { GOOS: "", GOARCH: "", CGO_ENABLED: env["CGO_ENABLED"] };
-      await module
-        .run(["build", "-v", "-trimpath", ...module.flags.native, "-o", workshop.output, "."], here)
-        .catch(failedAs(`the Go package ${command.written} does not compile for this machine`));
+      await compileNative(module, workshop).catch(
+        failedAs(`the Go package ${command.written} does not compile for this machine`),
+      );
       requireUnchanged(command.written, { before: source.fingerprint, now: commandSourceOf(command).fingerprint });
     },
   };
   return build(recipe, observer);
+}
+
+/** @throws GoFailure */
+async function compileNative(module: ModuleCopy, { go, work, output }: Workshop): Promise<void> {
+  const here = { GOOS: "", GOARCH: "", CGO_ENABLED: env["CGO_ENABLED"] };
+  const overlay = new Overlay({ goRoot: go.goRoot, work });
+  const packages = module.flags.hasAssertions ? await module.list(["-deps", "."], here) : [];
+  const ofAssertions = packages.filter(({ ImportPath: path }) => isOfAssertions(path));
+  changeModules(overlay, await openForOverlay(ofAssertions, module, overlay));
+  const flags = [`-overlay=${overlay.write()}`, "-trimpath", ...module.flags.native];
+  await module.run(["build", "-v", ...flags, "-o", output, "."], here);
 }
 
 function namesOf(source: CommandSource, kind: string, settings: readonly string[]): { key: string; series: string } {

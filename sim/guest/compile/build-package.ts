@@ -6,12 +6,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { explainFailure } from "./build-failure.ts";
 import { type BuildObserver, workshopIn } from "./builder.ts";
 import { type GoPackage, type NativeBuild, nativeBuildOf } from "./go-package.ts";
 import { onLinux } from "./linux-files.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
-import { compileGuest, explained } from "./package-build.ts";
-import { readWholeProgram } from "./toolchain.ts";
+import { compileGuest } from "./package-build.ts";
+import { GoFailure, readWholeProgram } from "./toolchain.ts";
 
 export interface BuiltPackage extends GoPackage {
   readonly bytes: Uint8Array;
@@ -38,7 +39,8 @@ export async function buildPackage(
     const untested = await compileGuest({ source, module, workshop, isServer: false, advice });
     return { ...source, bytes: readWholeProgram(workshop.output), untested };
   } catch (error) {
-    throw explained(error, { source, advice }, []);
+    if (!(error instanceof GoFailure)) throw error;
+    throw explainFailure(error, { written: source.written, packages: [], advice: advice() });
   } finally {
     // An interrupted compiler may still be writing.
     rmSync(work, { recursive: true, force: true, maxRetries: 5 });

@@ -8,8 +8,9 @@ import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { textOf } from "./go-mod.ts";
 
 export interface GoFlags {
-  /** For each command of Go. */
+  /** For each command of Go. They turn on the assertions of a program, unless the user turns them off. */
   readonly tags: readonly string[];
+  readonly hasAssertions: boolean;
   /** The value of `-ldflags`. */
   readonly linker: string;
   /** For a build for this machine, beside the tags. */
@@ -27,9 +28,14 @@ export function goFlagsOf(text: string): GoFlags {
   const flags = (text.match(/'[^']*'|"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/^(['"])(.*)\1$/s, "$2"));
   const reasonOf = (flag: string): string =>
     `the build for virtual time drops ${flag} from GOFLAGS; ${ofTests.includes(nameOf(flag)) ? "give it after the package" : "it works in real time"}`;
+  const givenFor = (name: string): string =>
+    flags.findLast((flag) => nameOf(flag) === name)?.replace(/^[^=]*=?/, "") ?? "";
+  const tags: readonly string[] = givenFor("tags").match(/[^\s,]+/g) ?? [];
+  const hasAssertions = !tags.includes("no_antithesis_sdk");
   return {
-    tags: flags.filter((flag) => nameOf(flag) === "tags"),
-    linker: flags.findLast((flag) => nameOf(flag) === "ldflags")?.replace(/^[^=]*=?/, "") ?? "",
+    tags: [`-tags=${[...tags, ...(hasAssertions ? ["enable_antithesis_sdk"] : [])].join(",")}`],
+    hasAssertions,
+    linker: givenFor("ldflags"),
     native: flags.filter((flag) => nameOf(flag) === "ldflags" || ![...accepted, ...ofTests].includes(nameOf(flag))),
     dropped: flags
       .filter((flag) => !accepted.includes(nameOf(flag)))

@@ -18,6 +18,7 @@ export interface Listed {
   readonly Dir?: string;
   readonly Standard?: boolean;
   readonly Module?: ListedModule;
+  readonly Imports?: readonly string[];
   readonly GoFiles?: Files;
   readonly CgoFiles?: Files;
   readonly SFiles?: Files;
@@ -28,7 +29,7 @@ export interface Listed {
 
 export const listFlags = [
   "-e",
-  "-json=ImportPath,Name,Dir,Standard,Module,GoFiles,CgoFiles,SFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles",
+  "-json=ImportPath,Name,Dir,Standard,Module,Imports,GoFiles,CgoFiles,SFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles",
 ];
 
 /** Go prints one object after the other. */
@@ -42,4 +43,15 @@ export function blamedIn(output: string, packages: readonly Listed[]): readonly 
     ({ ImportPath: path, Name: name, Standard }) =>
       !Standard && (words.includes(path) || output.includes(`undefined: ${name}.`)),
   );
+}
+
+/** The shortest way from the last package to the given one, with both. Empty if there is none. */
+export function importChainTo(path: string, packages: readonly Listed[]): readonly string[] {
+  const importsOf = new Map(packages.map(({ ImportPath, Imports = [] }) => [ImportPath, Imports]));
+  const chains = new Map(packages.slice(-1).map(({ ImportPath }) => [ImportPath, [ImportPath]]));
+  for (const [importer, chain] of chains) {
+    for (const imported of importsOf.get(importer) ?? [])
+      if (!chains.has(imported)) chains.set(imported, [...chain, imported]);
+  }
+  return chains.get(path) ?? [];
 }

@@ -63,6 +63,7 @@ export async function copyModule(go: Toolchain, { folder, work, isPublished }: M
   const GOWORK = goWork === undefined ? "off" : isVendored ? goWork : copy;
   const run = ([command = "", ...args]: readonly string[], variables: NodeJS.ProcessEnv = {}): Promise<string> =>
     go.ask({ folder, variables: { GOWORK, ...variables } }, command, ...flags, ...args);
+  const moved = new Set<string>();
   return {
     flags: given,
     run,
@@ -70,7 +71,8 @@ export async function copyModule(go: Toolchain, { folder, work, isPublished }: M
     async moveOutOfCache({ Path: path, Version: version, Dir: cached }) {
       if (cached === undefined || !cached.startsWith(moduleCache)) return cached;
       const link = linkTo(cached);
-      await edit(`-replace=${path}@${version}=${link}`);
+      if (!moved.has(path)) await edit(`-replace=${path}@${version}=${link}`);
+      moved.add(path);
       return link;
     },
   };

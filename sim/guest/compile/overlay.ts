@@ -13,6 +13,11 @@ export interface Edit {
   readonly replacement: string;
 }
 
+export interface OverlayPlace {
+  readonly goRoot: string;
+  readonly work: string;
+}
+
 /** Continues a suspended instance. If the host has interrupted it instead, prints the stack of its goroutine. */
 const resumption = `$&
 	I32Const $$runtime·simSP(SB)
@@ -107,9 +112,9 @@ export function hashOfChanges(folder: string, edits: readonly Edit[]): string {
 }
 
 /** @param work a module with a `vendor` folder. An overlay cannot add files to the module cache */
-export function etcdOverlay({ goRoot, work }: { readonly goRoot: string; readonly work: string }): Overlay {
-  const overlay = new Overlay({ goRoot, work });
-  const vendor = join(work, "vendor");
+export function etcdOverlay(place: OverlayPlace): Overlay {
+  const overlay = Overlay.forGuest(place);
+  const vendor = join(place.work, "vendor");
   overlay.addFiles(join(overlayFolder, "modules"), (path) => join(vendor, path));
   for (const edit of moduleEdits) overlay.apply(vendor, edit);
   return overlay;
@@ -118,17 +123,23 @@ export function etcdOverlay({ goRoot, work }: { readonly goRoot: string; readonl
 /** The packages to which a folder such as `overlay/modules` adds files. */
 export const packagesIn = (folder: string): string[] => filesIn(folder).map(dirname);
 
-/** Begins with the changes of Go's library that every guest needs. */
+/** The files that `go build` takes in place of others. */
 export class Overlay {
   readonly #library: string;
   readonly #work: string;
   /** An empty path removes the file. */
   readonly #replace: Record<string, string> = {};
 
-  constructor({ goRoot, work }: { readonly goRoot: string; readonly work: string }) {
+  constructor({ goRoot, work }: OverlayPlace) {
     this.#library = join(goRoot, "src");
     this.#work = work;
-    this.changeLibrary(join(overlayFolder, "std"), libraryEdits);
+  }
+
+  /** Begins with the changes of Go's library that every guest needs. */
+  static forGuest(place: OverlayPlace): Overlay {
+    const overlay = new Overlay(place);
+    overlay.changeLibrary(join(overlayFolder, "std"), libraryEdits);
+    return overlay;
   }
 
   changeLibrary(folder: string, edits: readonly Edit[]): void {

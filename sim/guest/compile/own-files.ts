@@ -1,14 +1,19 @@
 /*
  * Chooses the files of a user's own packages: those that `go build` and `go test` take on Linux. If some do not compile,
  * their package returns step by step to its files for WebAssembly, and the files that it lacks then are named.
+ *
+ * The packages of a server's dependencies keep their files for WebAssembly, and are named if Linux has others. Those
+ * that handle signals only on Linux count as its own, because an orderly shutdown depends on them.
  */
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { textOf } from "./go-mod.ts";
 import type { GoPackage } from "./go-package.ts";
 import { changeOf, codeOf, type LinuxFiles, nameOnWasm, onLinux, onPortableLinux } from "./linux-files.ts";
-import { blamedIn, type Listed } from "./listed-packages.ts";
+import { blamedIn, importChainTo, type Listed } from "./listed-packages.ts";
 import type { ModuleCopy } from "./module-copy.ts";
+import { withRivals } from "./rival-files.ts";
 
 /** The code of a package, or its tests. */
 interface Part {
@@ -27,31 +32,46 @@ const testsOf = ({ TestGoFiles = [], XTestGoFiles = [] }: Listed): readonly stri
 ];
 
 /** A published module has no edits of the user, and usually has files for WebAssembly on purpose. */
-const isOwn = ({ Module: owner, ImportPath: path }: Listed): boolean =>
-  (owner?.Main === true || (owner?.Replace !== undefined && owner.Replace.Version === undefined)) &&
-  !/\s|\.test$/.test(path);
+const isOwn = ({ Module: owner }: Listed): boolean =>
+  owner?.Main === true || (owner?.Replace !== undefined && owner.Replace.Version === undefined);
+
+const addsSignals = ({ listed, onWasm, taken }: Part): boolean =>
+  changeOf(onWasm, taken).added.some((file) => textOf(join(listed.Dir ?? "", file)).includes('"os/signal"'));
+
+interface Choice {
+  /** The import paths of packages that the overlay adapts. */
+  readonly except: ReadonlySet<string>;
+  readonly isServer: boolean;
+}
 
 export class OwnFiles {
   readonly #parts: readonly Part[];
+  readonly #dependencies: readonly Part[];
 
   private constructor(parts: readonly Part[]) {
-    this.#parts = parts;
+    this.#parts = parts.filter((part) => isOwn(part.listed) || addsSignals(part));
+    this.#dependencies = parts.filter((part) => !this.#parts.includes(part));
   }
 
-  /** @param except the import paths of packages that the overlay adapts @throws GoFailure */
-  static async of(source: GoPackage, module: ModuleCopy, except: ReadonlySet<string>): Promise<OwnFiles> {
+  /** @throws GoFailure */
+  static async of(source: GoPackage, module: ModuleCopy, { except, isServer }: Choice): Promise<OwnFiles> {
     const variables = { ...onLinux, CGO_ENABLED: process.env["CGO_ENABLED"] || "1" };
     const all = await module.list(["-deps", ...(source.isTest ? ["-test"] : []), "."], variables);
-    const own = all.filter((listed) => isOwn(listed) && !except.has(listed.ImportPath));
+    const chosen = all.filter(
+      (listed) =>
+        (isServer ? !listed.Standard : isOwn(listed)) &&
+        !except.has(listed.ImportPath) &&
+        !/\s|\.test$/.test(listed.ImportPath),
+    );
     const listAgain = async (some: readonly Listed[], other?: NodeJS.ProcessEnv) => {
       const paths = some.map(({ ImportPath }) => ImportPath);
       const again = paths.length === 0 ? [] : await module.list(["-find", ...paths], other);
       return new Map(again.map((listed) => [listed.ImportPath, listed]));
     };
-    const withForeignCode = own.filter(({ CgoFiles, SFiles }) => CgoFiles !== undefined || SFiles !== undefined);
-    const [wasm, portable] = [await listAgain(own), await listAgain(withForeignCode, onPortableLinux)];
+    const withForeignCode = chosen.filter(({ CgoFiles, SFiles }) => CgoFiles !== undefined || SFiles !== undefined);
+    const [wasm, portable] = [await listAgain(chosen), await listAgain(withForeignCode, onPortableLinux)];
     return new OwnFiles(
-      own.flatMap((listed) => {
+      chosen.flatMap((listed) => {
         const { ImportPath: path, Dir: folder = "" } = listed;
         const partOf = (filesOf: (listed: Listed) => readonly string[], taken: Listed): Part => ({
           listed,
@@ -62,10 +82,14 @@ export class OwnFiles {
           reason: "virtual time has neither cgo nor the assembly of a processor",
         });
         const code = partOf(codeOf, portable.get(path) ?? listed);
-        const isTested = source.isTest && realpathSync(folder) === realpathSync(source.folder);
+        const isTested = source.isTest && folder !== "" && realpathSync(folder) === realpathSync(source.folder);
         return isTested ? [partOf(testsOf, listed), code] : [code];
       }),
     );
+  }
+
+  get packages(): readonly Listed[] {
+    return this.#parts.map(({ listed }) => listed);
   }
 
   has(path: string): boolean {
@@ -82,11 +106,9 @@ export class OwnFiles {
     return this.#parts.every(({ isTests, taken }) => !isTests || taken.length > 0);
   }
 
-  get changes(): readonly { readonly folder: string; readonly files: LinuxFiles }[] {
-    return this.#changed().map(({ listed, onWasm, taken }) => ({
-      folder: listed.Dir ?? "",
-      files: changeOf(onWasm, taken),
-    }));
+  /** By import path. The code and the tests of a package have an entry each. */
+  get changes(): readonly (readonly [path: string, files: LinuxFiles])[] {
+    return this.#changed().map(({ listed, onWasm, taken }) => [listed.ImportPath, changeOf(onWasm, taken)]);
   }
 
   get leftOut(): readonly Untested[] {
@@ -102,17 +124,40 @@ export class OwnFiles {
     );
   }
 
-  /** The same files, by names that do not depend on the folder. */
-  get leftOutOfServer(): readonly Untested[] {
-    return this.#parts.flatMap(({ listed, taken, onLinux: wanted, reason }) =>
-      changeOf(taken, wanted).added.map(
-        (file): Untested => ({
-          kind: "file",
-          name: `${listed.ImportPath}/${file}`,
-          reason: `Linux compiles it, but ${reason}; only a drill tests it`,
-        }),
+  /**
+   * The same files, by names that do not depend on the folder, and the dependencies that lack files of Linux.
+   *
+   * @param packages those of the program
+   * @param asOnLinux the dependencies that have got their files for Linux
+   */
+  leftOutOfServer(packages: readonly Listed[], asOnLinux: { has(path: string): boolean }): readonly Untested[] {
+    const entryOf = (name: string, reason: string): Untested => ({
+      kind: "file",
+      name,
+      reason: `${reason}; only a drill tests that`,
+    });
+    const own = this.#parts.flatMap(({ listed, taken, onLinux: wanted, reason }) =>
+      changeOf(taken, wanted).added.map((file) =>
+        entryOf(`${listed.ImportPath}/${file}`, `Linux compiles it, but ${reason}`),
       ),
     );
+    const used = this.#dependencies.filter(({ listed }) =>
+      packages.some(({ ImportPath }) => ImportPath === listed.ImportPath),
+    );
+    const withC = used.flatMap(({ listed: { ImportPath: path, CgoFiles } }) =>
+      CgoFiles === undefined
+        ? []
+        : entryOf(path, `it runs without its cgo (${importChainTo(path, packages).join(" imports ")})`),
+    );
+    // Assembly only makes a library faster, so the comparison is with a processor that has none.
+    const others = used
+      .filter(({ listed }) => listed.CgoFiles === undefined && !asOnLinux.has(listed.ImportPath))
+      .filter(({ onWasm, taken, onLinux: wanted }) =>
+        changeOf(onWasm, taken).added.some((file) => wanted.includes(file)),
+      )
+      .map(({ listed }) => listed.ImportPath);
+    const reason = `these have other files on Linux than in WebAssembly: ${others.join(", ")}`;
+    return [...own, ...withC, ...(others.length === 0 ? [] : [entryOf("dependencies", reason)])];
   }
 
   /** Gives up as few files of Linux as may explain the output of the compiler. Returns false if none is left. */
@@ -120,15 +165,14 @@ export class OwnFiles {
     const words = output.split(/[\s:/]+/);
     const isNamed = (file: string): boolean => words.includes(file) || words.includes(nameOnWasm(file));
     const changed = this.#changed();
-    const part =
-      changed.find(({ taken }) => taken.some(isNamed)) ??
-      changed.find(({ listed }) => blamedIn(output, [listed]).length > 0) ??
-      changed[0];
-    if (part === undefined) return false;
-    const broken = part.isTests ? changeOf(part.onWasm, part.taken).added.filter(isNamed) : [];
-    part.taken = broken.length > 0 ? part.taken.filter((file) => !broken.includes(file)) : part.onWasm;
-    part.reason = "it does not compile for virtual time, or needs a file that does not";
-    return true;
+    const blamed = changed.filter(({ listed }) => blamedIn(output, [listed]).length > 0);
+    const suspects = blamed.length > 0 ? blamed : changed;
+    const named = suspects.filter(({ taken }) => taken.some(isNamed));
+    for (const part of named.length > 0 ? named : suspects.slice(0, 1)) {
+      part.taken = withoutBroken(part, isNamed);
+      part.reason = "it does not compile for virtual time, or needs a file that does not";
+    }
+    return changed.length > 0;
   }
 
   #changed(): Part[] {
@@ -137,4 +181,12 @@ export class OwnFiles {
       return added.length + removed.length > 0;
     });
   }
+}
+
+/** A file for WebAssembly returns in place of a broken one. The other files of Linux stay. */
+function withoutBroken({ listed, onWasm, taken }: Part, isBroken: (file: string) => boolean): readonly string[] {
+  const { added, removed } = changeOf(onWasm, taken);
+  const group = withRivals(listed.Dir ?? "", added.filter(isBroken), [...added, ...removed]);
+  if (group.size === 0 || added.every((file) => group.has(file))) return onWasm;
+  return [...taken.filter((file) => !group.has(file)), ...removed.filter((file) => group.has(file))];
 }

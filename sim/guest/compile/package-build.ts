@@ -1,18 +1,20 @@
 /*
  * Compiles a package of any module to WebAssembly: chooses its files, and adds the overlay.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { BuildError } from "./build-error.ts";
+import { explainFailure } from "./build-failure.ts";
 import type { Workshop } from "./builder.ts";
 import type { GoPackage } from "./go-package.ts";
 import { changeOf, type LinuxFiles, onPortableLinux, useLinuxFiles } from "./linux-files.ts";
 import { blamedIn, type Listed } from "./listed-packages.ts";
 import type { ModuleCopy } from "./module-copy.ts";
+import { openForOverlay } from "./overlaid-modules.ts";
 import { OwnFiles } from "./own-files.ts";
-import { changedPackages, packageOverlay } from "./package-overlay.ts";
-import { GoFailure, goRelease } from "./toolchain.ts";
+import { changedPackages, changeModules, packageOverlay } from "./package-overlay.ts";
+import { GoFailure } from "./toolchain.ts";
 
 interface GuestJob {
   readonly source: GoPackage;
@@ -29,29 +31,21 @@ export async function compileGuest(job: GuestJob): Promise<readonly Untested[]> 
   const { source, module, workshop, isServer } = job;
   let build: PackageBuild | undefined;
   try {
-    const own = await OwnFiles.of(source, module, changedPackages());
+    const own = await OwnFiles.of(source, module, { except: changedPackages(module.flags.hasAssertions), isServer });
     if (!own.hasTests) {
       const remedy = "give the folder of a program or of tests; for tests behind a build tag, set GOFLAGS=-tags=NAME";
       throw new BuildError(`the Go package ${source.written} has neither a function main nor tests; ${remedy}`);
     }
     build = new PackageBuild(source, module, own, workshop);
     await build.compile();
-    return [...(isServer ? own.leftOutOfServer : own.leftOut), ...module.flags.dropped];
+    return [
+      ...(isServer ? own.leftOutOfServer(build.packages, build.asOnLinux) : own.leftOut),
+      ...module.flags.dropped,
+    ];
   } catch (error) {
-    throw explained(error, job, build?.packages ?? []);
+    if (!(error instanceof GoFailure)) throw error;
+    throw explainFailure(error, { written: source.written, packages: build?.packages ?? [], advice: job.advice() });
   }
-}
-
-/** Turns a failure of Go into an error with its cause and the advice. */
-export function explained(
-  error: unknown,
-  { source, advice }: Pick<GuestJob, "source" | "advice">,
-  packages: readonly Listed[],
-): unknown {
-  if (!(error instanceof GoFailure)) return error;
-  const reason = reasonOf(error.message, packages);
-  const { message } = error.explainedAs(`the Go package ${source.written} does not compile for virtual time${reason}`);
-  return new BuildError(`${message}\n${advice()}`);
 }
 
 class PackageBuild {
@@ -61,14 +55,15 @@ class PackageBuild {
   readonly #module: ModuleCopy;
   readonly #own: OwnFiles;
   readonly #workshop: Workshop;
-  readonly #changed = changedPackages();
+  readonly #changed: ReadonlySet<string>;
   /** By import path, the packages of others that do not compile with their files for WebAssembly. */
-  readonly #asOnLinux = new Map<string, LinuxFiles>();
+  readonly asOnLinux = new Map<string, LinuxFiles>();
 
   constructor(source: GoPackage, module: ModuleCopy, own: OwnFiles, workshop: Workshop) {
     this.#source = source;
     this.#module = module;
     this.#own = own;
+    this.#changed = changedPackages(module.flags.hasAssertions);
     this.#workshop = workshop;
   }
 
@@ -97,35 +92,26 @@ class PackageBuild {
 
   /** Returns false if Linux has no further file for any of the packages that the output blames. */
   async #takeLinuxFiles(output: string): Promise<boolean> {
-    const before = this.#asOnLinux.size;
+    const before = this.asOnLinux.size;
     for (const onWasm of blamedIn(output, this.packages)) {
       const path = onWasm.ImportPath;
-      const isDecided = this.#changed.has(path) || this.#asOnLinux.has(path) || this.#own.has(path);
+      const isDecided = this.#changed.has(path) || this.asOnLinux.has(path) || this.#own.has(path);
       if (isDecided || onWasm.IgnoredGoFiles === undefined || /\s/.test(path)) continue;
       const [portable] = await this.#module.list([path], onPortableLinux);
       const files = changeOf(onWasm.GoFiles ?? [], portable?.GoFiles ?? []);
-      if (files.added.length > 0) this.#asOnLinux.set(path, files);
+      if (files.added.length > 0) this.asOnLinux.set(path, files);
     }
-    return this.#asOnLinux.size > before;
+    return this.asOnLinux.size > before;
   }
 
   async #overlayFlag(): Promise<string> {
-    const folders = new Map<string, string>();
-    const withoutGoMod = new Map<string, string>();
-    for (const { ImportPath: path, Dir: folder, Module: owner } of this.packages) {
-      if (!(this.#changed.has(path) || this.#asOnLinux.has(path)) || folder === undefined || owner === undefined)
-        continue;
-      const root = await this.#module.moveOutOfCache(owner);
-      folders.set(path, root === undefined ? folder : join(root, path.slice(owner.Path.length)));
-      if (root !== undefined && !existsSync(join(root, "go.mod"))) withoutGoMod.set(root, owner.Path);
-    }
-    const overlay = packageOverlay({ goRoot: this.#workshop.go.goRoot, work: this.#workshop.work }, folders);
-    for (const [root, path] of withoutGoMod) overlay.set(join(root, "go.mod"), `${path}.mod`, `module ${path}\n`);
-    for (const [path, folder] of folders) {
-      const files = this.#asOnLinux.get(path);
-      if (files !== undefined) useLinuxFiles(overlay, folder, files);
-    }
-    for (const { folder, files } of this.#own.changes) useLinuxFiles(overlay, folder, files);
+    const overlay = packageOverlay({ goRoot: this.#workshop.go.goRoot, work: this.#workshop.work });
+    const files = [...this.asOnLinux, ...this.#own.changes];
+    const wanted = new Set([...this.#changed, ...files.map(([path]) => path)]);
+    const known = [...this.#own.packages, ...this.packages].filter(({ ImportPath: path }) => wanted.has(path));
+    const folders = await openForOverlay(known, this.#module, overlay);
+    changeModules(overlay, new Map([...folders].filter(([path]) => this.#changed.has(path))));
+    for (const [path, change] of files) useLinuxFiles(overlay, folders.get(path) ?? "", change);
     return `-overlay=${overlay.write()}`;
   }
 }
@@ -142,15 +128,4 @@ exec "$@"`;
   const path = join(work, "_tool.sh");
   writeFileSync(path, script);
   return `-toolexec=/bin/sh ${path.includes('"') ? `'${path}'` : `"${path}"`}`;
-}
-
-/** Returns the end of a sentence, or nothing if Go's output shows no usual cause. */
-function reasonOf(output: string, packages: readonly Listed[]): string {
-  const withC = blamedIn(output, packages).find(({ Dir: folder = "", IgnoredGoFiles: files = [] }) =>
-    files.some((file) => /^\s*(?:import )?"C"/m.test(readFileSync(join(folder, file), "utf8"))),
-  );
-  if (withC !== undefined) return `, because ${withC.ImportPath} uses cgo`;
-  if (/(?:undefined:|type(?: \*)?) ?"?(?:syscall|unix)\b/.test(output))
-    return ", because it makes calls that only Linux has";
-  return /requires go >= /.test(output) ? `, because it needs a later Go than ${goRelease}` : "";
 }

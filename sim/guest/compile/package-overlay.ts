@@ -3,7 +3,15 @@
  * library. They are apart, because each change of the other overlay changes the builds of etcd.
  */
 import { basename, dirname, join } from "node:path";
-import { type Edit, hashOfChanges, Overlay, overlayFolder, overlayHash, packagesIn } from "./overlay.ts";
+import {
+  type Edit,
+  hashOfChanges,
+  Overlay,
+  type OverlayPlace,
+  overlayFolder,
+  overlayHash,
+  packagesIn,
+} from "./overlay.ts";
 
 const folder = join(overlayFolder, "../package-overlay");
 const moduleFolders = [join(overlayFolder, "modules"), join(folder, "modules")];
@@ -61,21 +69,29 @@ const moduleEdits: readonly Edit[] = [
 export const packageOverlayHash = (): string =>
   overlayHash() + hashOfChanges(folder, [...libraryEdits, ...moduleEdits]);
 
+/** Faultline's own code takes the place of these packages, also in a build for this machine. */
+export const isOfAssertions = (path: string): boolean =>
+  /^github\.com\/antithesishq\/antithesis-sdk-go\/(?:assert|lifecycle|random)$/.test(path);
+
 /** The packages of other modules that get further files or edits. */
-export const changedPackages = (): ReadonlySet<string> =>
-  new Set([...moduleFolders.flatMap(packagesIn), ...moduleEdits.map(({ file }) => dirname(file))]);
+export const changedPackages = (hasAssertions: boolean): ReadonlySet<string> =>
+  new Set(
+    [...moduleFolders.flatMap(packagesIn), ...moduleEdits.map(({ file }) => dirname(file))].filter(
+      (path) => hasAssertions || !isOfAssertions(path),
+    ),
+  );
+
+export function packageOverlay(place: OverlayPlace): Overlay {
+  const overlay = Overlay.forGuest(place);
+  overlay.changeLibrary(join(folder, "std"), libraryEdits);
+  return overlay;
+}
 
 /** @param folders of those changed packages that the program imports. None may lie in the module cache */
-export function packageOverlay(
-  place: { readonly goRoot: string; readonly work: string },
-  folders: ReadonlyMap<string, string>,
-): Overlay {
-  const overlay = new Overlay(place);
-  overlay.changeLibrary(join(folder, "std"), libraryEdits);
+export function changeModules(overlay: Overlay, folders: ReadonlyMap<string, string>): void {
   for (const modules of moduleFolders) overlay.addFiles(modules, (path) => folders.get(path));
   for (const edit of moduleEdits) {
     const packageFolder = folders.get(dirname(edit.file));
     if (packageFolder !== undefined) overlay.applyTo(join(packageFolder, basename(edit.file)), edit);
   }
-  return overlay;
 }

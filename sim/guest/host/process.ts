@@ -3,6 +3,7 @@
  * switch of goroutines and each reading of a clock, so a run does not depend on the speed of the machine.
  */
 import type { Random } from "../../../core/index.ts";
+import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { Descriptors } from "./descriptors.ts";
 import { errno } from "./errno.ts";
 import { FileCalls } from "./file-calls.ts";
@@ -37,6 +38,8 @@ export interface ProcessOptions {
    * Absent, or without an `invocation`: the call fails with ENOSYS.
    */
   onMissingCall?(call: MissingCall): void;
+  /** Runs once for each place and outcome of the program's own assertions. Undefined: a process that has some starts. */
+  onAssertion?(assertion: Assertion | undefined): void;
   /** Runs before each call that sends bytes or changes a file. It may kill the process. */
   onEffect?(): void;
   /** The process has ended, and its instance is free. */
@@ -293,6 +296,11 @@ export class GuestProcess {
       },
       wall_us: () => clock.wallUs,
       missing: (nameAt: number, nameLength: number) => this.#lacking(this.#memory.text(nameAt, nameLength)),
+      assertion: (at: number, length: number) => {
+        timeline.note("assertion", this.#memory.bytes(at, length));
+        this.#options.onAssertion?.(length === 0 ? undefined : JSON.parse(this.#memory.text(at, length)));
+        this.#unwindIfEnded();
+      },
       switch: (queued: number) => {
         timeline.nowNs += switchNs;
         if (timeline.nowNs < this.#sliceEndNs) {

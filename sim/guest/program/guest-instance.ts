@@ -2,6 +2,7 @@
  * One instance of a user's Go program, as faults see it: its machine, its endpoints, and its process.
  */
 import type { Random } from "../../../core/index.ts";
+import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
 import { listingOwnUrls } from "../../../scenarios/program/calls/own-urls.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
@@ -40,6 +41,7 @@ interface Surroundings {
   readonly members: readonly string[];
   readonly urls: readonly string[];
   readonly onTest: Invocation["onTest"];
+  readonly onAssertion: (assertion: Assertion | undefined) => void;
 }
 
 const lineLengthMax = 2_000;
@@ -55,12 +57,13 @@ export class GuestInstance implements TargetProcess {
   readonly #machine: Machine;
   readonly #random: Random;
   readonly #onTest: Invocation["onTest"];
+  readonly #onAssertion: Surroundings["onAssertion"];
   readonly #endpoints: readonly Endpoint[];
   #process: GuestProcess | undefined;
   #isEnding = false;
   #lacksMemory = false;
 
-  constructor(options: InstanceOptions, { machine, random, members, urls, onTest }: Surroundings) {
+  constructor(options: InstanceOptions, { machine, random, members, urls, onTest, onAssertion }: Surroundings) {
     const { name, isSilent, onEvent } = options;
     const transport = listingOwnUrls(options.transport, { members, urls });
     const onMalformed = (): void => onEvent("output", otherProtocol);
@@ -68,6 +71,7 @@ export class GuestInstance implements TargetProcess {
     this.#machine = machine;
     this.#random = random;
     this.#onTest = onTest;
+    this.#onAssertion = onAssertion;
     this.clients = new Set([name]);
     this.#endpoints = members.map(
       (_name, member) => new Endpoint({ machine, member, transport, onMalformed, isSilent: () => isSilent(member) }),
@@ -89,7 +93,13 @@ export class GuestInstance implements TargetProcess {
     const invocation = { ...invocationOf(built, { args, env, hostname: machine.name }), onTest: this.#onTest };
     const random = this.#random.fork(`start/${this.incarnation}`);
     const onExit = (code: number): void => this.#exited(code);
-    const events = { onOutput, onExit, onLine: this.#print, onMissingCall: this.#lacks };
+    const events = {
+      onOutput,
+      onExit,
+      onLine: this.#print,
+      onAssertion: this.#onAssertion,
+      onMissingCall: this.#lacks,
+    };
     this.#process = programOf(built).start({ machine, invocation, random, ...events }, 0);
   }
 

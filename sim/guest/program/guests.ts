@@ -5,6 +5,7 @@
 import type { Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { type Assertion, Assertions } from "../../../scenarios/drive/assertions.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
@@ -29,6 +30,7 @@ const unstalled =
 
 export class Guests {
   readonly timeline = new Timeline();
+  readonly assertions = new Assertions();
   readonly files: HostFiles;
   /** The endpoints of each guest, in the order of the members. */
   readonly urls: readonly string[];
@@ -79,7 +81,9 @@ export class Guests {
     this.files.append("/etc", "hosts", Buffer.from(`${ipText(ip)} ${name}\n`));
     const random = this.#random.fork(`process/${options.name}`);
     const onTest = this.#tallyOf(options).note;
-    const guest = new GuestInstance(options, { machine, random, members: this.#members, urls: this.urls, onTest });
+    const onAssertion = (assertion: Assertion | undefined): void => this.assertions.note(options.name, assertion);
+    const surroundings = { machine, random, members: this.#members, urls: this.urls, onTest, onAssertion };
+    const guest = new GuestInstance(options, surroundings);
     this.#packages.add(options.built);
     this.#all.push(guest);
     return guest;

@@ -66,6 +66,7 @@ export class Stage {
     if (guests === undefined) return run;
     const untested = [...(run.untested ?? []), ...guests.untested];
     const { digest, events } = guests.timeline;
-    return { ...run, digest: hashOf(`${run.digest} ${digest}`), events: (run.events ?? 0) + events, untested };
+    const checks = [...run.checks, ...guests.assertions.checks];
+    return { ...run, checks, digest: hashOf(`${run.digest} ${digest}`), events: (run.events ?? 0) + events, untested };
   }
 }

@@ -10,7 +10,7 @@ import { TestTally } from "../../../sim/guest/program/test-tally.ts";
 
 test("tags and the linker's flags are passed on, and each flag that changes something else is named", () => {
   const { tags, linker, dropped } = goFlagsOf("-mod=mod -tags=a,b '-ldflags=-X main.version=1' -race --run=One");
-  expect({ tags, linker }).toEqual({ tags: ["-tags=a,b"], linker: "-X main.version=1" });
+  expect({ tags, linker }).toEqual({ tags: ["-tags=a,b,enable_antithesis_sdk"], linker: "-X main.version=1" });
   expect(dropped).toMatchObject([
     { name: "-race" },
     { name: "--run=One", reason: expect.stringMatching(/after the package/) },
@@ -33,7 +33,10 @@ function ownFiles(onLinux: Partial<Listed>, onWasm: Partial<Listed>): Promise<Ow
   const folder = process.cwd();
   const listed = { ImportPath: "a.test/lib", Name: "lib", Dir: folder, Module: { Path: "a.test/lib", Main: true } };
   const list: ModuleCopy["list"] = async ([flag]) => [{ ...listed, ...(flag === "-deps" ? onLinux : onWasm) }];
-  return OwnFiles.of({ written: ".", folder, isTest: true }, { list } as ModuleCopy, new Set());
+  return OwnFiles.of({ written: ".", folder, isTest: true }, { list } as ModuleCopy, {
+    except: new Set(),
+    isServer: false,
+  });
 }
 
 test("a package gives up only the test file that does not compile, and then its other files of Linux", async () => {
