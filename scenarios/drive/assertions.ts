@@ -75,7 +75,7 @@ export class Assertions {
 
   /** The points Sometimes and Reachable that the run has met, such as `Sometimes: a follower installs a snapshot`. */
   get met(): readonly string[] {
-    return [...this.#met].sort();
+    return [...this.#met];
   }
 
   /** Empty if no process has assertions. `judged` counts the different assertions that could have been broken. */
