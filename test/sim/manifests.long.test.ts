@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, cpSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { builtProgram } from "../kit/build.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { manifests } from "./manifests.ts";
@@ -22,8 +22,8 @@ function newMachine(): string {
   return folder;
 }
 
-/** @param killAfter the job's process group gets SIGKILL when it has printed this text */
-async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, killAfter?: string) {
+/** @param killAfter the job's process group gets SIGKILL when its output matches this */
+async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, killAfter?: RegExp) {
   const env = {
     ...variables,
     PATH: `${cwd}/node_modules/.bin:${process.env["PATH"]}`,
@@ -32,13 +32,18 @@ async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, k
   };
   const child = spawn("sh", ["-c", `${command} 2>&1`], { cwd, env, detached: true });
   let output = "";
-  let isKilled = false;
+  let isOver = false;
+  const kill = (): void => {
+    if (!isOver && child.pid !== undefined) isOver = process.kill(-child.pid, "SIGKILL");
+  };
+  // After a timeout, the job would go on with its ten thousand seeds.
+  onTestFinished(kill);
   child.stdout.on("data", (text: Buffer) => {
     output += text;
-    if (isKilled || killAfter === undefined || child.pid === undefined || !output.includes(killAfter)) return;
-    isKilled = process.kill(-child.pid, "SIGKILL");
+    if (killAfter?.test(output)) kill();
   });
   const [code] = await once(child, "close");
+  isOver = true;
   return { code, output };
 }
 
@@ -49,12 +54,15 @@ test.each(manifests)(
     const merging = newMachine();
     const machine = (): string => (carried === undefined ? merging : newMachine());
     const [finished, killed, next] = [machine(), machine(), machine()];
-    const shard = (cwd: string, index: number, own: NodeJS.ProcessEnv, killAfter?: string) =>
+    const shard = (cwd: string, index: number, own: NodeJS.ProcessEnv, killAfter?: RegExp) =>
       job(cwd, manifest.shardCommand, { ...variables, ...manifest.variablesOfShard(index), ...own }, killAfter);
     const few = { SEEDS: String(shards), SEARCH_S: "1", SCENARIOS: "--from holds.ts" };
 
     expect(await shard(finished, 0, few)).toMatchObject({ code: 0 });
-    expect(await shard(killed, 1, { SCENARIOS: "--from fails.ts" }, "violated")).toMatchObject({ code: null });
+    // The second failure comes after the first has been stored.
+    expect(await shard(killed, 1, { SCENARIOS: "--from fails.ts" }, /^found .*^found /ms)).toMatchObject({
+      code: null,
+    });
     for (const from of [finished, killed]) {
       if (carried !== undefined)
         cpSync(join(from, carried.upload), join(merging, carried.download), { recursive: true });
