@@ -5,6 +5,7 @@
 import { certifyMember } from "./certificate-steps.ts";
 import {
   compare,
+  curl,
   healthy,
   listVoters,
   read,
@@ -13,7 +14,7 @@ import {
   stopApplications,
   write,
 } from "./cluster-steps.ts";
-import type { Runbook, Step } from "./runbook.ts";
+import { type Runbook, rehearsal, type Step } from "./runbook.ts";
 import {
   copyTo,
   identityOf,
@@ -91,6 +92,7 @@ export const migrate: Runbook = {
     const dropInOf = ({ unitFile }: Machine): string => `${unitFile}.d/faultline.conf`;
     return [
       ...runningCluster(site, members),
+      ...rehearsal(...members.map((on) => awaitClusterVersion(site, on))),
       {
         ...stopApplications,
         note: "etcd and Faultline cannot be members of one cluster, so all members change at once.",
@@ -134,6 +136,16 @@ export const migrate: Runbook = {
     ];
   },
 };
+
+/**
+ * A new etcd has the cluster version 3.0 if it elects its leader before all members run. The next leader raises it. If
+ * that happens while the members are stopped, the first one lacks the change, and its conversion has another hash.
+ */
+const awaitClusterVersion = (site: Site, on: Machine): Step => ({
+  title: `Wait until ${on.name} has the cluster version of its release`,
+  command: `${curl(site, on, "/version")} | grep -E '"etcdcluster":"3\\.[1-9]'`,
+  repeats: true,
+});
 
 function saveSnapshot(site: Site, value: string): Step[] {
   const [source] = site.machines;
