@@ -73,12 +73,10 @@ export interface FinishedRun {
   readonly selection: string;
   /** False: the verdict does not depend on it. */
   readonly counts: boolean;
-  /** The number of faults that began. */
-  readonly faults: number;
   readonly warnings: readonly ProgramFailure[];
 }
 
-type Trial = JudgedTrial & Pick<FinishedRun, "faults"> & { readonly observation: Observation };
+type Trial = JudgedTrial & { readonly observation: Observation };
 
 export class Campaign {
   readonly #options: CampaignOptions;
@@ -179,7 +177,7 @@ export class Campaign {
       });
   }
 
-  #finish({ run, failure, warnings, faults, observation }: Trial, aimed: AimedRunName | undefined): void {
+  #finish({ run, failure, warnings, observation }: Trial, aimed: AimedRunName | undefined): void {
     const { checks, plans, pool, tally, onRun } = this.#options;
     const counts = aimed === undefined || checks.enforced.length > 0;
     tally.add(observation, { counts, run });
@@ -196,7 +194,7 @@ export class Campaign {
     const selection = aimed ?? selectionOf(plans, run.seed, undefined);
     const found = failure === undefined ? warnings : [failure];
     const explained = found.map((warning) => unshrunk(warning, selection, aimed));
-    onRun({ run, aimed, selection, counts, faults, warnings: explained });
+    onRun({ run, aimed, selection, counts, warnings: explained });
     discardLogs(run);
     if (!counts && (failure !== undefined || warnings.some(({ concern }) => concern !== undefined))) pool.end();
   }
@@ -247,7 +245,7 @@ export class Campaign {
       throw signal.aborted ? signal.reason : obstacle?.error;
     }
     const judged = judgeTrial({ ...done, run: { ...run, plan: planOf(plans, seed, done.faults) } }, checks, describe);
-    return { ...judged, observation: done.observation, faults: done.made.length };
+    return { ...judged, observation: done.observation };
   }
 }
 

@@ -3,7 +3,7 @@
  * drills.
  */
 
-import { isRepairName } from "../../scenarios/plan/faults.ts";
+import { countsAsFault } from "../../scenarios/findings/fault-tally.ts";
 import type { RunSummary } from "../../scenarios/run.ts";
 import type { CampaignRuns } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
@@ -46,7 +46,7 @@ export function testedSection(rows: readonly OverviewRow[], { unlisted = [], cov
 function faultTotals(summaries: readonly RunSummary[]): readonly (readonly [string, number])[] {
   const totals = new Map<string, number>();
   for (const [name, count] of summaries.flatMap(({ faultCounts = {} }) => Object.entries(faultCounts))) {
-    if (!isRepairName(name)) totals.set(name, (totals.get(name) ?? 0) + count);
+    if (countsAsFault(name, false)) totals.set(name, (totals.get(name) ?? 0) + count);
   }
   return [...totals].sort(([, a], [, b]) => b - a);
 }

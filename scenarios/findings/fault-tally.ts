@@ -5,9 +5,14 @@ import type { HistoryEvent } from "../history/history.ts";
 import { madeFaults } from "../history/made-faults.ts";
 import { isRepairName } from "../plan/faults.ts";
 
+const preparations: readonly string[] = ["setting", "copyDisk"];
+const repairsOfPrograms: readonly string[] = ["reconnect", "speedUpClient", "restartProcess", "resumeProcess"];
+
 /** Repairs and preparations are no faults. An interrupt that occurred is counted by the fault that it made. */
 export const countsAsFault = (name: string, isSkipped: boolean): boolean =>
-  name === "interrupt" ? isSkipped : !isRepairName(name) && name !== "setting" && name !== "copyDisk";
+  name === "interrupt"
+    ? isSkipped
+    : !isRepairName(name) && !preparations.includes(name) && !repairsOfPrograms.includes(name);
 
 export function faultTallyOf(history: readonly HistoryEvent[]): { readonly made: number; readonly skipped: number } {
   const faults = history.filter((event) => event.type === "fault");

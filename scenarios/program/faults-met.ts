@@ -35,13 +35,7 @@ export function faultsMetBy(made: readonly MadeFault[], history: readonly Histor
     const name = fault.fault;
     // Faults of one name are recorded in the order in which they began.
     const event = events.get(name)?.pop();
-    if (
-      event?.result !== "done" ||
-      !countsAsFault(name, false) ||
-      name === "restartProcess" ||
-      name === "resumeProcess"
-    )
-      continue;
+    if (event?.result !== "done" || !countsAsFault(name, false)) continue;
     const network = "client" in fault ? targets.networks.get(event.detail) : undefined;
     if (atMs > (network?.lastCallMs ?? lastCallMs)) {
       unnoticed.push({ kind: "fault", name, reason: "it began after the program's last call" });

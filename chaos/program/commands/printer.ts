@@ -18,6 +18,7 @@ import { writeCampaign } from "../../../reports/files/campaign.ts";
 import { explain, namedRun, reportPathOf, type TestName, writeReport } from "../../../reports/files/program-failure.ts";
 import { summaryOf } from "../../../reports/files/run-directory.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
+import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Work } from "../../../scenarios/findings/judgement.ts";
 import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
 import { type AimedRunName, originOf } from "../../../scenarios/program/program-checks.ts";
@@ -50,14 +51,14 @@ export class RunPrinter {
     this.#test = test;
   }
 
-  readonly printRun = ({ run, aimed, selection, counts, faults, warnings }: FinishedRun): void => {
+  readonly printRun = ({ run, aimed, selection, counts, warnings }: FinishedRun): void => {
     const { out, reportAll, json } = this.#flags;
     if (!this.#hasNamedTarget) note(`tested   ${testedText(testedOf(run))}`);
     this.#hasNamedTarget = true;
     const report = reportAll ? writeReport(run, { selection, out, test: this.#test }) : undefined;
     const texts = warnings.map(({ text }) => text);
     const word = warnings.length > 0 && !counts ? "warning" : run.verdict;
-    if (counts || !json) this.#print(run, { aimed, word, faults, report, warnings: texts });
+    if (counts || !json) this.#print(run, { aimed, word, report, warnings: texts });
     if (counts) this.#count(run, selection, report);
     if (report !== undefined && !json) this.#say(`  report ${report}`);
     for (const warning of warnings) {
@@ -104,10 +105,10 @@ export class RunPrinter {
 
   /** Returns its explanation. */
   #printFailure(failure: ProgramFailure, { judgement: { untested } }: JudgedCampaign): string {
-    const { run, aimed, made } = failure;
+    const { run, aimed } = failure;
     const { message, report } = explain({ ...failure, run: { ...run, untested } }, this.#flags.out, this.#test);
     discardLogs(run);
-    this.#print(run, { aimed, word: run.verdict, faults: made.length, report, warnings: [] });
+    this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
     const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
     return `${message}${run.world === "real" ? caveat : ""}`;
   }
@@ -124,7 +125,7 @@ export class RunPrinter {
     this.#counted.push({ summary, directory: report && dirname(report) });
   }
 
-  #print(run: RunResult, { aimed, word, faults, report, warnings }: Line): void {
+  #print(run: RunResult, { aimed, word, report, warnings }: Line): void {
     const named = { ...run, ...originOf(aimed), scenario: this.#test.name };
     if (this.#flags.json) {
       const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
@@ -132,6 +133,7 @@ export class RunPrinter {
       this.#pending = { ...jsonOfRun(named, report && dirname(report)), ...more };
       return;
     }
+    const faults = faultTallyOf(run.history).made;
     this.#say(`${headlineOf(named, word)}, ${faults} ${faults === 1 ? "fault" : "faults"}`);
   }
 
@@ -143,7 +145,6 @@ export class RunPrinter {
 interface Line {
   readonly aimed: AimedRunName | undefined;
   readonly word: string;
-  readonly faults: number;
   readonly report: string | undefined;
   readonly warnings: readonly string[];
 }

@@ -19,13 +19,15 @@ export class TestTally {
 
   readonly note = (name: string, event: TestEvent): void => void this.#names[event].add(name);
 
-  /** As for `go test`, a test with subtests has run only if one of them has. */
+  /** A test counts as not run if it has subtests and the arguments match none of them. */
   get untested(): readonly Untested[] {
     const { began, skipped, hadSubtests } = this.#names;
     const skips = [...skipped].map(
       (name): Untested => ({ kind: "test", name, reason: "it skipped itself; -v prints why" }),
     );
-    if ([...began].some((name) => !skipped.has(name) && !hadSubtests.has(name))) return skips;
+    const isMatched = (name: string): boolean =>
+      !hadSubtests.has(name) || [...skipped].some((it) => it.startsWith(`${name}/`));
+    if ([...began].some((name) => !skipped.has(name) && isMatched(name))) return skips;
     const why =
       skipped.size > 0 ? "all were skipped" : "none matches its arguments, or the process ended before the first";
     return [...skips, { kind: "test", name: this.#command, reason: `no test ran, because ${why}`, isRequired: true }];

@@ -20,7 +20,7 @@ test("tags and the linker's flags are passed on, and each flag that changes some
 test.each([
   ["one passes and one skips", "A began, B began, B skipped", ["B"]],
   ["all skip", "A began, A skipped", ["A", ". required"]],
-  ["all subtests skip", "A began, A/1 began, A/1 skipped, A hadSubtests", ["A/1", ". required"]],
+  ["all subtests skip", "A began, A/1 began, A/1 skipped, A hadSubtests", ["A/1"]],
   ["no subtest matches", "A began, A hadSubtests", [". required"]],
 ])("the tests that are listed if %s", (_name, events, listed) => {
   const tally = new TestTally(".");
