@@ -30,10 +30,12 @@ export function causePartsOf(run: PicturedRun): CauseParts {
   const top = findings.find(({ violation }) => violation === firstViolationOf(run));
   const others = findings.filter((finding) => finding !== top);
   const links = others.map(({ cause }) => `<a href="#${causeAnchor(cause)}">${escapeHtml(cause)}</a>`);
+  const known = run.causes?.flatMap((it) => (it.known === undefined ? [] : escapeHtml(it.cause))) ?? [];
   return {
     topAnchor: top && causeAnchor(top.cause),
     note: [
       top?.circumstance ? quietNote(`Cause: ${top.cause}`) : "",
+      known.length === 0 ? "" : `<p class="finding"><b>Known, and so excused:</b> ${known.join(" · ")}</p>`,
       links.length === 0 ? "" : `<p class="finding"><b>This run also shows:</b> ${links.join(" · ")}</p>`,
     ].join(""),
     sections: others.map((finding, position) => sectionOf(run, finding, position < picturesMax)).join("\n"),

@@ -41,17 +41,21 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
   const groups: CauseGroup[] = [];
   const beganMs = performance.now();
   const errors: unknown[] = [];
-  await search(chosen, options, {
-    onRun: (run) => {
-      runs.push(run);
-      process.stderr.write(`${lineOfSearchedRun(run, performance.now() - beganMs)}\n`);
+  await search(
+    chosen,
+    { ...options, excused: known },
+    {
+      onRun: (run) => {
+        runs.push(run);
+        process.stderr.write(`${lineOfSearchedRun(run, performance.now() - beganMs)}\n`);
+      },
+      onCause: (group) => {
+        groups.push(group);
+        // Stored at once, so that a job that is killed later does not lose it.
+        if (!isKnown(group)) known?.offer(group.first, group.plan);
+      },
     },
-    onCause: (group) => {
-      groups.push(group);
-      // Stored at once, so that a job that is killed later does not lose it.
-      if (!isKnown(group)) known?.offer(group.first, group.plan);
-    },
-  }).catch((error: unknown) => errors.push(error));
+  ).catch((error: unknown) => errors.push(error));
   // The runs before an error still get their reports.
   if (errors.length > 0 && runs.length === 0) throw errors[0];
   const searchedMs = performance.now() - beganMs;

@@ -10,10 +10,12 @@ import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
+import type { KnownCauses } from "../../../reports/files/known-causes.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { lackingResult, runCompleteCheck } from "../../../scenarios/check/verdict.ts";
+import { findingsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -44,6 +46,8 @@ export interface DrillOptions {
   readonly out: string;
   /** Aborted: the current run ends in order, and no other starts. */
   readonly signal: AbortSignal;
+  /** With it, a run has its `causes`, and its files say which of them are known. */
+  readonly excused?: KnownCauses | undefined;
 }
 
 /** Generates the plan of a drill from a scenario and a seed. */
@@ -166,12 +170,12 @@ export async function drillOne(
     }
     const gap = longestWriteGap(checked.history);
     const repeatPlan = repeatCommandOf(join(directory.path, "plan.json"), options);
-    const run: RunResult = {
+    const run = withCauses(options.excused, {
       ...checked,
       repeat: repeatOf(plan, options) ?? repeatPlan,
       repeatPlan,
       ...(gap === undefined ? {} : { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
-    };
+    });
     writing(out, () => history.close());
     const summary = await explained(run, directory.path).catch((error: unknown) =>
       Promise.reject(asOutputError(out, error)),
@@ -181,6 +185,11 @@ export async function drillOne(
     clearInterval(flush);
     record(() => history.close());
   }
+}
+
+function withCauses(excused: KnownCauses | undefined, run: RunResult): RunResult {
+  const causes = excused && findingsOf(run).map((finding) => runCauseOf(run, finding, excused.nameOf(finding)));
+  return causes === undefined || causes.length === 0 ? run : { ...run, causes };
 }
 
 /** Returns the run's summary, and writes its results into the directory if there is one. */

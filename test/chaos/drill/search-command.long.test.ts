@@ -78,6 +78,9 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     const cause = "watch: watch-progress-early";
     expect(await faultline(drill)).toMatchObject({ code: 1, stdout: expect.stringContaining(`new      ${cause}`) });
     expect(await faultline(drill)).toMatchObject({ code: 0, stdout: expect.stringContaining(`known    ${cause}`) });
+    const textOf = (file: string): string => readFileSync(join(directory, "out", "future-1-etcd-2", file), "utf8");
+    expect(textOf("junit.xml")).not.toContain("<failure");
+    expect(textOf("report.html")).toContain(`Known, and so excused:</b> ${cause}`);
   },
 );
 
