@@ -2,7 +2,12 @@
  * The picture of a run: its verdict in one sentence, and a space-time diagram with the steps of the explanation beside it.
  * It needs no script, and fits the first screen of a page.
  */
-import type { LongestOrder, VerdictWord, Violation } from "../../scenarios/check/verdict.ts";
+import {
+  type LongestOrder,
+  runCompleteCheck,
+  type VerdictWord,
+  type Violation,
+} from "../../scenarios/check/verdict.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import {
@@ -12,6 +17,7 @@ import {
   firstViolationOf,
   shortened,
 } from "../explain/explanation.ts";
+import { groupBy } from "../explain/groups.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/history/shown-history.ts";
 import { amountText } from "../html.ts";
 import { type Child, element, type Markup } from "../markup.ts";
@@ -62,9 +68,14 @@ export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
 function outcomeOf({ checks, operations, scope, limit }: PicturedRun): Pick<Explanation, "name" | "sentence"> {
   const undecided = checks.filter(({ verdict }) => verdict !== "holds");
   if (checks.length === 0) return { name: "nothing was checked", sentence: "This run proves nothing." };
-  if (undecided[0] !== undefined) {
-    const names = undecided.map(({ name }) => name).join(", ");
-    return { name: "undecided", sentence: `${names}: ${undecided[0].detail}. An undecided check counts as failed.` };
+  if (undecided.length > 0) {
+    // An early end explains what the other checks lack.
+    const end = undecided.filter(({ name }) => name === runCompleteCheck);
+    const reasons = groupBy([...new Set([...end, ...undecided])], ({ detail }) => detail).map(
+      ([detail, group]) => `${group.map(({ name }) => name).join(", ")}: ${detail}.`,
+    );
+    const name = end.length > 0 ? "the run ended early" : "undecided";
+    return { name, sentence: `${reasons.join(" ")} An undecided check counts as failed.` };
   }
   const work = amountText(operations, scope === undefined ? "call" : "step");
   const end = limit === undefined ? "" : ` The run ended early, at a limit: ${limit}.`;

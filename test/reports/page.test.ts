@@ -9,6 +9,7 @@ import { operationsShownMax, type Timeline, timelineOf } from "../../reports/exp
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { overviewOf } from "../../reports/page/overview.ts";
 import { pageOf } from "../../reports/page/page.ts";
+import { lackingResult, runCompleteCheck } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { syntheticRun } from "./synthetic.ts";
 
@@ -206,4 +207,21 @@ describe("the overview of many runs", () => {
     expect(page).toContain('1 of 154 runs hold</h1><span class="badge unknown">');
     expect(page).toContain("153 of 154 runs did not take place");
   });
+});
+
+test("the headline of an interrupted run names the interruption first, and each check with its own reason", () => {
+  const checks = [
+    lackingResult("durable", "no key was read"),
+    lackingResult("progress", "no healing"),
+    lackingResult(runCompleteCheck, "the run was interrupted"),
+  ];
+  expect(pageOf({ ...syntheticRun(), verdict: "unknown", checks })).toMatch(
+    /the run ended early<.*run-complete: the run was interrupted\. durable: no key was read\. progress: no healing\./,
+  );
+});
+
+test("an overview does not count the repairs of a program as faults", () => {
+  const summary = { ...summaryOf(syntheticRun()), faultCounts: { cutOff: 2, reconnect: 2, resumeProcess: 1 } };
+  const page = overviewOf(judgeCampaign({ runs: [{ summary, directory: undefined }] }));
+  expect(page.match(/<span>(?:cutOff|reconnect|resumeProcess)</g)).toEqual(["<span>cutOff<"]);
 });
