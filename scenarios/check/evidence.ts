@@ -8,9 +8,10 @@
  * which may come just before the end of its run.
  */
 import type { HistoryEvent } from "../history/history.ts";
-import type { CompactHistory, Op } from "../history/operations.ts";
+import { crashesIn } from "../history/member-crashes.ts";
+import { answerWrote, type CompactHistory, type Op } from "../history/operations.ts";
 import type { CheckName } from "../plan/checks.ts";
-import { type CheckResult, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
+import { type CheckResult, hasEvidence, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
 
 interface Evidence {
   /** What a history without the evidence lacks. */
@@ -23,9 +24,9 @@ interface Evidence {
 
 const evidence: { readonly [Name in CheckName]: Evidence } = {
   linearizable: {
-    lack: "no answer depends on the order of writes; that needs a linearizable read or a compare-and-set",
+    lack: "no answer depends on the order of writes; that needs a linearizable read or a compare-and-set after a write",
     isIn: ({ ops, revisioned }) =>
-      ops.some((op) => op.role === "ordered" && (revisioned ? isAnswered(op) : showsState(op))),
+      revisioned ? ops.some((op) => op.role === "ordered" && isAnswered(op)) : showsWrite(ops),
   },
   watch: {
     lack: "no watch received an event",
@@ -65,9 +66,43 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
 
 export function requireEvidence(name: CheckName, result: CheckResult, history: CompactHistory): CheckResult {
   const { lack, isIn = (_history, judged) => judged > 0 } = evidence[name];
-  if (result.verdict !== "holds" || isIn(history, result.judged)) return result;
+  if (result.verdict !== "holds") return result;
+  if (isIn(history, result.judged)) return name === "durable" ? requireCrash(result, history) : result;
   const attempts = failedAttemptsOf(name, history);
   return { ...result, ...(attempts === undefined ? untestedResult(name, lack) : lackingResult(name, attempts)) };
+}
+
+/**
+ * A store that promises `durable` claims to survive crashes, so one must follow an acknowledged write. A run without any
+ * crash was not asked to show that. The histories of other tools have neither phases nor crashes.
+ */
+function requireCrash(result: CheckResult, history: CompactHistory): CheckResult {
+  if (history.revisioned || !history.clusterEvents.some(({ event }) => event.type === "phase")) return result;
+  const last = crashesIn(history).at(-1);
+  if (last === undefined) return { ...untestedResult(result.name, "no member crashed"), wasNotTried: true };
+  return history.ops.some((op) => hasWritten(op) && op.ret < last.at)
+    ? result
+    : lackingResult(result.name, "no write was acknowledged before a crash; let the fault come later");
+}
+
+/** For a store whose nodes keep no file. The values that survived its crashes came from elsewhere, such as a cache. */
+export function withoutFiles(checks: readonly CheckResult[]): CheckResult[] {
+  const lack = "no node has a file in its directory after a write; in start, make it the server's data directory";
+  return checks.map((check) =>
+    check.name === "durable" && check.verdict === "holds" && hasEvidence(check)
+      ? lackingResult(check.name, lack)
+      : check,
+  );
+}
+
+/** Whether an answer shows a stored value, or had to show the acknowledged write of one of its keys. */
+function showsWrite(ops: readonly Op[]): boolean {
+  const writes = ops.filter(hasWritten);
+  const follows = ({ call, step }: Op, write: Op): boolean =>
+    write.ret < call && (!step.plain || write.step.txn !== undefined || write.step.low === step.low);
+  return ops.some(
+    (op) => op.role === "ordered" && showsState(op) && (returnsValue(op) || writes.some((it) => follows(op, it))),
+  );
 }
 
 /** True if the history has the phases of a run, but not the last one, in which clients read all keys. */
@@ -107,6 +142,8 @@ const isOfProgram = (event: HistoryEvent): boolean =>
   (event.type === "call" || event.type === "watchOpen") && event.caller !== undefined;
 
 const isAnswered = ({ outcome }: Op): boolean => outcome === "ok";
+
+const hasWritten = ({ answer }: Op): boolean => answer !== undefined && answerWrote(answer) === true;
 
 /** Without revisions, every order explains the answer to a plain put. */
 const showsState = (op: Op): boolean =>

@@ -94,6 +94,8 @@ export interface CheckResult {
   readonly judged: number;
   /** The check is unknown only because the run tested too little. It hides no violation. */
   readonly lacksEvidence?: true;
+  /** The check has judged nothing, because the run had no fault that tests it. That is no gap, even if it is required. */
+  readonly wasNotTried?: true;
   /** With `lacksEvidence` or `needs`: the user asked for the check, or a store promises it. */
   readonly isRequired?: true;
   /** The check is unknown because it needs what that other check verifies. */

@@ -3,7 +3,7 @@
  * no data, or the clients got their answers although no member ran. It reads the history and a few signs of the world.
  */
 import type { DiskUse } from "../disk/disk-use.ts";
-import type { CallEvent, HistoryEvent, ReturnEvent } from "../history/history.ts";
+import type { CallEvent, FaultEvent, HistoryEvent, ReturnEvent } from "../history/history.ts";
 import { answerWrote } from "../history/operations.ts";
 import { type Fault, type FaultName, faultTable } from "../plan/faults.ts";
 
@@ -82,6 +82,25 @@ export function faultsWithoutEffect(made: readonly MadeFault[], run: ObservedRun
   return lacks;
 }
 
+const linkFaults: readonly string[] = [...cuts, "linkLaw", "clogLinks"];
+
+/**
+ * For a world without signs: withdraws the faults of links if there is only one member, and the pauses that end in the
+ * millisecond in which they begin. The world appends these events to the history.
+ */
+export function withdrawalsOfVoidFaults(history: readonly HistoryEvent[], members: number): FaultEvent[] {
+  const made = history.filter((event) => event.type === "fault").filter(({ result }) => result === "done");
+  const endMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
+  return made.flatMap(({ fault, atMs, members: hit = [] }, position): FaultEvent[] => {
+    const resumes = (later: FaultEvent): boolean =>
+      later.atMs === atMs && later.fault === "resume" && hit.every((member) => later.members?.includes(member));
+    const isInstant = fault === "pause" && made.slice(position + 1).some(resumes);
+    if (!isInstant && (members > 1 || !linkFaults.includes(fault))) return [];
+    const detail = isInstant ? "it ended as soon as it began" : "a sole member has no links";
+    return [{ type: "fault", atMs: endMs, fault, members: hit, result: "skipped", detail, withdraws: { fault, atMs } }];
+  });
+}
+
 function repairs(later: MadeFault, { fault, members }: MadeFault): boolean {
   const { repair } = faultTable[fault.fault];
   const isAtMember = later.members.some((member) => members.includes(member));
@@ -152,7 +171,8 @@ interface Outage {
   readonly untilMs: number;
 }
 
-function outagesOf(made: readonly MadeFault[], [meta]: readonly HistoryEvent[]): Outage[] {
+function outagesOf(made: readonly MadeFault[], history: readonly HistoryEvent[]): Outage[] {
+  const [meta] = history;
   const stopped = new Map<string, MadeFault>();
   const outages: Outage[] = [];
   for (const [position, one] of made.entries()) {
@@ -171,9 +191,20 @@ function outagesOf(made: readonly MadeFault[], [meta]: readonly HistoryEvent[]):
     const later = made.slice(position + 1).filter(({ fault }) => starts.includes(fault.fault));
     // A run that was interrupted may lack the repair that was in progress.
     const untilMs = later.length === 0 ? one.atMs : Math.min(...later.map(({ beganMs }) => beganMs));
-    outages.push({ faults: [...new Set(stopped.values())], fromMs: one.atMs, untilMs });
+    const fromMs = Math.max(...[...stopped].map(([member, by]) => stoppedMsOf(member, by, history)));
+    outages.push({ faults: [...new Set(stopped.values())], fromMs, untilMs });
   }
   return outages;
+}
+
+/**
+ * A kill is recorded some milliseconds after the end of its process. A client that swallows errors may acknowledge only
+ * one write, in that time, because it cannot connect afterwards. After SIGTERM, a server can outlive its start script.
+ */
+function stoppedMsOf(member: string, { fault, beganMs, atMs }: MadeFault, history: readonly HistoryEvent[]): number {
+  if (fault.fault !== "kill" && fault.fault !== "killAll") return atMs;
+  const ends = history.flatMap((it) => (it.type === "life" && it.event === "ended" && it.member === member ? it : []));
+  return ends.findLast((end) => end.atMs >= beganMs && end.atMs <= atMs)?.atMs ?? atMs;
 }
 
 /** SIGSTOP takes a moment to reach all threads, and longer while one of them waits for the disk. */

@@ -11,6 +11,7 @@ import {
   worstVerdict,
 } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import { isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 import { faultTallyOf } from "./fault-tally.ts";
 import { keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
@@ -65,7 +66,7 @@ export const withoutChecks = ({ checks, ...plan }: Plan): CheckedRun["plan"] => 
 
 /** Marks a required check that could not have failed, so that only a run with its evidence replaces this one. */
 function asRequired(check: CheckResult): CheckResult {
-  if (hasEvidence(check)) return check;
+  if (hasEvidence(check) || check.wasNotTried) return check;
   if (check.verdict === "holds") {
     return { ...check, ...lackingResult(check.name, `it is required, but ${check.detail}`), isRequired: true };
   }
@@ -90,11 +91,18 @@ function gapsOf({ checks, history, plan, untested = [] }: CheckedRun): CheckResu
   } else if (checks.every((check) => check.verdict === "holds" && !hasEvidence(check))) {
     gaps.push(lackingResult(evidenceCheck, checks[0]?.detail ?? "the plan names no check"));
   }
+  const lack = checks.every(({ verdict }) => verdict === "holds") && lackOfFaults({ checks, history, plan, untested });
+  return lack ? [...gaps, lackingResult(faultsCheck, lack)] : gaps;
+}
+
+function lackOfFaults({ history, plan, untested = [] }: CheckedRun): string | undefined {
+  const faults = plan?.faults.map(({ fault }) => fault) ?? [];
+  // A plan without faults may still end with the healing.
+  if (faults.every(({ fault }) => fault === "healAll" || fault === "healCore")) return undefined;
+  if (faults.every(isRepair)) return "the plan has only repairs; add the faults that they repair";
   const skipped = untested.find(({ kind }) => kind === "fault");
-  if (skipped !== undefined && (plan?.faults.length ?? 0) > 0 && checks.every(({ verdict }) => verdict === "holds")) {
-    const tally = faultTallyOf(history);
-    const text = `all ${tally.skipped} faults of the plan were skipped, the first with this reason: ${skipped.reason}`;
-    if (tally.made === 0 && tally.skipped > 0) gaps.push(lackingResult(faultsCheck, text));
-  }
-  return gaps;
+  if (skipped === undefined) return undefined;
+  const tally = faultTallyOf(history);
+  if (tally.made > 0 || tally.skipped === 0) return undefined;
+  return `all ${tally.skipped} faults of the plan were skipped, the first with this reason: ${skipped.reason}`;
 }

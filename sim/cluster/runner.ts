@@ -6,6 +6,7 @@
 import { withFields } from "../../core/index.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
 import { type CheckResult, resultOfRule } from "../../scenarios/check/verdict.ts";
+import { withdrawalsOfVoidFaults } from "../../scenarios/drive/observed-effect.ts";
 import { verdictOfRun, withoutChecks } from "../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -41,6 +42,9 @@ export const resultOf = (world: World, how: { readonly startedMs: number }): Run
 /** Takes the history and the verdicts about the members' state from a world that has ended. */
 export function endedRunOf(world: World, how: { readonly startedMs: number }): EndedRun {
   const { plan } = world;
+  const { history } = world.recorder;
+  // They are not recorded, because the digests of released plans would change.
+  const withdrawals = withdrawalsOfVoidFaults(history, plan.members.length);
   // A broken invariant ends the run early. The history is then incomplete, so the checks would report replies that
   // could not arrive any more.
   const needsChecks = world.broken === undefined;
@@ -51,7 +55,7 @@ export function endedRunOf(world: World, how: { readonly startedMs: number }): E
     world: "sim",
     target: "faultline",
     plan,
-    history: world.recorder.history,
+    history: withdrawals.length === 0 ? history : [...history, ...withdrawals],
     ...verdictOfRun({ checks, history: [], plan: needsChecks ? undefined : withoutChecks(plan) }),
     digest: `${world.digest}`,
     events: world.events,

@@ -60,7 +60,7 @@ describe("kv-jsonl", () => {
   });
 
   test("operations with equal times are concurrent", () => {
-    expect(verdictOf(lines(put(1, 0, 5, "a"), get(2, 5, 6, null)), "kv-jsonl")).toBe("holds");
+    expect(verdictOf(lines(put(1, 0, 5, "a"), get(2, 5, 6, null), get(3, 7, 8, "a")), "kv-jsonl")).toBe("holds");
     expect(verdictOf(lines(put(1, 0, 5, "a"), get(2, 6, 7, null)), "kv-jsonl")).toBe("violated");
   });
 

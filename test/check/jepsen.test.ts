@@ -122,8 +122,22 @@ describe("log lines", () => {
       "1\t:fail\t:cas\t:timed-out",
       "2\t:invoke\t:read\t[4 nil]",
       "2\t:ok\t:read\t[4 nil]",
+      "2\t:invoke\t:read\t[3 nil]",
+      "2\t:ok\t:read\t[3 10]",
     );
-    expect(check(text)).toMatchObject({ verdict: "holds", operations: 3 });
+    expect(check(text)).toMatchObject({ verdict: "holds", operations: 4 });
+  });
+
+  test.each([
+    ["the read comes first", "1 :invoke :read nil,1 :ok :read nil,0 :invoke :write 1,0 :ok :write 1"],
+    ["another key is read", "0 :invoke :write [1 1],0 :ok :write [1 1],1 :invoke :read [2 nil],1 :ok :read [2 nil]"],
+    ["a set is read first", "1 :invoke :read nil,1 :ok :read #{},0 :invoke :add 1,0 :ok :add 1"],
+    ["the write times out", "0 :invoke :write 1,0 :info :write 1,1 :invoke :read nil,1 :ok :read nil"],
+  ])("a history is unknown if %s", (_name, text) => {
+    expect(check(lines(...text.split(",")))).toMatchObject({
+      verdict: "unknown",
+      detail: expect.stringContaining("no read follows an acknowledged write"),
+    });
   });
 });
 

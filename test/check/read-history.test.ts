@@ -65,7 +65,7 @@ describe("sets", () => {
   test.each([
     ["holds", read("nil") + add("1") + add("2") + read("#{2 1}")],
     ["holds", add("1", "info") + read("#{}") + read("#{1}")],
-    ["holds", `1 :invoke :read nil\n${add("1")}1 :ok :read []`],
+    ["holds", `1 :invoke :read nil\n${add("1")}1 :ok :read []\n1 :invoke :read nil\n1 :ok :read [1]`],
     ["holds", add("[0 1]") + add("[7 2]") + read("[0 #{1}]", "[0 nil]") + read("[7 #{2}]", "[7 nil]")],
     ["set-lost", add("1") + add("2") + read("#{2}")],
     ["set-lost", add("1", "info") + read("#{1}") + read("#{}")],

@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { bytesOfText, type Reply } from "../../core/index.ts";
 import { divergenceOf } from "../../reports/explain/divergence.ts";
+import { withoutFiles } from "../../scenarios/check/evidence.ts";
 import {
   compareAndSet,
   compareAndSetAnswer,
@@ -13,6 +14,7 @@ import {
   foreignMeta,
   foundAnswer,
 } from "../../scenarios/check/formats/foreign.ts";
+import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { situationsOf } from "../../scenarios/findings/situations.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -127,4 +129,41 @@ test("if only the leader answers, the final reads look for it, and fail once wit
 
 test("a member that does not catch up in time is reported once", () => {
   expect(finalReads((member) => (member === 1 ? undefined : "a")).missing).toEqual(["n2"]);
+});
+
+const kill: HistoryEvent = { type: "fault", atMs: 0, fault: "kill", members: ["n1"], result: "done", detail: "" };
+const meta: HistoryEvent = { ...foreignMeta("store", unreported), members: ["n1"] };
+const read = (key: string, value?: string) => call({ op: "range", key }, foundAnswer(key, value));
+const resultsOf = (names: readonly string[], parts: readonly (HistoryEvent | HistoryEvent[])[]) =>
+  names.flatMap((name) => checkByName(name)?.check([meta, ...parts.flat()], { steps: 1_000 }) ?? []);
+
+test.each([
+  ["a crash after a write", [put("a"), kill], "holds", []],
+  ["a crash before the first write", [kill, put("a")], "unknown", ["durable"]],
+  ["no crash", [put("a")], "holds", ["durable"]],
+])("the evidence of a promised durable, with %s", (_name, parts, verdict, untested) => {
+  const checks = resultsOf(["linearizable", "durable"], [...parts, final, read("k", "a")]);
+  const run = verdictOfRun({ checks, history: [], plan: { faults: [], requires: ["durable"] } });
+  expect([run.verdict, run.untested.map(({ name }) => name)]).toEqual([verdict, untested]);
+});
+
+test("values that survive a crash of nodes without files are no evidence, but a loss is still a violation", () => {
+  const verdictWith = (value?: string) =>
+    withoutFiles(resultsOf(["durable"], [put("a"), kill, final, read("k", value)]))[0]?.verdict;
+  expect([verdictWith("a"), verdictWith()]).toEqual(["unknown", "violated"]);
+});
+
+test.each([
+  ["comes before the write", [read("k"), put("a")]],
+  ["is of another key", [put("a"), read("other")]],
+  ["follows a write with an unknown outcome", [put("a", "unknown"), read("k")]],
+])("a read is no evidence of an order if it %s", (_name, parts) => {
+  expect(resultsOf(["linearizable"], parts)).toMatchObject([{ judged: 0 }]);
+});
+
+test("an old value after a crash of all members may be a loss, although a later write hides it", () => {
+  const detailWith = (...between: HistoryEvent[]) =>
+    resultsOf(["linearizable"], [put("a"), put("b"), between, read("k", "a"), put("c")])[0]?.detail;
+  expect(detailWith(kill)).toContain("may be lost");
+  expect(detailWith()).not.toContain("lost");
 });

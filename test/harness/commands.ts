@@ -65,10 +65,11 @@ export async function withCommands<Result>(
         ...subject.command,
       ];
       return use({
-        alone: run("--seed", "1"),
+        // With --seed, no run with an aimed fault would follow.
+        alone: run("--seeds", "1"),
         search: (length) => run("--seeds", length === "short" ? "2" : "1000"),
         hasShards: false,
-        excused: run("--seed", "1", "--ignore", "endless-retry"),
+        excused: run("--seeds", "1", "--ignore", "endless-retry"),
         afterFirstRun: /^(?:holds|unknown|violated) /m,
       });
     }

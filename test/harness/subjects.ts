@@ -33,16 +33,10 @@ const node = process.execPath;
 const onlyWrites = { promises: ["linearizable-writes"], calls: ["read", "write"] } as const;
 const put = "workload: workload({ operations: { put: 1, get: 1 } })";
 const noFaults = ["--members", "1", "--faults", "none"];
-// A calm run of one second could end before the key is written.
 const service = [
-  ...noFaults,
-  "--server",
-  "--faults-s",
-  "1",
-  "--recover-s",
-  "1",
-  "--ready",
-  "grep -q registered {dir}/instance-1.out",
+  ...["--server", "--members", "1", "--faults", "partitions", "--faults-s", "1", "--recover-s", "1", "--jobs", "1"],
+  // A calm run of one second could end before the key is written.
+  ...["--ready", "grep -q registered {dir}/instance-1.out"],
 ];
 
 export const brokenRows: readonly BrokenRow[] = [
@@ -115,6 +109,19 @@ export const brokenRows: readonly BrokenRow[] = [
     scenario: 'faults: [at(100).stall("n1", { byMs: 4, restMs: 100 })]',
     shows: /all 1 faults of the plan were skipped/,
   },
+  {
+    kind: "core",
+    name: "is a sole member, and is cut off from the others",
+    scenario: 'cluster: { voters: 1 }, faults: [at(500).isolate("n1"), at(1000).healNetwork()]',
+    shows: /a sole member has no links/,
+  },
+  {
+    kind: "core",
+    name: "has only a pause without a duration",
+    scenario: 'faults: [at(500).pause("n1"), at(500).resume("n1")]',
+    shows: /it ended as soon as it began/,
+  },
+  { kind: "core", name: "has only repairs", scenario: "faults: [at(500).healNetwork()]", shows: /only repairs/ },
   {
     kind: "etcd",
     name: "acknowledges each put with the next revision",

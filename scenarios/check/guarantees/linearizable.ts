@@ -4,6 +4,7 @@
  * again without them.
  */
 import { compileHistory } from "../../history/compile-history.ts";
+import { crashesIn } from "../../history/member-crashes.ts";
 import { type CompactHistory, mayWrite, type Op } from "../../history/operations.ts";
 import { isRepairName } from "../../plan/faults.ts";
 import type { CheckContext } from "../context.ts";
@@ -52,7 +53,8 @@ function besideOldValues(context: CheckContext, first: Violation): Findings {
   const rest = decideWithout(context, ofWrittenValues);
   const stale = firstAfterEachFault(context.history, replaced).map((it): Violation => {
     const order = first.calls.includes(it.read.id) ? first.order : undefined;
-    return { ...violationOfReplacedRead(it), ...(order && { order }) };
+    const violation = violationOfReplacedRead(it);
+    return { ...violation, text: `${violation.text}${remarkOnCrashes(context.history, it)}`, ...(order && { order }) };
   });
   const violations = [...rest.violations, ...stale];
   if (violations.length > 0) return { violations, rest };
@@ -61,6 +63,13 @@ function besideOldValues(context: CheckContext, first: Violation): Findings {
     violations: [isOfReads ? { ...first, rule: "stale-read", text: `a read is stale: ${first.text}` } : first],
     rest,
   };
+}
+
+/** Once a later write has replaced a lost one, no final read tells the loss from a stale read. */
+function remarkOnCrashes(history: CompactHistory, { newest, read }: ReplacedRead): string {
+  const crashed = crashesIn(history).flatMap(({ at, members }) => (newest.op.ret < at && at < read.ret ? members : []));
+  const haveAllCrashed = crashed.length > 0 && history.meta?.members?.every((member) => crashed.includes(member));
+  return haveAllCrashed ? "; every member crashed in between, so the newer value may be lost" : "";
 }
 
 function decideWithout({ events, budget }: CheckContext, reads: readonly Op[]): Decision {

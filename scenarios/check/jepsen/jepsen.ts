@@ -2,8 +2,9 @@
  * A history of Jepsen with its workload, and its check.
  */
 import { unreachable } from "../../../core/index.ts";
+import { never } from "../../history/operations.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
-import type { EdnValue } from "../../history/text/edn-values.ts";
+import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
 import { type CheckResult, noAnswerText, unknownResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
@@ -37,6 +38,21 @@ export function checkJepsen(history: JepsenHistory, initial: EdnValue | undefine
   ) {
     return unknownResult(name, 0, "no read was answered, so no order of the writes could have been wrong");
   }
+  const result = checkWorkload(history, initial, stepsMax);
+  if (result.verdict !== "holds" || workload === "versioned-register") return result;
+  const isEmpty = (value: EdnValue): boolean =>
+    value === (initial ?? nil) || ["nil", '""', "#{}", "[]", "()"].includes(calls.values.text(value));
+  const showsWrite = (indexes: readonly number[]): boolean => {
+    const writtenAt = indexes.reduce((first, it) => (isRead(it) ? first : Math.min(first, calls.ret(it))), never);
+    const answered = indexes.filter((it) => calls.outcome(it) === "ok" && showsState(it));
+    return answered.some((it) => calls.call(it) > writtenAt || (isRead(it) && !isEmpty(calls.answer(it))));
+  };
+  return [...calls.byKey.values()].some(showsWrite)
+    ? result
+    : unknownResult(name, 0, "no read follows an acknowledged write to its key, so no write could have been missed");
+}
+
+function checkWorkload({ calls, workload }: JepsenHistory, initial: EdnValue | undefined, stepsMax: number) {
   switch (workload) {
     case "register":
     case "text":

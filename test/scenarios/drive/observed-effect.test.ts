@@ -57,6 +57,14 @@ describe("while no member runs", () => {
     expect(conclude(outage, { history })).toEqual(tested);
   });
 
+  test("an outage begins when the last process has ended, and not when its kill is recorded", () => {
+    const killed = [made(at(1_000).killAll(), all, { beganMs: 980 }), ...outage.slice(1)];
+    const endsAt = (...times: number[]): HistoryEvent[] =>
+      all.map((member, n) => ({ type: "life", atMs: times[n] ?? 0, member, event: "ended", detail: "SIGKILL" }));
+    expect(conclude(killed, { history: [...write(992, 1_001), ...endsAt(985, 990, 991)] }).faults).toBe("ignored");
+    expect(conclude(killed, { history: [...write(992, 1_001), ...endsAt(985, 990, 995)] })).toEqual(tested);
+  });
+
   test("a write proves nothing on nodes that a supervisor may start again", () => {
     expect(conclude(outage, { history: write(1_100, 1_110), signs: undefined })).toEqual(tested);
   });

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { shellWord } from "../../../../core/text.ts";
+import { withoutFiles } from "../../../../scenarios/check/evidence.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
 import { finalReadsOf, probeKey } from "../../../../scenarios/server/store/facts.ts";
@@ -51,7 +52,6 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
   }
   const known: Known = { programs: new Set() };
   const trial = trialOf(store, seededRandom);
-  const needsFiles = store.promises.includes("durable") && survives(store, "powerLoss");
   const warning = `${store.file.name}: no node has a file in its directory after a write, so power losses and disk faults test nothing; in start, make it the server's data directory`;
   let tested: Promise<Tested> | undefined;
   const testedOnce = (): Promise<Tested> => (tested ??= testedOf(name, store));
@@ -65,7 +65,7 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     searchScenario: storeScenario(store, OptionError),
     trial: {
       ...trial,
-      judge: (run) => trial.judge(run) ?? (needsFiles && known.hasFiles === false ? { warning } : undefined),
+      judge: (run) => trial.judge(run) ?? (needsFiles(store) && known.hasFiles === false ? { warning } : undefined),
     },
     possibleAbilities,
     abilities: (network) => abilitiesOf(store, network, [...known.programs]),
@@ -77,6 +77,8 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
     ),
   };
 }
+
+const needsFiles = (store: LoadedStore): boolean => store.promises.includes("durable") && survives(store, "powerLoss");
 
 const possibleAbilities: readonly Ability[] = [
   ...(["processes", "cut", "loss", "delay", "slowLinks", "clog", "clockJump"] as const),
@@ -191,7 +193,7 @@ async function open(
     const failure = await cluster?.failureOfFile();
     const aftermath = await opened.close();
     if (failure !== undefined) throw failure;
-    return aftermath;
+    return needsFiles(store) && files.length === 0 ? { ...aftermath, revise: withoutFiles } : aftermath;
   };
   return { ...opened, finalReads: finalReadsOf(store), close };
 }
