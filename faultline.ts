@@ -17,7 +17,7 @@ interface Command {
 }
 
 const simulator = () => loadBundled("sim", () => import("./sim/commands/index.ts"));
-const real = () => loadBundled("real", () => import("./real-commands.ts"));
+const real = () => loadBundled("real", () => import("./entry/commands/real-commands.ts"));
 const results = () => loadBundled("reports", () => import("./reports/cli/index.ts"));
 
 const commands: readonly Command[] = [

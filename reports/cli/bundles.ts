@@ -1,6 +1,6 @@
 /*
  * Loads a command from its bundle: one file instead of hundreds of modules, which makes it start several times faster.
- * `bundle.ts` in the top folder writes the bundles. Without a current bundle, the same code is loaded from its modules.
+ * `entry/bundler` writes the bundles. Without a current bundle, the same code is loaded from its modules.
  */
 
 // An `import` of these would also load their optional parts, which takes some milliseconds.
@@ -14,7 +14,7 @@ export const bundledModules = {
   etcd: "chaos/etcd.js",
   etcdctl: "chaos/ctl/etcdctl.js",
   etcdutl: "chaos/ctl/etcdutl.js",
-  real: "real-commands.js",
+  real: "entry/commands/real-commands.js",
   sim: "sim/commands/index.js",
   simWorker: "sim/campaign/worker.js",
   reports: "reports/cli/index.js",
@@ -27,7 +27,7 @@ export const bundledPrograms = {
   "check-worker": "chaos/drill/observe/check-worker",
   "page-worker": "chaos/drill/record/page-worker",
   "store-host": "chaos/drill/targets/store/host/host",
-  "go-worker": "go-worker",
+  "go-worker": "entry/commands/go-worker",
   "disk-server": "chaos/drill/disk/fuse/server",
 } as const;
 

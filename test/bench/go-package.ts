@@ -6,7 +6,7 @@
  */
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "../../run-job.ts";
+import { run } from "../../entry/commands/run-job.ts";
 import { printFigure } from "./cost/figure.ts";
 
 const options = "--server --instances 2 --seeds 100 --faults-s 120 --ignore situations --json".split(" ");

@@ -13,7 +13,7 @@ export const builtProgram = join(root, "dist", "faultline.js");
 export default function setup(): void {
   // Each Node process would read these certificates at its start, and the tests need none of them.
   delete process.env["NODE_EXTRA_CA_CERTS"];
-  for (const step of [["node_modules/typescript/bin/tsc", "-b"], ["dist/bundle.js"]]) {
+  for (const step of [["node_modules/typescript/bin/tsc", "-b"], ["dist/entry/bundler/bundle.js"]]) {
     const { status, stdout, stderr } = spawnSync(process.execPath, step, { cwd: root, encoding: "utf8" });
     if (status !== 0)
       throw new Error(`the sources do not compile:

@@ -1,8 +1,9 @@
 /*
  * Keeps the imports between neighbouring folders in one direction, so that they can be read one after the other.
  */
+import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
-import { productFolders, resolveImport, sourceFiles } from "./sources.ts";
+import { productFolders, resolveImport, root, sourceFiles } from "./sources.ts";
 
 type Import = readonly [from: string, to: string];
 
@@ -34,4 +35,9 @@ test("the check detects two folders that import each other, but accepts a folder
   ];
   expect(mutualImports(accepted)).toEqual([]);
   expect(mutualImports([...accepted, ["sim/b/5.ts", "sim/a/4.ts"]])).toHaveLength(2);
+});
+
+test("the top folder has no source but the entry points and the configuration of the tests", () => {
+  const sources = readdirSync(root).filter((name) => name.endsWith(".ts"));
+  expect(sources.sort()).toEqual(["check.ts", "faultline.ts", "index.ts", "sim.ts", "vitest.config.ts"]);
 });

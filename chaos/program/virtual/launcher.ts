@@ -1,5 +1,5 @@
 /*
- * Starts the processes of a run in virtual time. The simulator provides the world, and the top folder joins the two.
+ * Starts the processes of a run in virtual time. The simulator provides the world, and entry/commands joins the two.
  */
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";

@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll } from "vitest";
-import { run } from "../../../run-job.ts";
+import { run } from "../../../entry/commands/run-job.ts";
 import { printedBy } from "../../kit/printed.ts";
 
 /** The copy is deleted after the tests of the calling file. */

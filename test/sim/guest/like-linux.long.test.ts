@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { run } from "../../../run-job.ts";
+import { run } from "../../../entry/commands/run-job.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";

@@ -2,16 +2,16 @@
  * A thread of `faultline run` for Go packages. It takes the phases of a run from chaos/program, and the members, the
  * processes and the time from the simulator.
  */
-import { serve } from "./chaos/cluster/thread.ts";
-import { etcdVersion, storageVersionOf } from "./chaos/member/version.ts";
-import { CommandRun } from "./chaos/program/command-run.ts";
-import { confirming } from "./chaos/program/trial-runner.ts";
-import { virtualLauncher } from "./chaos/program/virtual/launcher.ts";
-import { sendable, type TrialApi } from "./chaos/program/virtual/threads.ts";
+import { serve } from "../../chaos/cluster/thread.ts";
+import { etcdVersion, storageVersionOf } from "../../chaos/member/version.ts";
+import { CommandRun } from "../../chaos/program/command-run.ts";
+import { confirming } from "../../chaos/program/trial-runner.ts";
+import { virtualLauncher } from "../../chaos/program/virtual/launcher.ts";
+import { sendable, type TrialApi } from "../../chaos/program/virtual/threads.ts";
+import { VirtualRunTime } from "../../sim/program/virtual/run-time.ts";
+import { Stage } from "../../sim/program/virtual/stage.ts";
+import { SimRandom } from "../../sim/random.ts";
 import type { Packages } from "./run-go.ts";
-import { VirtualRunTime } from "./sim/program/virtual/run-time.ts";
-import { Stage } from "./sim/program/virtual/stage.ts";
-import { SimRandom } from "./sim/random.ts";
 
 const release = { version: etcdVersion, storageVersion: storageVersionOf(undefined) };
 /** The main thread ends this one instead. */

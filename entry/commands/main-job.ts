@@ -1,36 +1,36 @@
 /*
  * faultline all, which `npm start` runs: simulates every scenario, runs three drills on real processes, and writes one
- * report. It is in the top folder because it needs both the simulator and the drills, which never import each other.
+ * report. It is in this folder because it needs both the simulator and the drills, which never import each other.
  */
 
-import { Interruption } from "./chaos/cluster/process/interruption.ts";
-import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "./chaos/drill/record/drill-plans.ts";
-import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
-import { probeMachine } from "./chaos/drill/targets/target.ts";
-import { tableLines } from "./core/text.ts";
-import { newCommand, Progress, runVerb } from "./reports/cli/command.ts";
-import { defaultOut, flag } from "./reports/cli/flags.ts";
-import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "./reports/cli/seeds.ts";
-import { type JudgedCampaign, judgeCampaign } from "./reports/explain/campaign/campaign.ts";
-import type { ListedRun } from "./reports/explain/campaign/causes.ts";
-import { ToldCauses } from "./reports/explain/campaign/causes.ts";
-import { exitCodeOfJudgement, linesOfJudgement } from "./reports/explain/verdict.ts";
-import { writeCampaign } from "./reports/files/campaign.ts";
-import { tellCi } from "./reports/files/ci.ts";
-import { requireWritableDirectory } from "./reports/files/output.ts";
-import { explainedSummaryOf, summaryOf } from "./reports/files/run-directory.ts";
-import { countText, durationText } from "./reports/html.ts";
-import { simulatedScenarios } from "./scenarios/catalog/index.ts";
-import { tourScenarios } from "./scenarios/catalog/search/tour.ts";
-import { CoverageCounter } from "./sim/campaign/coverage-counter.ts";
-import { defaultJobs } from "./sim/campaign/default-jobs.ts";
-import { Pool } from "./sim/campaign/pool.ts";
-import type { RunTask } from "./sim/campaign/worker.ts";
-import { shrinkLimitsOf } from "./sim/commands/choose-campaign.ts";
-import { FailedRuns, type ShrinkLimits } from "./sim/commands/failed-runs.ts";
-import { shrinkSDefault } from "./sim/commands/write-run-command.ts";
-import { defaultMode } from "./sim/scope.ts";
-import { scenarioScope } from "./sim/scopes.ts";
+import { Interruption } from "../../chaos/cluster/process/interruption.ts";
+import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "../../chaos/drill/record/drill-plans.ts";
+import { parseTarget } from "../../chaos/drill/targets/parse-target.ts";
+import { probeMachine } from "../../chaos/drill/targets/target.ts";
+import { tableLines } from "../../core/text.ts";
+import { newCommand, Progress, runVerb } from "../../reports/cli/command.ts";
+import { defaultOut, flag } from "../../reports/cli/flags.ts";
+import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "../../reports/cli/seeds.ts";
+import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
+import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
+import { ToldCauses } from "../../reports/explain/campaign/causes.ts";
+import { exitCodeOfJudgement, linesOfJudgement } from "../../reports/explain/verdict.ts";
+import { writeCampaign } from "../../reports/files/campaign.ts";
+import { tellCi } from "../../reports/files/ci.ts";
+import { requireWritableDirectory } from "../../reports/files/output.ts";
+import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { countText, durationText } from "../../reports/html.ts";
+import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
+import { tourScenarios } from "../../scenarios/catalog/search/tour.ts";
+import { CoverageCounter } from "../../sim/campaign/coverage-counter.ts";
+import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
+import { Pool } from "../../sim/campaign/pool.ts";
+import type { RunTask } from "../../sim/campaign/worker.ts";
+import { shrinkLimitsOf } from "../../sim/commands/choose-campaign.ts";
+import { FailedRuns, type ShrinkLimits } from "../../sim/commands/failed-runs.ts";
+import { shrinkSDefault } from "../../sim/commands/write-run-command.ts";
+import { defaultMode } from "../../sim/scope.ts";
+import { scenarioScope } from "../../sim/scopes.ts";
 
 interface Flags {
   readonly seeds: SeedRange;

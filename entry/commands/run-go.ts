@@ -2,17 +2,17 @@
  * Prepares `faultline run` for a Go package in virtual time (sim/guest/program/README.md): refuses what cannot work there,
  * and compiles the packages and the members.
  */
-import { type RunFlags, runTargetOf } from "./chaos/program/commands/options.ts";
-import type { Job } from "./chaos/program/processes/job.ts";
-import { helperLinesOf, whyNoShell, wordsOf } from "./chaos/program/virtual/go-commands.ts";
-import { shellWord } from "./core/text.ts";
-import { Progress } from "./reports/cli/command.ts";
-import { faultlineLine } from "./reports/command-line.ts";
-import { UsageError } from "./reports/exit-code.ts";
-import { buildsOfTarget } from "./sim/campaign/etcd-builds.ts";
-import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "./sim/guest/compile/build-package.ts";
-import { type GoPackage, goPackageOf, nativeBuildOf } from "./sim/guest/compile/go-package.ts";
-import type { Build } from "./sim/guest/world/target.ts";
+import { type RunFlags, runTargetOf } from "../../chaos/program/commands/options.ts";
+import type { Job } from "../../chaos/program/processes/job.ts";
+import { helperLinesOf, whyNoShell, wordsOf } from "../../chaos/program/virtual/go-commands.ts";
+import { shellWord } from "../../core/text.ts";
+import { Progress } from "../../reports/cli/command.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
+import { UsageError } from "../../reports/exit-code.ts";
+import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
+import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "../../sim/guest/compile/build-package.ts";
+import { type GoPackage, goPackageOf, nativeBuildOf } from "../../sim/guest/compile/go-package.ts";
+import type { Build } from "../../sim/guest/world/target.ts";
 
 /** By the words that name them. */
 export type Packages = ReadonlyMap<string, BuiltPackage>;

@@ -8,7 +8,6 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "nod
 import { dirname, join, relative, sep } from "node:path";
 import { brotliCompressSync, constants } from "node:zlib";
 import { type BuildOptions, build, type Plugin } from "esbuild";
-import { copyDeclarations } from "./bundle-types.ts";
 import {
   bundledModules,
   bundledPackages,
@@ -20,12 +19,13 @@ import {
   compressedPath,
   isCurrent,
   writeBytecode,
-} from "./reports/cli/bundles.ts";
-import { scriptFiles } from "./reports/page/scripts.ts";
-import { bundleForBrowser, packScript } from "./sim/browser-bundle.ts";
-import { recordingPlugin } from "./sim/campaign/search/recording-plugin.ts";
+} from "../../reports/cli/bundles.ts";
+import { scriptFiles } from "../../reports/page/scripts.ts";
+import { bundleForBrowser, packScript } from "../../sim/browser-bundle.ts";
+import { recordingPlugin } from "../../sim/campaign/search/recording-plugin.ts";
+import { copyDeclarations } from "./bundle-types.ts";
 
-const dist = import.meta.dirname;
+const dist = dirname(bundlesFolder);
 
 /** The packages inside the library's bundles. The fake timers must see the global object of the test, which Jest replaces. */
 const libraryPackages = /^(?:@bufbuild\/protobuf|@sinonjs\/fake-timers|seedrandom)(?:\/|$)/;

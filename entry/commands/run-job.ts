@@ -1,45 +1,45 @@
 /*
  * faultline run: runs any command against real members under faults, or a Go package in virtual time
- * (chaos/program/README.md). It is in the top folder because both need the simulator, if only for the seeds.
+ * (chaos/program/README.md). It is in this folder because both need the simulator, if only for the seeds.
  */
-import { makeCertificates } from "./chaos/cluster/certificates.ts";
-import { ClusterError } from "./chaos/cluster/cluster-error.ts";
-import { Interruption } from "./chaos/cluster/process/interruption.ts";
-import { Supervisor } from "./chaos/cluster/process/supervisor.ts";
-import { parseTarget } from "./chaos/drill/targets/parse-target.ts";
-import { Campaign, type CampaignOptions } from "./chaos/program/campaign.ts";
+import { makeCertificates } from "../../chaos/cluster/certificates.ts";
+import { ClusterError } from "../../chaos/cluster/cluster-error.ts";
+import { Interruption } from "../../chaos/cluster/process/interruption.ts";
+import { Supervisor } from "../../chaos/cluster/process/supervisor.ts";
+import { parseTarget } from "../../chaos/drill/targets/parse-target.ts";
+import { Campaign, type CampaignOptions } from "../../chaos/program/campaign.ts";
 import {
   type RunFlags,
   realOptionsOf,
   runCommand,
   seedsDefault,
   type WorldOptions,
-} from "./chaos/program/commands/options.ts";
-import { RunPrinter } from "./chaos/program/commands/printer.ts";
-import { nameOf } from "./chaos/program/processes/commands.ts";
-import type { Job } from "./chaos/program/processes/job.ts";
-import { unfilledPlaceholder } from "./chaos/program/processes/launch.ts";
-import { realWorld } from "./chaos/program/real-world.ts";
-import { RunPool } from "./chaos/program/run-pool.ts";
-import { confirming, realRunner } from "./chaos/program/trial-runner.ts";
-import { UncaughtErrors } from "./chaos/program/uncaught.ts";
-import { TrialThreads } from "./chaos/program/virtual/threads.ts";
-import { runVerb } from "./reports/cli/command.ts";
-import { applyNoShrink } from "./reports/cli/flags.ts";
-import { countOf, requireAtMost, seedsOf } from "./reports/cli/seeds.ts";
-import { faultlineLine } from "./reports/command-line.ts";
-import { exitCodes, UsageError } from "./reports/exit-code.ts";
-import { requireWritableDirectory } from "./reports/files/output.ts";
+} from "../../chaos/program/commands/options.ts";
+import { RunPrinter } from "../../chaos/program/commands/printer.ts";
+import { nameOf } from "../../chaos/program/processes/commands.ts";
+import type { Job } from "../../chaos/program/processes/job.ts";
+import { unfilledPlaceholder } from "../../chaos/program/processes/launch.ts";
+import { realWorld } from "../../chaos/program/real-world.ts";
+import { RunPool } from "../../chaos/program/run-pool.ts";
+import { confirming, realRunner } from "../../chaos/program/trial-runner.ts";
+import { UncaughtErrors } from "../../chaos/program/uncaught.ts";
+import { TrialThreads } from "../../chaos/program/virtual/threads.ts";
+import { runVerb } from "../../reports/cli/command.ts";
+import { applyNoShrink } from "../../reports/cli/flags.ts";
+import { countOf, requireAtMost, seedsOf } from "../../reports/cli/seeds.ts";
+import { faultlineLine } from "../../reports/command-line.ts";
+import { exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { requireWritableDirectory } from "../../reports/files/output.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { allSituations, type ProgramChecks } from "../../scenarios/program/program-checks.ts";
+import { demandsOf, noDemands, ProgramTally } from "../../scenarios/program/program-tally.ts";
+import { programRuleNames } from "../../scenarios/program/rules/concern.ts";
+import { hidesWrites } from "../../scenarios/program/seeds/seed-plans.ts";
+import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
+import { goPackageOf } from "../../sim/guest/compile/go-package.ts";
+import { onBuilds, type Settings, settingsOf } from "../../sim/program/options.ts";
+import { seedsMax } from "../../sim/program/seeds.ts";
 import type { Packages } from "./run-go.ts";
-import { MisuseError } from "./scenarios/program/misuse.ts";
-import { allSituations, type ProgramChecks } from "./scenarios/program/program-checks.ts";
-import { demandsOf, noDemands, ProgramTally } from "./scenarios/program/program-tally.ts";
-import { programRuleNames } from "./scenarios/program/rules/concern.ts";
-import { hidesWrites } from "./scenarios/program/seeds/seed-plans.ts";
-import { defaultJobs } from "./sim/campaign/default-jobs.ts";
-import { goPackageOf } from "./sim/guest/compile/go-package.ts";
-import { onBuilds, type Settings, settingsOf } from "./sim/program/options.ts";
-import { seedsMax } from "./sim/program/seeds.ts";
 
 /** A situation waits for leases with this time to live, or with that of --faults-s. */
 const ttlMsMax = 120_000;
