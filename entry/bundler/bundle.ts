@@ -129,12 +129,31 @@ async function writeLibrary(): Promise<readonly string[]> {
  */
 async function writeCommonJsLibrary(): Promise<void> {
   const contents = entryPoints.map((name) => `exports.${name} = () => require("./${name}.js");`).join("\n");
+  const outfile = join(bundlesFolder, "library.cjs");
   await build({
     ...commonJsOptions,
     stdin: { contents, resolveDir: dist },
-    outfile: join(bundlesFolder, "library.cjs"),
+    outfile,
     plugins: [projectRules(libraryPackages, "__dirname")],
   });
+  compressModule(outfile);
+}
+
+/** Higher qualities save little and make the build slow. */
+const compressed = (file: string): Buffer =>
+  brotliCompressSync(readFileSync(file), { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } });
+
+/** Jest's modules have no `_compile`. An indirect `eval` runs the code with the global object of the test. */
+const loaderOfCompressed = `const bytes = require("node:fs").readFileSync(__filename + ".br");
+const source = require("node:zlib").brotliDecompressSync(bytes, { chunkSize: 4 << 20 }).toString();
+if (module._compile) module._compile(source, __filename);
+else (0, eval)("(function (module, exports, require, __dirname, __filename) {" + source + "\\n})\\n//# sourceURL=" + encodeURI(__filename))(module, exports, require, __dirname, __filename);
+`;
+
+/** Replaces a CommonJS module by one that loads its compressed form, which needs a quarter of the disk. */
+function compressModule(file: string): void {
+  writeFileSync(`${file}.br`, compressed(file));
+  writeFileSync(file, loaderOfCompressed);
 }
 
 function writeForwarders(): void {
@@ -160,9 +179,7 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     ],
   });
   writeBytecode(name);
-  // Higher qualities save little and make the build slow.
-  const params = { [constants.BROTLI_PARAM_QUALITY]: 5 };
-  writeFileSync(compressedPath(name), brotliCompressSync(readFileSync(bundlePath(name)), { params }));
+  writeFileSync(compressedPath(name), compressed(bundlePath(name)));
   return Object.keys(metafile.inputs);
 }
 
@@ -174,6 +191,7 @@ async function writePackage(name: string): Promise<readonly string[]> {
     outfile: join(bundlesFolder, packedFile(name)),
     external: bundleForm.external,
   });
+  compressModule(join(bundlesFolder, packedFile(name)));
   return Object.keys(metafile.inputs);
 }
 
