@@ -132,7 +132,7 @@ test("a member that does not catch up in time is reported once", () => {
 });
 
 const kill: HistoryEvent = { type: "fault", atMs: 0, fault: "kill", members: ["n1"], result: "done", detail: "" };
-const meta: HistoryEvent = { ...foreignMeta("store", unreported), members: ["n1"] };
+const meta = Object.assign(foreignMeta("store", unreported), { members: ["n1"] });
 const read = (key: string, value?: string) => call({ op: "range", key }, foundAnswer(key, value));
 const resultsOf = (names: readonly string[], parts: readonly (HistoryEvent | HistoryEvent[])[]) =>
   names.flatMap((name) => checkByName(name)?.check([meta, ...parts.flat()], { steps: 1_000 }) ?? []);
