@@ -18,7 +18,7 @@ const long = "test/**/*.long.test.ts";
  */
 const isolated = [
   "test/sim/program/*",
-  "test/sim/guest/go-packages",
+  "test/sim/guest/{go-packages,client-sandbox,stores}",
   "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
   "test/planted/reproductions",
   "test/server/idle-load",

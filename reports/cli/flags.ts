@@ -129,10 +129,16 @@ const targetForms = [
     elsewhere: "Only faultline drill works on your own nodes",
   },
   {
+    name: "storeFile",
+    pattern: /^(?:nats(?:@[^:]*)?|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
+    help: "nats@RELEASE, FILE.ts (the server that a store file describes)",
+    elsewhere: "Only faultline sim and drill test other stores",
+  },
+  {
     name: "store",
-    pattern: /^(?:zookeeper|consul|redis|redis-sentinel|nats(?:@[^:]*)?|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
-    help: "zookeeper, consul, redis, redis-sentinel, FILE.ts (any other store)",
-    elsewhere: "Only faultline drill tests other stores",
+    pattern: /^(?:zookeeper|consul|redis|redis-sentinel)(?::\D.*)?$/,
+    help: "zookeeper, consul, redis, redis-sentinel (an installed store)",
+    elsewhere: "Only faultline drill tests an installed store",
   },
   { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },
 ] as const;
@@ -140,9 +146,9 @@ const targetForms = [
 type TargetForm = (typeof targetForms)[number]["name"];
 
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
-export const simulatedTargets: readonly TargetForm[] = ["faultline", "build"];
+export const simulatedTargets: readonly TargetForm[] = ["faultline", "build", "storeFile"];
 export const localTargets: readonly TargetForm[] = ["faultline", "binary"];
-export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "store", "endpoints"];
+export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "storeFile", "store", "endpoints"];
 
 /** `--target`. It refuses the other forms, and names the command that takes them. */
 export function targetFlag(accepted: readonly TargetForm[], note?: string): Option {

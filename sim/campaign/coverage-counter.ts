@@ -13,6 +13,8 @@ export class CoverageCounter {
   readonly #limits = new Map<string, number>();
   readonly #points = Object.entries(coveragePoints).map(([name, meaning]) => ({ name, meaning, runs: 0 }));
   readonly #scenarios: readonly { readonly name: string; runs: number; missed: readonly string[] }[];
+  /** The runs that have met each assertion of a Go server. */
+  readonly #assertions = new Map<string, number>();
   readonly #hasPoints: boolean;
   #lossUndoneRuns = 0;
 
@@ -26,11 +28,17 @@ export class CoverageCounter {
     const scopes = this.#scopes.filter(({ runs }) => runs > 0);
     const limits = [...this.#limits].map(([name, runs]) => ({ name, runs }));
     const counts = { scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
-    if (!this.#hasPoints) return { ...counts, points: [], scenarios: [] };
+    const asserted = [...this.#assertions].map(([name, runs]) => ({
+      name,
+      meaning: "an assertion of the server",
+      runs,
+    }));
+    if (!this.#hasPoints) return { ...counts, points: asserted, scenarios: [] };
     return { ...counts, points: this.#points, scenarios: this.#scenarios.filter(({ runs }) => runs > 0) };
   }
 
-  add({ task, result, reached: { points } }: FinishedTask): void {
+  add({ task, result, reached: { points }, feedback }: FinishedTask): void {
+    for (const name of feedback?.points ?? []) this.#assertions.set(name, (this.#assertions.get(name) ?? 0) + 1);
     const scope = this.#scopes.find(({ name }) => name === task.scope);
     if (scope !== undefined) {
       scope.runs += 1;

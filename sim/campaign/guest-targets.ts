@@ -1,19 +1,24 @@
 /*
  * Provides the Go server that `--target` or a plan names.
  */
+
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { PlannedStore } from "../../scenarios/plan/plan.ts";
+import { namesStore, readStoreName } from "../../scenarios/server/store/store-name.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
+import { storeTargetOf } from "./store-target.ts";
 
 /** False for Faultline's own core. @throws UsageError */
-export const namesGuest = (target: string | undefined): boolean => etcdSourcesOf(target).length > 0;
+export const namesGuest = (target = "faultline"): boolean => namesStore(target) || etcdSourcesOf(target).length > 0;
 
 /** Returns undefined for Faultline's own core. @throws UsageError */
 export async function guestOfTarget(target: string | undefined): Promise<GuestTarget | undefined> {
+  if (target !== undefined && namesStore(target)) return storeTargetOf(target);
   const builds = await buildsOfTarget(target);
   return builds && { builds };
 }
@@ -37,6 +42,7 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
 
 /** Tells if a build differs, because the run then differs too. @throws UsageError */
 async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
+  if (plan.store !== undefined) return withOwnStore(plan, plan.store);
   const sources = plan.builds.map(({ source }) => source);
   const missing = sources.find((source) => isAbsolute(source) && !existsSync(source));
   if (missing !== undefined) {
@@ -51,6 +57,20 @@ async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
     return build;
   });
   return { ...plan, builds };
+}
+
+async function withOwnStore(plan: GuestPlan, { target, hash }: PlannedStore): Promise<GuestPlan> {
+  const named = readStoreName(target);
+  if ("name" in named && !named.isBuiltIn && !existsSync(named.name)) {
+    throw new UsageError(`the plan ran with ${named.name}, which does not exist here: replay it with --target FILE`);
+  }
+  const { store, builds } = await storeTargetOf(target);
+  const members = plan.members.map(({ name }) => name);
+  tellChange(`the file of ${target}`, hash, store.hash);
+  for (const { command, source, hash: now } of builds) {
+    tellChange(source, plan.builds.find((old) => old.command === command)?.hash, now);
+  }
+  return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
 }
 
 function tellChange(name: string, before: string | undefined, now: string): void {

@@ -85,7 +85,10 @@ export class Pool {
   }
 
   /** Runs one plan for a Go server, beside those of other callers. Returns undefined after an abort. */
-  async runOnGuests(plan: GuestPlan, how: Pick<RunTask, "isExplained"> = {}): Promise<RunResult<AnyPlan> | undefined> {
+  async runOnGuests(
+    plan: GuestPlan,
+    how: Pick<RunTask, "isExplained" | "keep"> = {},
+  ): Promise<RunResult<AnyPlan> | undefined> {
     const { scenario, seed } = plan;
     const task = { scope: scenarioScope, scenario, seed, variations: [], guest: plan, plan, ...how };
     for await (const { result } of this.run([[task]])) return { ...result, plan };

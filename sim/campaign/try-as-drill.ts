@@ -1,5 +1,5 @@
 /*
- * Tries the failure of a simulated etcd on real processes of the same source, to show whether it needs the simulation.
+ * Tries the failure of a simulated Go server on real processes of the same source, to show whether it needs the simulation.
  * The drill is a command of its own, because the simulator knows nothing of real processes.
  */
 import { spawn } from "node:child_process";
@@ -28,16 +28,17 @@ export interface DrillOrder {
   readonly signal: AbortSignal;
 }
 
-/** Returns undefined unless a drill is wanted, and the directory has a shrunk run of etcd. */
+/** Returns undefined unless a drill is wanted, and the directory has a shrunk run of a Go server. */
 export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefined> {
   const failed = order.attemptsMax === 0 || order.signal.aborted ? undefined : readShrunk(order.path);
   if (failed === undefined || !isGuestPlan(failed.plan)) return undefined;
   const { plan } = failed;
-  if (plan.builds.filter(({ members }) => members.length > 0).length > 1) {
+  if (plan.store === undefined && plan.builds.filter(({ members }) => members.length > 0).length > 1) {
     return { problem: "a drill starts all members with one release" };
   }
   try {
-    return await drill(causeOf(failed), await binariesOf(plan.builds, order), order);
+    const binaries = plan.store === undefined ? await binariesOf(plan.builds, order) : [];
+    return await drill(causeOf(failed), binaries, order);
   } catch (error) {
     if (order.signal.aborted) return { problem: "the command was interrupted" };
     if (error instanceof BuildError) return { problem: error.message };
@@ -75,12 +76,13 @@ async function drill(symptom: string | undefined, binaries: readonly string[], o
   }
 }
 
-/** Runs `faultline drill` with the shrunk plan. The members begin with the first binary. */
+/** Runs `faultline drill` with the shrunk plan. The members begin with the first binary of etcd. Without one, the plan names its store. */
 export async function runDrill(
   [first, ...others]: readonly string[],
   { path, signal }: Pick<DrillOrder, "path" | "signal">,
 ): Promise<{ readonly directory: string } | { readonly problem: string }> {
-  const flags = ["--plan", join(path, "shrunk.json"), "--target", "etcd", "--out", join(path, "drill"), "--json"];
+  const target = first === undefined ? [] : ["--target", "etcd"];
+  const flags = ["--plan", join(path, "shrunk.json"), ...target, "--out", join(path, "drill"), "--json"];
   const releases = others.flatMap((binary) => ["--release", binary]);
   const child = spawn(process.execPath, [commandFile, "drill", ...flags, ...releases], {
     // The summary of a CI job must not show a drill that holds as its result.

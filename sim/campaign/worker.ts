@@ -51,7 +51,12 @@ export interface TaskOutcome {
   readonly result: RunResult<AnyPlan | undefined>;
   readonly reached: ReachedPoints;
   /** Instead of points, for a run on a Go server: the features of its plan, and the names of what it has reached. */
-  readonly feedback?: { readonly features: readonly string[]; readonly situations: readonly string[] };
+  readonly feedback?: {
+    readonly features: readonly string[];
+    readonly situations: readonly string[];
+    /** The assertions Sometimes and Reachable that it has met. */
+    readonly points: readonly string[];
+  };
 }
 /** A mistake in a scenario file is a value, because an error loses its class between threads. */
 export type BatchOutcome = readonly TaskOutcome[] | { readonly usageError: string };
@@ -88,14 +93,15 @@ async function runInTurn({ tasks, mode }: Batch, guest: GuestTarget): Promise<Ba
   return outcomes;
 }
 
-async function runGuestTask(task: RunTask, { planOf }: GuestSubject, mode: RunMode): Promise<TaskOutcome> {
+async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, mode: RunMode): Promise<TaskOutcome> {
   const { file, scenario, seed } = task;
-  const generate = (): Plan => (file ? planOfFile(file, seed, planOf) : planOf(builtInScenario(scenario), seed));
+  const generate = (): Plan =>
+    file ? planOfFile(file, seed, planOf) : planOf(builtInScenario(scenario, searched), seed);
   const plan = task.plan ?? generate();
   const reached = { points: [], moments: [] };
   if (task.isExplained) return { result: await guestScope.explain(plan), reached };
-  const { result, reached: situations } = await runOnGuests(plan, mode);
-  const feedback = { features: plan.features ?? [], situations };
+  const { result, reached: met } = await runOnGuests(plan, mode);
+  const feedback = { features: plan.features ?? [], ...met };
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
 

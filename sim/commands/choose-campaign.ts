@@ -19,8 +19,11 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
+import { combined } from "../../scenarios/catalog/search/combined.ts";
+import { storeFaults } from "../../scenarios/catalog/search/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
+import { namesStore } from "../../scenarios/server/store/store-name.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
 import { guestOfTarget, namesGuest } from "../campaign/guest-targets.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
@@ -116,10 +119,15 @@ export const smallSeedsDefault = 10_000;
 export async function chooseCampaign(names: readonly string[], flags: CampaignFlags): Promise<Campaign> {
   checkCombination([...names, ...(flags.from ?? []).map((path) => `--from ${path}`)], flags);
   const files = await loadScenarioFiles(flags.from ?? [], names);
-  const named = [...names.map(builtInScenario), ...files.map(({ scenario }) => scenario)];
   const isOfGuest = isGuestTarget(flags);
-  named.forEach(isOfGuest ? requireRunsOnGuest : requireSimulated);
-  const only = named.length > 0 || flags.withoutInvariants || isOfGuest ? scenarioScope : flags.scope;
+  const namedWith = (ofTarget?: Scenario): readonly Scenario[] => [
+    ...names.map((name) => builtInScenario(name, ofTarget)),
+    ...files.map(({ scenario }) => scenario),
+  ];
+  // A store supplies its own scenario, but a mistake in another name must not wait for its build.
+  const given = namedWith(namesStore(flags.target ?? "") ? { ...combined, ...storeFaults } : undefined);
+  given.forEach(isOfGuest ? requireRunsOnGuest : requireSimulated);
+  const only = given.length > 0 || flags.withoutInvariants || isOfGuest ? scenarioScope : flags.scope;
   const shard = shardOfFlags(flags);
   // This is no error, because the shard may come from a CI runner, which has none with one job.
   if (shard === undefined && flags.blob !== undefined) {
@@ -128,7 +136,9 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   // Reports a mistake in these flags before a build takes minutes.
   seedsOf(flags);
   const guest = await guestOfTarget(flags.target);
-  const scenarios = named.length > 0 ? named : guest === undefined ? simulatedScenarios : subjectOf(guest).scenarios();
+  const subject = guest && subjectOf(guest);
+  const named = namedWith(subject?.searched);
+  const scenarios = named.length > 0 ? named : (subject?.scenarios() ?? simulatedScenarios);
   const selection = { named, scenarios, files, guest, shard, scopes: only === undefined ? scopeNames : [only] };
   const seeds = chooseSeeds(selection, flags);
   const search = chooseSearch(selection, flags);
@@ -162,7 +172,11 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (scopes[scope].isSmall && flags.withoutInvariants) {
     throw new UsageError(`--scope ${scope} has no clients, so it needs its invariants: leave --without-invariants out`);
   }
-  const ofCore = scopes[scope].isSmall ? `--scope ${scope}` : flags.points && "--points";
+  const ofCore = scopes[scope].isSmall
+    ? `--scope ${scope}`
+    : flags.points && !namesStore(flags.target ?? "")
+      ? "--points"
+      : undefined;
   if (ofCore !== undefined && isGuestTarget(flags)) {
     throw new UsageError(`${ofCore} applies only to Faultline's own core: leave it or --target ${flags.target} out`);
   }

@@ -28,6 +28,7 @@ import { subjectOf } from "../guest/subject-of.ts";
 import { scopes } from "../scopes.ts";
 import { searchOf } from "./campaign-search.ts";
 import type { Campaign, TimedSearch } from "./choose-campaign.ts";
+import { runTrial } from "./guest-trial.ts";
 import { type RunOrigin, Tally } from "./tally.ts";
 import { replayLine } from "./write-run-command.ts";
 
@@ -114,6 +115,7 @@ class CampaignRunner {
     const signal = this.#signal;
     const pool = new Pool({ jobs, mode, signal, plannedRuns: seeds.count, areRunsLong: guest !== undefined });
     try {
+      if (guest !== undefined) await runTrial(subjectOf(guest), pool, this.#campaign.out ?? defaultOut);
       await this.#runKnown();
       await this.#runSeeds(pool);
       if (search !== undefined) await this.#search(pool, search);

@@ -32,10 +32,10 @@ export const guestScope = {
 /** @returns also the situations and the places in the server's code that the run has reached */
 export async function runOnGuests(plan: Plan, { verify }: RunMode = defaultMode) {
   const [first, second] = [new Effects(), new Effects()];
-  const { result, seen: reached } = await checkedRunOf(plan, verify ? { onEffect: first.add } : {}, (world) => [
-    ...reachedIn(world.recorder.history),
-    ...world.reached,
-  ]);
+  const { result, seen: reached } = await checkedRunOf(plan, verify ? { onEffect: first.add } : {}, (world) => ({
+    situations: [...reachedIn(world.recorder.history), ...world.reached, ...world.assertions.met],
+    points: world.assertions.met,
+  }));
   if (!verify) return { result, reached };
   await withWorld(plan, { onEffect: second.add }, () => undefined);
   const checks = [...result.checks, checkRepetition(first, second)];

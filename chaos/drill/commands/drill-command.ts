@@ -24,7 +24,7 @@ import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { openKnownFailures } from "../../../reports/files/known-failures.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
-import { compileStore } from "../../../reports/files/scenario-file/compile-store.ts";
+import { compileStore, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
@@ -127,7 +127,7 @@ Examples:
 type Work = (options: DrillOptions) => Promise<number>;
 
 async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
-  const target = await loadTarget(given.target, given, compileStore);
+  const target = await loadTarget(given.target, given, (name) => compileStore(storePathOf(name)));
   if ("problem" in target) throw new UsageError(target.problem);
   const { network = target.prefersNamespaces === true ? "auto" : "proxy" } = given;
   const flags = { ...applyNoShrink(given), network };

@@ -8,9 +8,12 @@ import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import { UsageError } from "../../exit-code.ts";
 
-/** @throws UsageError with similar names */
-export function builtInScenario(name: string): Scenario {
-  const scenario = scenarioNamed(name);
+/**
+ * @param ofTarget a scenario that the target supplies
+ * @throws UsageError with similar names
+ */
+export function builtInScenario(name: string, ofTarget?: Scenario): Scenario {
+  const scenario = name === ofTarget?.name ? ofTarget : scenarioNamed(name);
   if (scenario !== undefined) return scenario;
   if (name === storeFaults.name)
     throw new UsageError(`scenario ${name} needs another store: add a --target such as nats@2.15.3 or ./my-store.ts`);

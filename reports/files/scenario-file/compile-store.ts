@@ -2,12 +2,46 @@
  * Compiles a store file of `--target` and its own imports into one ES module. Packages stay outside, because a client
  * may load native code or files of its own. They are searched from the file, and then from the working directory.
  */
-import { realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { Plugin } from "esbuild";
+import type { OnResolveArgs, Plugin, PluginBuild, ResolveResult } from "esbuild";
+import { builtInStores, type StoreName } from "../../../scenarios/server/store/store-name.ts";
+import { UsageError } from "../../exit-code.ts";
 import { compileUsersFile, placeOf, scriptName } from "./compile.ts";
 import { entryName } from "./module-places.ts";
+
+const root = join(import.meta.dirname, import.meta.url.endsWith(".js") ? "../../../.." : "../../..");
+
+/** @throws UsageError if the file does not exist */
+export function storePathOf({ name, isBuiltIn }: StoreName): string {
+  const path = isBuiltIn ? join(root, "chaos/drill/targets/store/examples", `${name}.ts`) : name;
+  if (existsSync(path)) return path;
+  throw new UsageError(`${name} does not exist; give a store file, or one of ${builtInStores.join(", ")}`);
+}
+
+/** Resolves packages as Node does. */
+export const asNodeResolves = { conditions: [], mainFields: ["main"] };
+
+/** Whether the request is that of `findPackage`, which a plugin must pass on. */
+export const isSearch = ({ pluginData }: OnResolveArgs): boolean => pluginData === findPackage;
+
+export async function findPackage(build: PluginBuild, request: OnResolveArgs): Promise<ResolveResult | undefined> {
+  const { path, kind } = request;
+  for (const resolveDir of [request.resolveDir, process.cwd()]) {
+    const found = await build.resolve(path, { kind, resolveDir, pluginData: findPackage });
+    if (found.errors.length === 0) return found;
+  }
+  return undefined;
+}
+
+export const packageNameOf = (specifier: string): string => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier;
+
+export function notInstalled(specifier: string) {
+  const name = packageNameOf(specifier);
+  return { errors: [{ text: `the package ${name} is not installed; run: npm install --save-dev ${name}` }] };
+}
 
 /** The module has no place on the disk, so each package gets its absolute path. */
 const installedPackages: Plugin = {
@@ -17,17 +51,13 @@ const installedPackages: Plugin = {
     build.onLoad({ filter: /^/, namespace: "store-api" }, () => ({
       contents: "export const { store, setting } = globalThis.faultline;",
     }));
-    build.onResolve({ filter: /^[^./]/ }, async ({ path, kind, resolveDir, pluginData }) => {
-      if (pluginData === installedPackages || isBuiltin(path)) return undefined;
-      for (const from of [resolveDir, process.cwd()]) {
-        const found = await build.resolve(path, { kind, resolveDir: from, pluginData: installedPackages });
-        if (found.errors.length > 0) continue;
-        // An alias of tsconfig.json may name one of the user's own files.
-        if (/\.[cm]?ts$/.test(found.path)) return { path: found.path };
-        return { path: kind === "require-call" ? found.path : pathToFileURL(found.path).href, external: true };
-      }
-      const name = /^(?:@[^/]+\/)?[^/]+/.exec(path)?.[0];
-      return { errors: [{ text: `the package ${name} is not installed; run: npm install --save-dev ${name}` }] };
+    build.onResolve({ filter: /^[^./]/ }, async (request) => {
+      if (isSearch(request) || isBuiltin(request.path)) return undefined;
+      const { path } = (await findPackage(build, request)) ?? {};
+      if (path === undefined) return notInstalled(request.path);
+      // An alias of tsconfig.json may name one of the user's own files.
+      if (/\.[cm]?ts$/.test(path)) return { path };
+      return { path: request.kind === "require-call" ? path : pathToFileURL(path).href, external: true };
     });
   },
 };
@@ -37,9 +67,7 @@ export async function compileStore(path: string) {
   const file = JSON.stringify(realpathSync(path));
   const compiled = await compileUsersFile(path, {
     format: "esm",
-    // Resolve packages as Node does.
-    conditions: [],
-    mainFields: ["main"],
+    ...asNodeResolves,
     banner: {
       js: `const ${entryName} = ${file}, require = process.getBuiltinModule("node:module").createRequire(${entryName});`,
     },

@@ -68,17 +68,26 @@ export async function compileScenario(path: string): Promise<CompiledScenario> {
   return compileUsersFile(path, { format: "cjs", plugins: [runningProgram] });
 }
 
-/** Joins the file and its imports. @throws UsageError with file, line and column */
-export async function compileUsersFile(path: string, options: BuildOptions): Promise<CompiledScenario> {
+/**
+ * Joins the file and its imports.
+ *
+ * @param where ends the error for syntax that only an ES module may have
+ * @throws UsageError with file, line and column
+ */
+export async function compileUsersFile(
+  path: string,
+  options: BuildOptions,
+  where = "in a scenario",
+): Promise<CompiledScenario> {
   const { build } = await import("esbuild");
   try {
     const { outputFiles } = await build({
+      minifyWhitespace: true,
       ...options,
       entryPoints: [resolve(path)],
       bundle: true,
       platform: "node",
       target: "node20",
-      minifyWhitespace: true,
       sourcemap: "external",
       sourcesContent: false,
       outfile: "compiled-scenario.cjs",
@@ -94,16 +103,20 @@ export async function compileUsersFile(path: string, options: BuildOptions): Pro
     if (!isBuildFailure(error)) throw error;
     const unreadable = error.errors.find(({ detail }) => detail instanceof UsageError);
     if (unreadable !== undefined) throw unreadable.detail;
-    throw new UsageError([`${path} does not compile; correct these errors:`, ...error.errors.map(lineOf)].join("\n"));
+    throw new UsageError(
+      [`${path} does not compile; correct these errors:`, ...error.errors.map((each) => lineOf(each, where))].join(
+        "\n",
+      ),
+    );
   }
 }
 
 const isBuildFailure = (error: unknown): error is BuildFailure => error instanceof Error && "errors" in error;
 
-function lineOf({ location, text }: Message): string {
+function lineOf({ location, text }: Message, where: string): string {
   const place = location === null ? "" : `${location.file}:${location.line}:${location.column + 1}: `;
   const hint = text.includes("scenario-api:") ? `; a scenario can import ${Object.keys(authoring).join(", ")}` : "";
-  const problem = text.replace(/\w+-api:/, "").replace(/with the "cjs" output format.*/, "in a scenario");
+  const problem = text.replace(/\w+-api:/, "").replace(/with the "cjs" output format.*/, where);
   return `  ${place}${problem}${hint}`;
 }
 

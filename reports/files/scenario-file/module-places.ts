@@ -33,3 +33,6 @@ export function withPlace(source: string, relative: string): string {
   if (!/__dirname|__filename|require\s*\.\s*resolve|import\s*\.\s*meta/.test(source)) return source;
   return `var $faultlinePlace = $faultlinePlaceOf(${JSON.stringify(relative)});${source.replace(/^#!/, "//")}`;
 }
+
+/** Removes the paths from the declarations of `withPlace`. */
+export const withoutPlaces = (code: string): string => code.replace(/\$faultlinePlaceOf\(".*?"\)/g, "");

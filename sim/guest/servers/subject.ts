@@ -1,6 +1,7 @@
 /*
  * What commands need of a Go server: its scenarios, its plans, and a world in which a plan has run.
  */
+import { type Trial } from "../../../scenarios/server/store/trial.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/guided-scenario.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
@@ -13,6 +14,8 @@ export interface GuestSubject {
   readonly profile: WorldProfile;
   /** The scenario among whose seeds a search chooses. */
   readonly searched: GuidedScenario;
+  /** The runs without faults that precede all others. Absent: none. */
+  readonly trial?: () => Trial;
   /** Those that run if the user names none. */
   scenarios(): readonly Scenario[];
   /** The plan that a seed generates. @throws BuildError */

@@ -13,7 +13,7 @@ import { Stalls } from "../host/stalls.ts";
 import type { Exit, Stage } from "./stage.ts";
 
 /** The options of a process that are the same for every server. */
-export type Launch = Pick<ProcessOptions, "machine" | "random" | "onLine" | "onEffect" | "onExit">;
+export type Launch = Pick<ProcessOptions, "machine" | "random" | "onLine" | "onEffect" | "onAssertion" | "onExit">;
 
 interface Place {
   readonly ip: number;
@@ -90,6 +90,10 @@ export abstract class GuestNode {
         this.read(line);
       },
       onEffect: () => stage.notice(name, "hostCalled"),
+      onAssertion: (assertion) => {
+        const hasDiskFailed = stage.diskUses.of(name).failedAtMs !== undefined;
+        stage.assertions.note(name, assertion, { atMs: stage.nowMs(), hasDiskFailed });
+      },
       onExit: (code) => {
         const reason = this.#reasonOfExit();
         const exit: Exit = { code, reason, wasAsked: this.#afterEnd !== undefined, lines: this.#lines };

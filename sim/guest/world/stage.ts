@@ -5,6 +5,7 @@
 import type { Random } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
+import type { Assertions } from "../../../scenarios/drive/assertions.ts";
 import type { ExitReason } from "../../../scenarios/drive/process-exit.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
@@ -20,6 +21,7 @@ export interface Stage {
   readonly diskFaults: CallFaults;
   /** Its times are those of the timeline. */
   readonly diskUses: DiskUses;
+  readonly assertions: Assertions;
   /** The time of the history, which begins when all initial nodes serve. */
   readonly nowMs: () => number;
   /** Drops the events before the history's beginning. */

@@ -6,6 +6,7 @@ import { assert } from "../../../core/index.ts";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
+import { Assertions } from "../../../scenarios/drive/assertions.ts";
 import { crashReasonIn, crashViolation } from "../../../scenarios/drive/member-log.ts";
 import { type PlanOutcome, PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
@@ -48,6 +49,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   readonly trace: TraceRecorder | undefined;
   /** The places in the server's code that have logged a line, as feedback for the search. */
   readonly reached = new Set<string>();
+  readonly assertions = new Assertions();
   /** Undefined until the run has ended. */
   outcome: PlanOutcome | undefined;
   /** Why the run cannot give a verdict. */
@@ -77,7 +79,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
       (member, what) => diskUses.note(member, what, timeline.nowMs),
     );
     const stage: Stage = {
-      ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs },
+      ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, assertions: this.assertions },
       ...{ record: this.#record, log: this.#log, notice: this.#notice, exited: this.#handleExit },
       giveUp: (reason) => {
         this.obstacle ??= reason;
@@ -143,7 +145,11 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   checkNodes(): readonly CheckResult[] {
     const { server } = this;
     const quiet = "no member's process ended by itself";
-    return [resultOf("members-stay-up", this.#crashes, server.nodes.length, quiet), ...server.checks()];
+    return [
+      resultOf("members-stay-up", this.#crashes, server.nodes.length, quiet),
+      ...this.assertions.checks,
+      ...server.checks(),
+    ];
   }
 
   /** Frees the instances of the nodes for the next run. */

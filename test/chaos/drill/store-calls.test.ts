@@ -5,24 +5,25 @@ import { describe, expect, test } from "vitest";
 import { fileBehindEnd } from "../../../chaos/drill/disk/unsupported-files.ts";
 import { BlockWatch, pingEveryMs } from "../../../chaos/drill/targets/store/block-watch.ts";
 import { oneAtATime } from "../../../chaos/drill/targets/store/one-at-a-time.ts";
-import { type Comparison, stuckCallOf } from "../../../chaos/drill/targets/store/stuck-calls.ts";
+import type { Later } from "../../../scenarios/later.ts";
 import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
 import { type NotReady, untilReady, type Wait } from "../../../scenarios/server/store/readiness.ts";
 import type { StoreCall } from "../../../scenarios/server/store/store-calls.ts";
 import { plainError } from "../../../scenarios/server/store/store-error.ts";
+import { findStuckCall } from "../../../scenarios/server/store/stuck-calls.ts";
 import { virtualClock } from "../../scenarios/drive/virtual-clock.ts";
 
 const facts: StoreFacts = { nodes: 3, ports: ["client"], promises: [], startMs: 30_000, has: ["read", "write"] };
 
 type Works = (method: string, node: unknown) => boolean;
 
-const resultOf = (works: Works, method: string, node: unknown) =>
-  works(method, node) ? { value: undefined } : { error: plainError(method, "not the primary") };
-
-function hostOf(works: Works): Comparison["used"] {
-  const ask = async (_timeoutMs: number, method: string, node?: unknown) => resultOf(works, method, node);
-  return { ask: ask as Comparison["used"]["ask"] };
-}
+const callOf =
+  (works: Works, later: Later): StoreCall =>
+  (method, node, _args, done) => {
+    const result = works(method, node) ? { value: undefined } : { error: plainError(method, "not the primary") };
+    later(0, () => done(result as Parameters<typeof done>[0]));
+    return () => undefined;
+  };
 
 const onlyAtN2: Works = (method, node) => method === "connect" || node === 1;
 
@@ -31,10 +32,7 @@ describe("the wait for a new cluster", () => {
     const { nowMs, later, run } = virtualClock();
     const told: string[] = [];
     const ends: (NotReady | undefined)[] = [];
-    const call: StoreCall = (method, node, _args, done) => {
-      later(0, () => done(resultOf(works, method, node) as Parameters<typeof done>[0]));
-      return () => undefined;
-    };
+    const call = callOf(works, later);
     const [file, names] = [{ name: "s.ts", placeOf: () => "" }, ["n1", "n2", "n3"]];
     untilReady({ store, file, names, call, problem, nowMs, later, tell: (text) => told.push(text) }, (late) =>
       ends.push(late),
@@ -72,27 +70,27 @@ describe("the wait for a new cluster", () => {
 });
 
 describe("a call that fails at the end of a run", () => {
-  const stuckOf = (used: Works, fresh: Works, store = facts) =>
-    stuckCallOf({
-      store,
-      nodes: [0, 1, 2],
-      key: "k",
-      timeoutMs: 1,
-      used: hostOf(used),
-      fresh: async () => hostOf(fresh),
-    });
+  function stuckOf(used: Works, fresh: Works, store = facts) {
+    const { later, run } = virtualClock();
+    const found: (string | undefined)[] = [];
+    const calls = { store, nodes: [0, 1, 2], timeoutMs: 1, later, used: callOf(used, later) };
+    findStuckCall({ ...calls, fresh: (done) => done(callOf(fresh, later)) }, (name) => found.push(name));
+    run();
+    expect(found).toHaveLength(1);
+    return found[0];
+  }
   const always = () => true;
 
-  test("is blamed on the file if it works in a new process", async () => {
-    expect(await stuckOf((method, node) => method !== "read" || node !== 2, always)).toBe("read");
-    expect(await stuckOf((method) => method !== "write", always)).toBe("write");
-    expect(await stuckOf(() => false, onlyAtN2, { ...facts, readsAt: "leader" })).toBe("read");
+  test("is blamed on the file if it works in a new process", () => {
+    expect(stuckOf((method, node) => method !== "read" || node !== 2, always)).toBe("read");
+    expect(stuckOf((method) => method !== "write", always)).toBe("write");
+    expect(stuckOf(() => false, onlyAtN2, { ...facts, readsAt: "leader" })).toBe("read");
   });
 
-  test("is blamed on the store if it fails there too, or if the store recovers meanwhile", async () => {
-    expect(await stuckOf(onlyAtN2, onlyAtN2)).toBeUndefined();
+  test("is blamed on the store if it fails there too, or if the store recovers meanwhile", () => {
+    expect(stuckOf(onlyAtN2, onlyAtN2)).toBeUndefined();
     let calls = 0;
-    expect(await stuckOf(() => calls++ > 0, always)).toBeUndefined();
+    expect(stuckOf(() => calls++ > 0, always)).toBeUndefined();
   });
 });
 

@@ -9,6 +9,7 @@ import { attemptMs, type NotReady, untilReady } from "../../../../scenarios/serv
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
 import { storeClient } from "../../../../scenarios/server/store/store-client.ts";
+import { findStuckCall, stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
 import type { PlanClient } from "../../../client/with-callbacks.ts";
 import { ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
@@ -17,7 +18,6 @@ import { Timers } from "../../load/timers.ts";
 import { Cluster, type KnownMembers, type MemberStatus } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { loadMs, onThisMachine, type StoreFile, StoreProcess } from "./store-process.ts";
-import { stuckCallOf } from "./stuck-calls.ts";
 
 /** A store file that has passed its validation. */
 export interface LoadedStore extends StoreFacts {
@@ -179,23 +179,25 @@ export class StoreCluster extends Cluster {
     const { host: used } = this;
     if (used.failure !== undefined || this.#signal.aborted) return used.failure;
     let second: StoreProcess | undefined;
-    const fresh = async (): Promise<StoreProcess> => {
-      if (second !== undefined) return second;
+    const startSecond = async (): Promise<StoreCall> => {
       second = new StoreProcess(used.file, this.#clientLog);
       // A file that cannot run twice fails each call there, and so is not blamed.
       const { code, settings } = used.file;
       await second.ask(onThisMachine(loadMs), "load", { code, settings });
       await second.ask(onThisMachine(loadMs), "place", this.#nodes);
-      return second;
+      return second.call;
     };
-    const calls = { store: this.#store, nodes: this.#runningNodes(), key: this.#keyOf(probeKey) };
-    const stuck = await stuckCallOf({ ...calls, timeoutMs: onThisMachine(attemptMs), used, fresh }).finally(() =>
-      second?.close(),
-    );
+    const timers = new Timers();
+    const calls = { store: this.#store, nodes: this.#runningNodes(), key: this.#keyOf(probeKey), used: used.call };
+    const stuck = await new Promise<string | undefined>((resolve, reject) => {
+      const fresh = (done: (call: StoreCall) => void) => void startSecond().then(done).catch(reject);
+      findStuckCall({ ...calls, timeoutMs: onThisMachine(attemptMs), later: timers.later, fresh }, resolve);
+    }).finally(() => {
+      timers.close();
+      return second?.close();
+    });
     if (used.failure !== undefined || stuck === undefined) return used.failure;
-    return new RecurringError(
-      `${used.file.name}: ${stuck} fails or hangs in the process of the run, but works in a new one; keep connections and errors only in the client that connect returns`,
-    );
+    return new RecurringError(stuckCallText(used.file.name, stuck));
   }
 
   #clientAddressOf(node: number): { readonly host: string; readonly port: number } {

@@ -1,0 +1,63 @@
+/*
+ * Turns the text that names a store into a target of the simulator: it joins the file with its client, and compiles the
+ * Go package of each command.
+ */
+import { hashOf } from "../guest/compile/cache.ts";
+import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
+import { realpathSync } from "node:fs";
+import { dirname } from "node:path";
+import { UsageError } from "../../reports/exit-code.ts";
+import { storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
+import { factsOf, type StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { errorOf, errorText } from "../../scenarios/server/store/store-error.ts";
+import { readStoreName } from "../../scenarios/server/store/store-name.ts";
+import { buildCommand } from "../guest/compile/build-command.ts";
+import { ClientSandbox } from "../guest/servers/store/client-sandbox.ts";
+import { drillAdvice } from "../guest/servers/store/store-run.ts";
+import { type StoreCode, keepScript, StoreScript } from "../guest/servers/store/store-script.ts";
+import type { Build, GuestTarget } from "../guest/world/target.ts";
+import { whileCompiling } from "./compiling.ts";
+
+/** @throws UsageError, BuildError */
+export async function storeTargetOf(text: string): Promise<Required<GuestTarget>> {
+  const named = readStoreName(text);
+  if ("problem" in named) throw new UsageError(named.problem);
+  const { name, isBuiltIn, settings } = named;
+  const [path, advice] = [realpathSync(storePathOf(named)), drillAdvice(text)];
+  const bundled = { name, path, settings, ...(await bundleStore(path, advice)) };
+  const facts = await factsOfScript(bundled);
+  if (facts.go === undefined) {
+    const remedy = isBuiltIn ? "" : '; if its server is one, add for example go: { kv: "./cmd/kv" }';
+    throw new UsageError(`the simulator runs only Go programs, and ${name} names no Go package${remedy}\n${advice}`);
+  }
+  const builds: Build[] = [];
+  const untested: Untested[] = [];
+  await whileCompiling(async (observerOf) => {
+    for (const [command, source] of Object.entries(facts.go ?? {})) {
+      const built = await buildCommand({ written: source, base: dirname(path) }, observerOf(source), advice);
+      builds.push({ source, command, version: built.version, hash: built.hash });
+      untested.push(...built.untested);
+    }
+  });
+  // A plan must also find its file from another working directory.
+  const target = isBuiltIn ? text : `${path}${text.slice(name.length)}`;
+  const store = { target, hash: hashOf(JSON.stringify([bundled.hash, settings])) };
+  keepScript(store, { ...bundled, target: text, facts, untested });
+  return { builds, store };
+}
+
+/** The sandbox keeps a client's timers from outliving the evaluation. @throws UsageError */
+async function factsOfScript(bundled: StoreCode): Promise<StoreFacts> {
+  const script = new StoreScript(bundled);
+  // The first run reports all of these.
+  const ignore = (): void => undefined;
+  const sandbox = new ClientSandbox(0, { onUncaught: ignore, onUnsupported: ignore, onLine: ignore });
+  try {
+    return factsOf(script.evaluate());
+  } catch (thrown) {
+    throw new UsageError(errorText(errorOf("load", thrown), script));
+  } finally {
+    await sandbox.close();
+  }
+}

@@ -1,0 +1,69 @@
+/*
+ * Asks a store file for the files and the command of each node. Its functions use Node's own file system, so they get a
+ * real directory. Its path is then replaced by the one that the node has on its simulated disk.
+ */
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Store, StoreNode, StoreNodes } from "../../../../scenarios/server/store/store.ts";
+import { errorOf, type StoreError } from "../../../../scenarios/server/store/store-error.ts";
+import { storeFunctions } from "../../../../scenarios/server/store/store-functions.ts";
+import { ipText } from "../../host/network.ts";
+
+export const dataDirectory = "/data";
+/** The clients run on 10.0.1.1, and the nodes from 10.0.0.1 on. */
+export const clientsIp = 0x0a00_0101;
+export const ipOf = (position: number): number => 0x0a00_0001 + position;
+const firstPort = 7_001;
+
+export interface PreparedNode {
+  /** Below the data directory, each after its folder. A folder has no bytes. */
+  readonly files: readonly { readonly path: string; readonly permissions: number; readonly bytes?: Uint8Array }[];
+  readonly commands: readonly (readonly string[])[];
+}
+
+export function nodesOf({ nodes, ports: names }: Pick<Store, "nodes" | "ports">): StoreNodes {
+  const ports = Object.fromEntries(names.map((name, position) => [name, firstPort + position]));
+  const nodeAt = (position: number): StoreNode => {
+    const id = position + 1;
+    return { name: `n${id}`, id, host: ipText(ipOf(position)), ports, directory: dataDirectory };
+  };
+  return [nodeAt(0), ...Array.from({ length: nodes - 1 }, (_, other) => nodeAt(other + 1))];
+}
+
+export async function prepareNodes(store: Store): Promise<readonly PreparedNode[] | { readonly error: StoreError }> {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), "faultline-prepare-")));
+  const inRoot = (node: StoreNode): StoreNode => ({ ...node, directory: join(root, node.name) });
+  const [first, ...others] = nodesOf(store);
+  const nodes: StoreNodes = [inRoot(first), ...others.map(inRoot)];
+  const simulated = (text: string): string =>
+    nodes.reduce((changed, { directory }) => changed.replaceAll(directory, dataDirectory), text);
+  let method: "prepare" | "start" = "prepare";
+  try {
+    for (const { directory } of nodes) mkdirSync(directory);
+    for (const node of nodes) await store.prepare?.(node, nodes);
+    method = "start";
+    const prepared: PreparedNode[] = [];
+    for (const node of nodes) {
+      const commands = storeFunctions.start.checked(await store.start?.(node, nodes));
+      prepared.push({ commands: commands.map((words) => words.map(simulated)), files: filesIn(node.directory, simulated) });
+    }
+    return prepared;
+  } catch (thrown) {
+    return { error: errorOf(method, thrown) };
+  } finally {
+    rmSync(root, { recursive: true, force: true });
+  }
+}
+
+function filesIn(directory: string, simulated: (text: string) => string): PreparedNode["files"] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .sort()
+    .map((path) => {
+      const stat = statSync(join(directory, path));
+      // The mask of this machine must not change the run.
+      const permissions = stat.mode & 0o700;
+      if (stat.isDirectory()) return { path, permissions };
+      return { path, permissions, bytes: Buffer.from(simulated(readFileSync(join(directory, path), "latin1")), "latin1") };
+    });
+}

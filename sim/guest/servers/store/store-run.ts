@@ -1,0 +1,167 @@
+/*
+ * One simulated run of a store: its nodes in the world, and its file's own client in a sandbox beside them. A failure of
+ * the file ends the command, because each check would blame it on the store.
+ */
+
+import { findStuckCall, stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
+import { attemptMs } from "../../../../scenarios/server/store/readiness.ts";
+import { checkRun } from "../../../../scenarios/check/check-run.ts";
+import { shellWord } from "../../../../core/text.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { MisuseError } from "../../../../scenarios/program/misuse.ts";
+import type { Store } from "../../../../scenarios/server/store/store.ts";
+import {
+  type CallWorld,
+  type Outcome,
+  type StoreCall,
+  StoreCalls,
+} from "../../../../scenarios/server/store/store-calls.ts";
+import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../scenarios/server/store/store-error.ts";
+import { BuildError } from "../../compile/build-error.ts";
+import type { ServerKind } from "../../world/server.ts";
+import { advance } from "../../world/watchdog.ts";
+import { GuestWorld, type WorldOptions } from "../../world/world.ts";
+import { ClientSandbox } from "./client-sandbox.ts";
+import type { NodeCommand } from "./node.ts";
+import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
+import { StoreServer } from "./server.ts";
+import type { StoredScript, StoreScript } from "./store-script.ts";
+
+export interface SimulatedStore {
+  readonly stored: StoredScript;
+  readonly script: StoreScript;
+}
+
+/** The last line of each error whose cause only the simulator has. */
+export const drillAdvice = (target: string): string =>
+  `to test it on real processes, run: faultline drill --search-s 300 --target ${shellWord(target)}`;
+
+export class StoreRun {
+  readonly #store: SimulatedStore;
+  readonly #plan: Plan;
+  readonly #sandbox: ClientSandbox;
+  #world: GuestWorld | undefined;
+  #failure: string | undefined;
+
+  /** Replaces the globals of this thread until `run` has returned. */
+  constructor(store: SimulatedStore, plan: Plan) {
+    this.#store = store;
+    this.#plan = plan;
+    this.#sandbox = new ClientSandbox(plan.seed, {
+      onUncaught: this.#noteUncaught,
+      onUnsupported: (what) => this.#refuse(`its client ${what}`),
+      onLine: (text) => this.#world?.trace?.note({ lane: "client", text, label: text, isLog: true, isRoutine: true }),
+    });
+  }
+
+  /** @throws BuildError if the file fails */
+  async run<Result>(options: WorldOptions, look: (world: GuestWorld) => Result): Promise<Result> {
+    try {
+      const world = await this.#createWorld(options);
+      world.start();
+      await this.#runUntil(world, () => world.isOver);
+      await this.#requireLiveClient(world);
+      return look(world);
+    } finally {
+      this.#world?.close();
+      await this.#sandbox.close();
+    }
+  }
+
+  async #createWorld(options: WorldOptions): Promise<GuestWorld<StoreServer>> {
+    const { stored, script: file } = this.#store;
+    const store = this.#evaluate();
+    const prepared = await prepareNodes(store);
+    if ("error" in prepared) throw new BuildError(errorText(prepared.error, file));
+    const nodes = prepared.map(({ commands, files }) => ({ command: this.#commandOf(commands), files }));
+    const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
+    const call = this.#callOf(store);
+    const parts = { ...stored, file, nodes, call };
+    const create: ServerKind<StoreServer>["create"] = (stage) => {
+      this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
+      return new StoreServer(stage, parts);
+    };
+    const world = new GuestWorld(this.#plan, { name: "store", create }, options);
+    this.#world = world;
+    return world;
+  }
+
+  #evaluate(): Store {
+    const { script } = this.#store;
+    try {
+      return script.evaluate();
+    } catch (thrown) {
+      throw new BuildError(errorText(errorOf("load", thrown), script));
+    }
+  }
+
+  /** The results return through the timeline, so that no error of the world counts as one of the file. */
+  #callOf(store: Store): StoreCall {
+    const settle = (work: () => unknown, done: (outcome: Outcome) => void): void => {
+      const deliver = (outcome: Outcome): void => this.#world?.timeline.later(0, () => done(outcome));
+      this.#sandbox.wake();
+      Promise.resolve()
+        .then(work)
+        .then(
+          (value) => deliver({ value }),
+          (thrown: unknown) => deliver({ thrown }),
+        );
+    };
+    const failed: CallWorld["failed"] = (mistake) => {
+      this.#failure ??= errorText(mistake, this.#store.script);
+    };
+    return new StoreCalls(store, nodesOf(store), { settle, failed }).call;
+  }
+
+  #commandOf([command = [], second]: readonly (readonly string[])[]): NodeCommand {
+    const { stored, script } = this.#store;
+    const refusal = (problem: string) =>
+      new BuildError(`${script.name}: start: ${problem}\n${drillAdvice(stored.target)}`);
+    if (second !== undefined) throw refusal("a simulated node has only one process");
+    const first = command[0] === "env" ? command.findIndex((word, at) => at > 0 && !word.includes("=")) : 0;
+    const [words, settings] = [command.slice(first), command.slice(1, first)];
+    const build = this.#plan.builds?.find((each) => each.command === words[0]);
+    if (build === undefined)
+      throw refusal(`the simulator runs only Go programs; name the package of "${words[0]}" in go`);
+    const variables = new Map(settings.map((text) => [text.replace(/=.*/s, ""), text.replace(/.*?=/s, "")]));
+    return { hash: build.hash, words, variables };
+  }
+
+  async #runUntil(world: GuestWorld, isOver: () => boolean): Promise<void> {
+    const sandbox = this.#sandbox;
+    const step = (): boolean => !sandbox.needsTurn && !isOver() && sandbox.step(world.timeline);
+    do {
+      await sandbox.turn();
+      const obstacle = this.#failure ?? advance({ step, interrupted: () => world.interrupted() });
+      if (this.#failure !== undefined) throw new BuildError(this.#failure);
+      world.obstacle ??= obstacle;
+    } while (sandbox.needsTurn && !isOver() && world.obstacle === undefined);
+  }
+
+  /** A client that is stuck misses the same time limits as a store that no longer answers. @throws BuildError */
+  async #requireLiveClient(world: GuestWorld<StoreServer>): Promise<void> {
+    const { outcome, recorder, server, timeline } = world;
+    const lacksProgress = (): boolean => checkRun(recorder.history, { ...this.#plan, checks: ["progress"] })[0]?.verdict === "violated";
+    if (outcome === undefined || (outcome.missing.length === 0 && !lacksProgress())) return;
+    const { stored, script } = this.#store;
+    let isDecided = false;
+    const calls = { store: stored.facts, nodes: server.runningPositions, used: server.call, timeoutMs: attemptMs };
+    findStuckCall({ ...calls, later: timeline.later, fresh: (done) => done(this.#callOf(this.#evaluate())) }, (name) => {
+      isDecided = true;
+      if (name !== undefined) this.#failure ??= stuckCallText(script.name, name);
+    });
+    await this.#runUntil(world, () => isDecided);
+  }
+
+  readonly #noteUncaught = (thrown: unknown): void => {
+    const { script } = this.#store;
+    const stray = strayErrorOf(thrown);
+    if (thrown instanceof MisuseError) this.#refuse(script.withSources(thrown.message.replace(/;.*/s, "")));
+    else if (isStrayFailure(stray, script)) this.#failure ??= errorText(stray, script);
+  };
+
+  #refuse(problem: string): void {
+    const { stored, script } = this.#store;
+    this.#failure ??= `${script.name} cannot run in the simulator: ${problem}\n${drillAdvice(stored.target)}`;
+  }
+}

@@ -1,0 +1,114 @@
+/*
+ * A store file with all its packages, as one script. Each run evaluates it anew, because clients keep state such as
+ * counters of ids. Threads find it in the cache by its hash, so an edit during a campaign changes nothing.
+ */
+import { type PlannedStore } from "../../../../scenarios/plan/plan.ts";
+import { randomUUID } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createRequire, SourceMap } from "node:module";
+import { join } from "node:path";
+import { compileFunction } from "node:vm";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { type StoreFacts, validStore } from "../../../../scenarios/server/store/facts.ts";
+import { type GivenSettings, Settings } from "../../../../scenarios/server/store/settings.ts";
+import { type Store, store } from "../../../../scenarios/server/store/store.ts";
+import type { StoreSource } from "../../../../scenarios/server/store/store-error.ts";
+import { BuildError } from "../../compile/build-error.ts";
+import { cacheFolder, hashOf } from "../../compile/cache.ts";
+
+export interface StoreCode {
+  /** As the user typed it, without the settings. */
+  readonly name: string;
+  /** The real path of the file. */
+  readonly path: string;
+  readonly settings: GivenSettings;
+  /** The body of a CommonJS module. */
+  readonly code: string;
+  readonly sourceMap: string;
+}
+
+/** What a thread needs of a store. */
+export interface StoredScript extends StoreCode {
+  /** The text of `--target`. */
+  readonly target: string;
+  readonly facts: StoreFacts;
+  /** What the builds of its commands lack. */
+  readonly untested: readonly Untested[];
+}
+
+const scriptName = "store-file";
+
+export class StoreScript implements StoreSource {
+  readonly name: string;
+  readonly #bundled: StoreCode;
+  #run: ReturnType<typeof compileFunction> | undefined;
+  #places: SourceMap | undefined;
+
+  constructor(bundled: StoreCode) {
+    this.name = bundled.name;
+    this.#bundled = bundled;
+  }
+
+  /** Call it in virtual time. @throws the file's own error, or one that names the wrong part */
+  evaluate(): Store {
+    const { code, path } = this.#bundled;
+    const [module, settings] = [{ exports: {} }, new Settings(this.#bundled.settings)];
+    const ofNode = createRequire(path);
+    const require = (name: string): unknown =>
+      name === "faultline" ? { store, setting: settings.setting } : ofNode(name);
+    this.#run ??= compileFunction(code, ["module", "exports", "require", "$faultlineEntry"], { filename: scriptName });
+    this.#run(module, module.exports, require, path);
+    return validStore(module.exports, settings);
+  }
+
+  readonly placeOf = (stack: string): string =>
+    this.#placesIn(stack).find((place) => !place.includes("node_modules")) ?? "";
+
+  /** Replaces each place in the script by that in its source. */
+  withSources(text: string): string {
+    return text.replace(new RegExp(`${scriptName}:\\d+:\\d+`, "g"), (frame) => this.#placesIn(frame)[0] ?? frame);
+  }
+
+  #placesIn(stack: string): readonly string[] {
+    return [...stack.matchAll(new RegExp(`${scriptName}:(\\d+):(\\d+)`, "g"))].flatMap(([, line, column]) => {
+      this.#places ??= new SourceMap(JSON.parse(this.#bundled.sourceMap));
+      const entry = this.#places.findEntry(Number(line) - 1, Number(column) - 1);
+      return "originalSource" in entry
+        ? `${entry.originalSource}:${entry.originalLine + 1}:${entry.originalColumn + 1}`
+        : [];
+    });
+  }
+}
+
+const unusedMsMax = 7 * 24 * 3_600_000;
+const folderOfScripts = (): string => join(cacheFolder(), "stores");
+
+/** The hash of a script is equal on all machines. Its name and its path are not, so they belong to the file's name. */
+const fileOf = ({ target, hash }: PlannedStore): string =>
+  join(folderOfScripts(), `${hash}-${hashOf(target)}.json`);
+
+export function keepScript(planned: PlannedStore, script: StoredScript): void {
+  const folder = folderOfScripts();
+  mkdirSync(folder, { recursive: true });
+  for (const path of readdirSync(folder).map((name) => join(folder, name))) {
+    const usedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+    if (Date.now() - usedMs > unusedMsMax) rmSync(path, { force: true });
+  }
+  const draft = join(folder, randomUUID());
+  writeFileSync(draft, JSON.stringify(script));
+  renameSync(draft, fileOf(planned));
+}
+
+const loaded = new Map<string, { readonly stored: StoredScript; readonly script: StoreScript }>();
+
+/** A thread reads each script once. @throws BuildError */
+export function keptScript(planned: PlannedStore) {
+  const file = fileOf(planned);
+  const known = loaded.get(file);
+  if (known !== undefined) return known;
+  if (!existsSync(file)) throw new BuildError(`${file} was removed: start the command again`);
+  const stored: StoredScript = JSON.parse(readFileSync(file, "utf8"));
+  const read = { stored, script: new StoreScript(stored) };
+  loaded.set(file, read);
+  return read;
+}

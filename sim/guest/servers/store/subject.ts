@@ -1,0 +1,46 @@
+/*
+ * A simulated store as commands see it.
+ */
+import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
+import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
+import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
+import { storeScenario } from "../../../../scenarios/server/store/store-scenario.ts";
+import { trialOf } from "../../../../scenarios/server/store/trial.ts";
+import { hashName, SimRandom } from "../../../random.ts";
+import { BuildError } from "../../compile/build-error.ts";
+import { etcdProfile as profile } from "../../world/profile.ts";
+import type { Build } from "../../world/target.ts";
+import type { GuestSubject } from "../subject.ts";
+import { StoreRun } from "./store-run.ts";
+import { keptScript } from "./store-script.ts";
+
+const randomOf = (name: string) => new SimRandom(hashName(name));
+
+/** @throws BuildError */
+export function storeSubject(store: PlannedStore, builds: readonly Build[]): GuestSubject {
+  const { stored, script } = keptScript(store);
+  const { facts, name } = stored;
+  const scenario = storeScenario(facts, BuildError);
+  const withTarget = (plan: Plan): Plan => {
+    const members = plan.members.map((member) => member.name);
+    return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
+  };
+  const adopt = (plan: Plan): Plan => {
+    const fitted = planOnStore(plan, facts, randomOf, profile.pace);
+    if ("problem" in fitted) throw new BuildError(fitted.problem);
+    return withTarget(fitted);
+  };
+  return {
+    name: stored.target,
+    profile,
+    searched: scenario,
+    scenarios: () => [scenario],
+    trial() {
+      const { plans, judge } = trialOf({ ...facts, file: { name } }, randomOf);
+      return { plans: [withTarget(plans[0]), withTarget(plans[1])], judge };
+    },
+    planOf: (given, seed) => adopt(generatePlan(given, { seed, random: new SimRandom(seed), world: profile })),
+    adopt,
+    run: (plan, options, look) => new StoreRun({ stored, script }, plan).run(options, look),
+  };
+}

@@ -1,0 +1,129 @@
+/*
+ * A store's client in virtual time, against servers of Node on the simulated network.
+ */
+import { once } from "node:events";
+import { createServer as createHttpServer, get, type RequestListener } from "node:http";
+import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
+import { connect } from "node:net";
+import { Duplex } from "node:stream";
+import { text } from "node:stream/consumers";
+import { connect as connectTls } from "node:tls";
+import { expect, test } from "vitest";
+import { byteSocketOf } from "../../../sim/guest/host/byte-socket.ts";
+import { Network } from "../../../sim/guest/host/network.ts";
+import { Timeline } from "../../../sim/guest/host/timeline.ts";
+import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
+import { SimRandom } from "../../../sim/random.ts";
+
+const [serverIp, host, port] = [0x0a00_0001, "10.0.0.1", 80];
+const origin = `http://${host}:${port}`;
+
+/** Runs the client until it returns. Each packet takes 10 ms. */
+async function simulated<Result>(server: { emit(event: string, stream: Duplex): unknown }, client: () => Promise<Result>) {
+  const timeline = new Timeline();
+  const settings = { minDelayNs: 1e7, maxDelayNs: 1e7, lossPpm: 0, bytesPerSecond: 0 };
+  const network = new Network({ timeline, random: new SimRandom(1), settings });
+  const noted: unknown[] = [];
+  const note = (what: unknown): void => void noted.push(what);
+  const sandbox = new ClientSandbox(1, { onUncaught: note, onUnsupported: note, onLine: note });
+  const streams: Duplex[] = [];
+  const listener = network.listen(serverIp, { ip: serverIp, port });
+  if (typeof listener === "number") throw new Error("the port is in use");
+  listener.onReady = () => {
+    for (const socket of listener.backlog.splice(0)) {
+      const write = (chunk: Buffer, _encoding: string, done: () => void): void => {
+        sandbox.wake();
+        bytes.write(chunk);
+        done();
+      };
+      const stream = new Duplex({ read: () => undefined, write });
+      const data = (piece: Uint8Array): void => {
+        sandbox.wake();
+        stream.push(piece);
+      };
+      const bytes = byteSocketOf(socket, { data, closed: () => undefined });
+      streams.push(stream);
+      sandbox.wake();
+      server.emit("connection", stream);
+    }
+  };
+  sandbox.connect({ network, ip: 0x0a00_0101, hosts: new Map([[host, serverIp]]) });
+  let outcome: { readonly value?: Result; readonly error?: unknown } | undefined;
+  const end = (ended: typeof outcome): void => {
+    outcome = ended;
+  };
+  client().then(
+    (value) => end({ value }),
+    (error: unknown) => end({ error }),
+  );
+  do await sandbox.turn();
+  while (outcome === undefined && sandbox.step(timeline));
+  const { nowMs, digest } = timeline;
+  for (const stream of streams) stream.destroy();
+  await sandbox.close();
+  return { ...outcome, nowMs, digest, noted };
+}
+
+const httpServer = (handle: RequestListener) =>
+  createHttpServer({ keepAliveTimeout: 0 }, (request, response) => {
+    response.sendDate = false;
+    handle(request, response);
+  });
+
+test("fetch follows a redirect with its body, and keeps its connection", async () => {
+  const server = httpServer(async (request, response) => {
+    const body = await text(request);
+    if (request.url === "/old") response.writeHead(307, { location: "/new" }).end();
+    else response.writeHead(201, { "x-method": request.method }).end(body);
+  });
+  const { value, nowMs } = await simulated(server, async () => {
+    const response = await fetch(`${origin}/old`, { method: "PUT", body: "hello" });
+    return [response.status, response.url, response.headers.get("x-method"), await response.text()];
+  });
+  expect([value, nowMs]).toEqual([[201, `${origin}/new`, "PUT", "hello"], 60]);
+});
+
+test("fetch fails as in Node at a closed port, and at the time limit of its signal", async () => {
+  const silent = httpServer(() => undefined);
+  const refused = await simulated(silent, () => fetch(`http://${host}:81`));
+  expect(refused.error).toMatchObject({ name: "TypeError", message: "fetch failed", cause: { code: "ECONNREFUSED" } });
+  const late = await simulated(silent, () => fetch(origin, { signal: AbortSignal.timeout(5_000) }));
+  expect(late).toMatchObject({ error: { name: "TimeoutError" }, nowMs: 5_000 });
+});
+
+test("the idle time of a socket passes in virtual time", async () => {
+  const silent = httpServer(() => undefined);
+  const { nowMs } = await simulated(silent, () => once(get(origin, { timeout: 3_000 }).on("error", () => undefined), "timeout"));
+  expect(nowMs).toBe(3_000);
+});
+
+test("HTTP/2 sends the same bytes at the same times in each run", async () => {
+  const run = () =>
+    simulated(
+      createHttp2Server().on("stream", (stream) => {
+        stream.respond({ ":status": 200, date: "never" });
+        stream.pipe(stream);
+      }),
+      async () => {
+        const session = connectHttp2(origin);
+        const ask = (body: string) => text(session.request({ ":method": "POST" }).end(body));
+        const answers = [await ask("one"), ...(await Promise.all([ask("two"), ask("three")]))];
+        session.destroy();
+        return answers;
+      },
+    );
+  const [first, second] = [await run(), await run()];
+  expect(first).toMatchObject({ value: ["one", "two", "three"], nowMs: 60, noted: [] });
+  expect(second).toEqual(first);
+});
+
+test("no connection leaves the simulated network, and TLS is named as unsupported", async () => {
+  const server = httpServer(() => undefined);
+  const errorOf = async (to: string) => (await simulated(server, () => once(connect(port, to), "connect"))).error;
+  expect([await errorOf("127.0.0.1"), await errorOf("db.invalid")]).toMatchObject([
+    { code: "ECONNREFUSED" },
+    { code: "ENOTFOUND" },
+  ]);
+  const { noted } = await simulated(server, () => once(connectTls(port, host), "secureConnect"));
+  expect(noted).toContain("uses TLS, whose random numbers no seed reaches");
+});

@@ -1,0 +1,70 @@
+// One node that keeps keys in a log. Each line of a connection is "get KEY" or "put KEY VALUE". The variable FLAW
+// plants a mistake.
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync"
+)
+
+var (
+	mutex  sync.Mutex
+	values = map[string]string{}
+	flaw   = os.Getenv("FLAW")
+)
+
+func must[Value any](value Value, err error) Value {
+	if err != nil {
+		fmt.Println("fatal:", err)
+		os.Exit(1)
+	}
+	return value
+}
+
+func answer(log *os.File, words []string) string {
+	mutex.Lock()
+	defer mutex.Unlock()
+	if words[0] == "put" {
+		must(fmt.Fprintf(log, "\n%s %s ;", words[1], words[2]))
+		if flaw != "no-sync" {
+			must(0, log.Sync())
+		}
+		values[words[1]] = words[2]
+	}
+	return values[words[1]]
+}
+
+func main() {
+	config := strings.Fields(string(must(os.ReadFile(os.Args[1]))))
+	log := must(os.OpenFile(config[1], os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
+	// An earlier process may have left a write that is not durable yet, which a read must not show.
+	must(0, log.Sync())
+	for _, line := range strings.Split(string(must(os.ReadFile(config[1]))), "\n") {
+		if words := strings.Fields(line); len(words) == 3 {
+			values[words[0]] = words[1]
+		}
+	}
+	switch flaw {
+	case "deaf":
+		fmt.Println("waiting for a licence")
+		config[0] = "127.0.0.1:1"
+	case "exec":
+		must(os.StartProcess("/bin/true", []string{"true"}, &os.ProcAttr{}))
+	}
+	listener := must(net.Listen("tcp", config[0]))
+	fmt.Println("serving")
+	for {
+		go serve(log, must(listener.Accept()))
+	}
+}
+
+func serve(log *os.File, connection net.Conn) {
+	defer connection.Close()
+	for lines := bufio.NewScanner(connection); lines.Scan(); {
+		fmt.Fprintln(connection, answer(log, strings.Fields(lines.Text())))
+	}
+}

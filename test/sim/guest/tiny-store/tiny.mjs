@@ -1,0 +1,42 @@
+/*
+ * The store file of main.go. The setting `server` plants a mistake in the server, and `client` one in this file.
+ */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { connect } from "node:net";
+import { setting, store } from "faultline";
+
+const server = setting("server", ["correct", "no-sync", "deaf", "exec"]);
+const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
+
+async function ask(socket, line) {
+  if (socket.closed) throw new Error("the connection is closed");
+  if (client === "real-file") await readFile(process.execPath);
+  if (client === "global-counter") globalThis.tinyCalls = (globalThis.tinyCalls ?? 0) + 1;
+  socket.write(`${line} ${globalThis.tinyCalls ?? Math.random()}\n`);
+  return new Promise((resolve, reject) => {
+    socket.once("close", reject).once("data", (answer) => {
+      socket.off("close", reject);
+      resolve(String(answer).trim() || undefined);
+    });
+  });
+}
+
+export default store({
+  go: { tiny: "." },
+  nodes: 1,
+  ports: ["client"],
+  promises: ["linearizable-writes", "linearizable-reads", "durable"],
+  failoverMs: 200,
+  prepare: ({ host, ports, directory }) => writeFileSync(`${directory}/config`, `${host}:${ports.client} ${directory}/log`),
+  start: ({ directory }) => ["env", `FLAW=${server}`, "tiny", `${directory}/config`],
+  async connect({ host, ports }) {
+    const socket = connect(ports.client, host);
+    await once(socket, "connect");
+    return socket;
+  },
+  close: (socket) => socket.destroy(),
+  read: (socket, key) => (client === "typo" ? socket.get(key) : ask(socket, `get ${key}`)),
+  write: (socket, key, value) => client === "mute" || ask(socket, `put ${key} ${value}`),
+});
