@@ -15,7 +15,7 @@ import { Timeline } from "../../../sim/guest/host/timeline.ts";
 import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
-const [serverIp, host, port] = [0x0a00_0001, "10.0.0.1", 80];
+const [serverIp, host, port] = [0x0a00_0001, "10.0.0.1", 8_080];
 const origin = `http://${host}:${port}`;
 
 /** Runs the client until it returns. Each packet takes 10 ms. */

@@ -40,7 +40,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("the correct server holds", async () => {
     const { code, stderr } = await faultline(["sim", "--seeds", "6", "--jobs", "1", "--target", file]);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds +6 runs/m)]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^6 runs, 0 failed, in/m)]);
   });
 
   test("a server that never syncs loses writes, and its shrunk plan replays with its goroutines", async () => {
@@ -50,29 +50,36 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect([code, stderr]).toEqual([1, expect.stringContaining("lost")]);
     const directory = /report +(\S+)\/report\.html/.exec(stderr)?.[1] ?? "";
     expect(readFileSync(join(directory, "members/n1.log"), "utf8")).toContain("serving");
-    const stopped = await faultline(["replay", join(directory, "shrunk.json"), "--until-ms", "0", "--goroutines", "n1"]);
+    const stopped = await faultline([
+      "replay",
+      join(directory, "shrunk.json"),
+      "--until-ms",
+      "0",
+      "--goroutines",
+      "n1",
+    ]);
     expect(stopped.stdout).toMatch(/goroutines of n1.*main\.main/s);
-    expect((await guestScope.run(JSON.parse(readFileSync(join(directory, "shrunk.json"), "utf8")))).verdict).toBe("violated");
+    expect((await guestScope.run(JSON.parse(readFileSync(join(directory, "shrunk.json"), "utf8")))).verdict).toBe(
+      "violated",
+    );
   });
 
   test.for([
     ["server=deaf", /ECONNREFUSED.*n1 is not ready after 8\d+ ms.*waiting for a licence/s],
-    ["client=mute", /no read saw a value that write had stored/],
+    ["client=mute", /breaks the check durable without any fault/],
+    ["client=typo", /tiny\.mjs:\d+:\d+: read: socket\.get is not a function/],
+    ["client=real-file", /leaves virtual time at \S*tiny\.mjs:\d+:\d+: it uses a real file\n.*faultline drill/],
   ] as const)("the trial of %s ends the command", async ([setting, message]) => {
     const { code, stderr } = await faultline(["sim", "--target", `${file}:${setting}`, "--out", temporaryFolder()]);
     expect([code, stderr]).toEqual([2, expect.stringMatching(message)]);
   });
 
-  test.for([
-    ["client=typo", /tiny\.mjs:\d+:\d+: read: socket\.get is not a function/],
-    ["client=real-file", /leaves virtual time at \S*tiny\.mjs:\d+:\d+: it uses a real file\n.*faultline drill/],
-  ] as const)("the mistake %s is no violation, and has its place", async ([setting, message]) => {
-    await expect(guestScope.run(await planOn(`${file}:${setting}`))).rejects.toThrow(message);
-  });
-
   test("a call that the host lacks leaves the run without a verdict", async () => {
     const { verdict, checks } = await guestScope.run(await planOn(`${file}:server=exec`));
-    expect([verdict, checks.at(-1)?.detail]).toEqual(["unknown", expect.stringMatching(/n1 needs .* in main\.main \(main\.go:\d+/)]);
+    expect([verdict, checks.find(({ name }) => name === "run-complete")?.detail]).toEqual([
+      "unknown",
+      expect.stringMatching(/n1 needs .* in main\.main \(main\.go:\d+/),
+    ]);
   });
 
   test("--verify shows the first difference that a client with global state causes", async () => {
