@@ -148,7 +148,14 @@ type TargetForm = (typeof targetForms)[number]["name"];
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
 export const simulatedTargets: readonly TargetForm[] = ["faultline", "build", "storeFile"];
 export const localTargets: readonly TargetForm[] = ["faultline", "binary"];
-export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "storeFile", "store", "endpoints"];
+export const drilledTargets: readonly TargetForm[] = [
+  ...localTargets,
+  "command",
+  "nodes",
+  "storeFile",
+  "store",
+  "endpoints",
+];
 
 /** `--target`. It refuses the other forms, and names the command that takes them. */
 export function targetFlag(accepted: readonly TargetForm[], note?: string): Option {

@@ -2,20 +2,21 @@
  * Turns the text that names a store into a target of the simulator: it joins the file with its client, and compiles the
  * Go package of each command.
  */
-import { hashOf } from "../guest/compile/cache.ts";
-import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
+
 import { realpathSync } from "node:fs";
 import { dirname } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
+import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { errorOf, errorText } from "../../scenarios/server/store/store-error.ts";
 import { readStoreName } from "../../scenarios/server/store/store-name.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
+import { hashOf } from "../guest/compile/cache.ts";
 import { ClientSandbox } from "../guest/servers/store/client-sandbox.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
-import { type StoreCode, keepScript, StoreScript } from "../guest/servers/store/store-script.ts";
+import { keepScript, type StoreCode, StoreScript } from "../guest/servers/store/store-script.ts";
 import type { Build, GuestTarget } from "../guest/world/target.ts";
 import { whileCompiling } from "./compiling.ts";
 

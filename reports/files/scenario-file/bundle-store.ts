@@ -67,7 +67,9 @@ export async function bundleStore(path: string, advice: string): Promise<Bundled
     );
   }
   const code = withoutFileNames(compiled.code, inputs);
-  const hash = createHash("sha256").update(withoutPlaces(code)).digest("hex").slice(0, 16);
+  // The compiler adds this directive wherever it finds a tsconfig.json above the file.
+  const hashed = withoutPlaces(code).replace(/^ *"use strict";\n/gm, "");
+  const hash = createHash("sha256").update(hashed).digest("hex").slice(0, 16);
   return { code, sourceMap: compiled.sourceMap, hash };
 }
 

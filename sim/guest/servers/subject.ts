@@ -1,11 +1,12 @@
 /*
  * What commands need of a Go server: its scenarios, its plans, and a world in which a plan has run.
  */
-import { type Trial } from "../../../scenarios/server/store/trial.ts";
+
 import type { GuidedScenario } from "../../../scenarios/generate/guided-scenario.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { Trial } from "../../../scenarios/server/store/trial.ts";
 import type { GuestWorld, WorldOptions } from "../world/world.ts";
 
 export interface GuestSubject {

@@ -19,7 +19,10 @@ const [serverIp, host, port] = [0x0a00_0001, "10.0.0.1", 8_080];
 const origin = `http://${host}:${port}`;
 
 /** Runs the client until it returns. Each packet takes 10 ms. */
-async function simulated<Result>(server: { emit(event: string, stream: Duplex): unknown }, client: () => Promise<Result>) {
+async function simulated<Result>(
+  server: { emit(event: string, stream: Duplex): unknown },
+  client: () => Promise<Result>,
+) {
   const timeline = new Timeline();
   const settings = { minDelayNs: 1e7, maxDelayNs: 1e7, lossPpm: 0, bytesPerSecond: 0 };
   const network = new Network({ timeline, random: new SimRandom(1), settings });
@@ -93,7 +96,12 @@ test("fetch fails as in Node at a closed port, and at the time limit of its sign
 
 test("the idle time of a socket passes in virtual time", async () => {
   const silent = httpServer(() => undefined);
-  const { nowMs } = await simulated(silent, () => once(get(origin, { timeout: 3_000 }).on("error", () => undefined), "timeout"));
+  const { nowMs } = await simulated(silent, () =>
+    once(
+      get(origin, { timeout: 3_000 }).on("error", () => undefined),
+      "timeout",
+    ),
+  );
   expect(nowMs).toBe(3_000);
 });
 

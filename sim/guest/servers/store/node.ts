@@ -33,7 +33,10 @@ export class StoreNode extends GuestNode {
   readonly #command: NodeCommand;
 
   constructor(stage: Stage, planned: PlannedMember, command: NodeCommand, files: PreparedNode["files"]) {
-    super(stage, planned, { ip: ipOf(stage.plan.members.indexOf(planned)), mayStall: (name) => !neverStalls.test(name) });
+    super(stage, planned, {
+      ip: ipOf(stage.plan.members.indexOf(planned)),
+      mayStall: (name) => !neverStalls.test(name),
+    });
     this.#command = command;
     this.#addFiles(files);
   }
@@ -59,7 +62,10 @@ export class StoreNode extends GuestNode {
   #addFiles(files: PreparedNode["files"]): void {
     const { tree } = this.machine.disk;
     const paths = files.map((file) => ({ ...file, path: `${dataDirectory}/${file.path}` }));
-    for (const { path, permissions, bytes } of [{ path: dataDirectory, permissions: 0o700, bytes: undefined }, ...paths]) {
+    for (const { path, permissions, bytes } of [
+      { path: dataDirectory, permissions: 0o700, bytes: undefined },
+      ...paths,
+    ]) {
       const [name = "", ...folders] = path.split("/").slice(1).reverse();
       const directory = folders.reduceRight((parent: DirectoryNode, folder) => {
         const found = nodeAt({ directory: parent, name: folder });

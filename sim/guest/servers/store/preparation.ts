@@ -46,7 +46,10 @@ export async function prepareNodes(store: Store): Promise<readonly PreparedNode[
     const prepared: PreparedNode[] = [];
     for (const node of nodes) {
       const commands = storeFunctions.start.checked(await store.start?.(node, nodes));
-      prepared.push({ commands: commands.map((words) => words.map(simulated)), files: filesIn(node.directory, simulated) });
+      prepared.push({
+        commands: commands.map((words) => words.map(simulated)),
+        files: filesIn(node.directory, simulated),
+      });
     }
     return prepared;
   } catch (thrown) {
@@ -64,6 +67,10 @@ function filesIn(directory: string, simulated: (text: string) => string): Prepar
       // The mask of this machine must not change the run.
       const permissions = stat.mode & 0o700;
       if (stat.isDirectory()) return { path, permissions };
-      return { path, permissions, bytes: Buffer.from(simulated(readFileSync(join(directory, path), "latin1")), "latin1") };
+      return {
+        path,
+        permissions,
+        bytes: Buffer.from(simulated(readFileSync(join(directory, path), "latin1")), "latin1"),
+      };
     });
 }

@@ -35,6 +35,7 @@ export class Roles {
     this.#answers.set(node.process, leads);
     node.believe({ role: leads ? "leader" : "follower", term: 0 });
     // A store tells no terms, and a deposed leader may not know its successor yet. So faults hit the newest claim.
-    if (leads) for (const other of this.#nodes) if (other !== node && other.belief?.role === "leader") other.belief = undefined;
+    if (leads)
+      for (const other of this.#nodes) if (other !== node && other.belief?.role === "leader") other.belief = undefined;
   }
 }

@@ -3,12 +3,11 @@
  * the file ends the command, because each check would blame it on the store.
  */
 
-import { findStuckCall, stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
-import { attemptMs } from "../../../../scenarios/server/store/readiness.ts";
-import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { shellWord } from "../../../../core/text.ts";
+import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../../scenarios/program/misuse.ts";
+import { attemptMs } from "../../../../scenarios/server/store/readiness.ts";
 import type { Store } from "../../../../scenarios/server/store/store.ts";
 import {
   type CallWorld,
@@ -17,6 +16,7 @@ import {
   StoreCalls,
 } from "../../../../scenarios/server/store/store-calls.ts";
 import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../scenarios/server/store/store-error.ts";
+import { findStuckCall, stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
 import { BuildError } from "../../compile/build-error.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { advance } from "../../world/watchdog.ts";
@@ -141,15 +141,19 @@ export class StoreRun {
   /** A client that is stuck misses the same time limits as a store that no longer answers. @throws BuildError */
   async #requireLiveClient(world: GuestWorld<StoreServer>): Promise<void> {
     const { outcome, recorder, server, timeline } = world;
-    const lacksProgress = (): boolean => checkRun(recorder.history, { ...this.#plan, checks: ["progress"] })[0]?.verdict === "violated";
+    const lacksProgress = (): boolean =>
+      checkRun(recorder.history, { ...this.#plan, checks: ["progress"] })[0]?.verdict === "violated";
     if (outcome === undefined || (outcome.missing.length === 0 && !lacksProgress())) return;
     const { stored, script } = this.#store;
     let isDecided = false;
     const calls = { store: stored.facts, nodes: server.runningPositions, used: server.call, timeoutMs: attemptMs };
-    findStuckCall({ ...calls, later: timeline.later, fresh: (done) => done(this.#callOf(this.#evaluate())) }, (name) => {
-      isDecided = true;
-      if (name !== undefined) this.#failure ??= stuckCallText(script.name, name);
-    });
+    findStuckCall(
+      { ...calls, later: timeline.later, fresh: (done) => done(this.#callOf(this.#evaluate())) },
+      (name) => {
+        isDecided = true;
+        if (name !== undefined) this.#failure ??= stuckCallText(script.name, name);
+      },
+    );
     await this.#runUntil(world, () => isDecided);
   }
 

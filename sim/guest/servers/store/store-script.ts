@@ -2,13 +2,14 @@
  * A store file with all its packages, as one script. Each run evaluates it anew, because clients keep state such as
  * counters of ids. Threads find it in the cache by its hash, so an edit during a campaign changes nothing.
  */
-import { type PlannedStore } from "../../../../scenarios/plan/plan.ts";
+
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire, SourceMap } from "node:module";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import type { PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import { type StoreFacts, validStore } from "../../../../scenarios/server/store/facts.ts";
 import { type GivenSettings, Settings } from "../../../../scenarios/server/store/settings.ts";
 import { type Store, store } from "../../../../scenarios/server/store/store.ts";
@@ -84,8 +85,7 @@ const unusedMsMax = 7 * 24 * 3_600_000;
 const folderOfScripts = (): string => join(cacheFolder(), "stores");
 
 /** The hash of a script is equal on all machines. Its name and its path are not, so they belong to the file's name. */
-const fileOf = ({ target, hash }: PlannedStore): string =>
-  join(folderOfScripts(), `${hash}-${hashOf(target)}.json`);
+const fileOf = ({ target, hash }: PlannedStore): string => join(folderOfScripts(), `${hash}-${hashOf(target)}.json`);
 
 export function keepScript(planned: PlannedStore, script: StoredScript): void {
   const folder = folderOfScripts();
