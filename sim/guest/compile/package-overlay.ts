@@ -3,6 +3,7 @@
  * library. They are apart, because each change of the other overlay changes the builds of etcd.
  */
 import { basename, dirname, join } from "node:path";
+import { linuxEdits } from "./linux-edits.ts";
 import {
   type Edit,
   hashOfChanges,
@@ -28,7 +29,7 @@ const libraryEdits: readonly Edit[] = [
   },
   { file: "syscall/syscall_wasip1.go", pattern: /^func (Kill|Getrlimit)\(/gm, replacement: "func wasi$1(" },
   { file: "syscall/syscall_wasip1.go", pattern: /return "wasip1", nil/, replacement: "return simHostname(), nil" },
-  { file: "syscall/net_wasip1.go", pattern: /^func SetsockoptInt\(/m, replacement: "func wasiSetsockoptInt(" },
+  ...linuxEdits,
   { file: "testing/testing.go", pattern: /^\tfn\(t\)$/m, replacement: "\tt.simBegin(); fn(t)" },
   { file: "testing/testing.go", pattern: /^func \(t \*T\) report\(\) \{/m, replacement: "$& t.simEnd()" },
   { file: "testing/fuzz.go", pattern: /^func \(f \*F\) report\(\) \{/m, replacement: "$& f.simEnd()" },

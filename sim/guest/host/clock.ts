@@ -1,12 +1,17 @@
 /*
  * The clocks of one machine. A jump changes only the wall clock, and a drift changes both.
  */
+import type { Random } from "../../../core/index.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
 
 /** Every run begins on 1 January 2026. */
 const firstWallUs = 1_767_225_600_000_000;
 /** Leaves time before the run, in which saved processes were initialized. */
 const firstMonotonicNs = 60_000 * nsPerMs;
+/** Less than a packet needs between two machines, so none arrives before it was sent. */
+const skewNsMax = 20 * nsPerUs;
+/** Computation and packets take multiples of this time. */
+const stepNs = 100;
 
 export class Clock {
   readonly #timeline: Timeline;
@@ -14,6 +19,7 @@ export class Clock {
   /** The true time at which the rate last changed, and this clock's time then. */
   #changed: { readonly trueNs: number; readonly ownNs: number };
   #offsetUs = 0;
+  #skewNs = 0;
 
   /** @param startMs the clock's time at the start of the timeline, from the beginning of a run */
   constructor(timeline: Timeline, startMs = 0) {
@@ -27,6 +33,16 @@ export class Clock {
 
   get wallUs(): number {
     return firstWallUs + this.#offsetUs + Math.floor(this.#ownNs / nsPerUs);
+  }
+
+  /** The wall clock of users' programs. It counts from the start of a run, because a number has only 53 bits. */
+  get wallNs(): number {
+    return this.#offsetUs * nsPerUs + this.#ownNs + this.#skewNs;
+  }
+
+  /** Shifts `wallNs` a little, so that programs that start together take different names and seeds from the time. */
+  skew(random: Random, ip: number): void {
+    this.#skewNs = random.below(skewNsMax / stepNs) * stepNs + (ip % stepNs);
   }
 
   /** The true time that passes while this clock advances by so much. */

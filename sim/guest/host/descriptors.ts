@@ -3,7 +3,7 @@
  */
 import type { TreeNode } from "../../../scenarios/disk/file-tree.ts";
 import type { Listener } from "./network.ts";
-import type { Socket } from "./socket.ts";
+import type { Channel } from "./socket.ts";
 
 export interface OpenFile {
   readonly type: "file";
@@ -24,7 +24,7 @@ export interface Stream {
   write(bytes: Uint8Array): number;
 }
 
-export type Descriptor = OpenFile | Socket | Listener | Stream;
+export type Descriptor = OpenFile | Channel | Listener | Stream;
 
 /** WASI's first preopened directory. */
 export const rootDescriptor = 3;

@@ -1,5 +1,5 @@
 /*
- * The calls with which a user's program asks for its arguments, its variables and its address, and reports its
+ * The calls with which a user's program asks for its arguments, its variables and its identity, and reports its
  * tests. See `package-overlay/std`.
  */
 import type { Guest } from "./guest.ts";
@@ -16,25 +16,20 @@ export interface Invocation {
   readonly onTest: (name: string, event: TestEvent) => void;
 }
 
-/** @param raise sends a signal to the process */
-export function invocationCalls(
-  { words, variables, onTest }: Invocation,
-  { memory, machine }: Guest,
-  raise: (signal: number) => void,
-): HostCalls {
-  const copy = (text: string | undefined, at: number, size: number): number => {
-    if (text === undefined) return -1;
-    memory.all.write(text, at, size);
-    return Buffer.byteLength(text);
-  };
+/** Linux gives the lowest ids to its own processes. */
+const firstProcessId = 1_000;
+
+export function invocationCalls({ words, variables, onTest }: Invocation, { memory, machine }: Guest): HostCalls {
+  const processId = firstProcessId + machine.timeline.processes++;
   const listOf = (items: readonly string[]): string => items.map((item) => `${item}\0`).join("");
   return {
-    arguments: (at: number, size: number) => copy(listOf(words), at, size),
-    variable_names: (at: number, size: number) => copy(listOf([...variables.keys()].sort()), at, size),
+    arguments: (at: number, size: number) => memory.copyText(listOf(words), at, size),
+    variable_names: (at: number, size: number) => memory.copyText(listOf([...variables.keys()].sort()), at, size),
     variable: (nameAt: number, nameLength: number, at: number, size: number) =>
-      copy(variables.get(memory.text(nameAt, nameLength)), at, size),
+      memory.copyText(variables.get(memory.text(nameAt, nameLength)), at, size),
+    host_name: (at: number, size: number) => memory.copyText(machine.name, at, size),
     own_ip: () => machine.ip,
-    raise,
+    process_id: () => processId,
     test: (nameAt: number, nameLength: number, event: 0 | 1 | 2) =>
       onTest(memory.text(nameAt, nameLength), testEvents[event]),
   };

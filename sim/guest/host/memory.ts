@@ -20,6 +20,13 @@ export class Memory {
     return this.all.toString("utf8", at, at + length);
   }
 
+  /** Copies at most `size` bytes. Returns the length of the whole text, or -1 if there is none. */
+  copyText(text: string | undefined, at: number, size: number): number {
+    if (text === undefined) return -1;
+    this.all.write(text, at, size);
+    return Buffer.byteLength(text);
+  }
+
   /** Returns 0, with which a call of WASI succeeds. */
   set32(at: number, value: number): 0 {
     this.all.writeUInt32LE(value, at);

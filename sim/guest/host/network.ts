@@ -1,95 +1,24 @@
 /*
- * TCP between simulated machines. Each direction between two machines is a link with its own delays and its own stream
- * of random numbers. A clogged link holds its packets, as if TCP sent them again. A cut link loses them, so each connection
- * that has sent on it is reset when it heals, as in a drill.
+ * TCP and UDP between simulated machines, the Unix sockets of each, and their names.
  */
 import type { Random } from "../../../core/index.ts";
+import { type Address, anyIp, type Binding, ipText, isLoopback, loopback, loopback6, Ports } from "./addresses.ts";
 import { errno } from "./errno.ts";
-import { type Address, type Arrival, type Carrier, readable, Socket } from "./socket.ts";
+import { Link, type LinkSettings } from "./link.ts";
+import { type Arrival, type Carrier, readable, Socket } from "./socket.ts";
 import { nsPerUs, type Timeline } from "./timeline.ts";
 
-const loopback = 0x7f00_0001;
+export type { Blockage, Link, LinkSettings } from "./link.ts";
+export { ipText };
+
 const loopbackNs = 20 * nsPerUs;
 const firstFreePort = 32_768;
+const freePorts = 65_536 - firstFreePort;
 
-export const ipText = (ip: number): string => [24, 16, 8, 0].map((shift) => (ip >>> shift) & 255).join(".");
-
-export interface LinkSettings {
-  readonly minDelayNs: number;
-  readonly maxDelayNs: number;
-  /** A lost packet arrives after TCP's timeout, and delays those behind it. */
-  readonly lossPpm: number;
-  /** 0: no limit. */
-  readonly bytesPerSecond: number;
-}
-const retransmissionNs = 200_000 * nsPerUs;
-/** After a slow link is healed, its waiting bytes are sent within this time. */
-const backlogNsMax = 1_000_000 * nsPerUs;
-
-export type Blockage = "clogged" | "cut";
-
-/** The packets of one connection that wait at a link. */
-interface HeldPackets {
-  deliver(): void;
-  lose(): void;
-  /** They arrive at this time at the latest. */
-  hurry(atNs: number): void;
-}
-
-export class Link {
-  settings: LinkSettings;
-  /** How often a cut has stopped packets. */
-  stoppedPackets = 0;
-  readonly #random: Random;
-  #state: "open" | Blockage = "open";
-  readonly #held = new Set<HeldPackets>();
-  /** The connections that have sent at a limited rate. */
-  readonly #queued = new Set<HeldPackets>();
-  #busyUntilNs = 0;
-
-  constructor(settings: LinkSettings, random: Random) {
-    this.settings = settings;
-    this.#random = random;
-  }
-
-  get isBlocked(): boolean {
-    return this.#state !== "open";
-  }
-
-  block(how: Blockage): void {
-    if (this.#state !== "cut") this.#state = how;
-  }
-
-  /** The held packets arrive in later events. So does a long backlog of a limited rate, which could take minutes. */
-  heal(timeline: Timeline): void {
-    for (const { deliver, lose } of this.#held) {
-      if (this.#state === "cut") lose();
-      else timeline.at(this.arrivalNs(timeline.nowNs, 0), deliver);
-    }
-    this.#state = "open";
-    this.#held.clear();
-    for (const { hurry } of this.#queued) hurry(timeline.nowNs + backlogNsMax);
-    this.#queued.clear();
-    this.#busyUntilNs = Math.min(this.#busyUntilNs, timeline.nowNs + backlogNsMax);
-  }
-
-  hold(packets: HeldPackets): void {
-    if (this.#state === "cut") this.stoppedPackets += 1;
-    this.#held.add(packets);
-  }
-
-  noteSent(packets: HeldPackets): void {
-    if (this.settings.bytesPerSecond > 0) this.#queued.add(packets);
-  }
-
-  arrivalNs(sentNs: number, sizeBytes: number): number {
-    const { minDelayNs, maxDelayNs, lossPpm, bytesPerSecond } = this.settings;
-    const sendingNs = bytesPerSecond === 0 ? 0 : Math.ceil((sizeBytes * 1e9) / bytesPerSecond);
-    this.#busyUntilNs = sendingNs === 0 ? sentNs : Math.max(this.#busyUntilNs, sentNs) + sendingNs;
-    const lostNs = lossPpm > 0 && this.#random.below(1e6) < lossPpm ? retransmissionNs : 0;
-    const spreadUs = Math.floor((maxDelayNs - minDelayNs) / nsPerUs);
-    return this.#busyUntilNs + lostNs + minDelayNs + this.#random.below(spreadUs + 1) * nsPerUs;
-  }
+export interface Datagram {
+  readonly from: Address;
+  readonly to: Address;
+  readonly bytes: Uint8Array;
 }
 
 export interface Listener {
@@ -111,20 +40,45 @@ export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
   readonly settings: LinkSettings;
-  /** True: if a machine does not listen on a port of its loopback address, the first other one that does accepts. */
+  /**
+   * True: if a machine has not bound a port of its loopback address or a Unix socket, the first other one that has gets the
+   * packets. Free ports then differ between all machines.
+   */
   readonly sharesLoopback?: boolean;
   /** Returns the observers of a new connection, if it has any. */
   readonly tapsOf?: (client: Address, server: Address) => { readonly request: Tap; readonly response: Tap } | undefined;
 }
 
+/** Numbers the names of Unix sockets, so that they can serve as ports. The empty name has 0. */
+class LocalNames {
+  readonly #names = [""];
+
+  numberOf(name: string): number {
+    return this.#names.includes(name) ? this.#names.indexOf(name) : this.#names.push(name) - 1;
+  }
+
+  nameOf(number: number): string | undefined {
+    return this.#names[number];
+  }
+}
+
 export class Network {
+  readonly listeners = new Ports<Listener>();
+  readonly datagramPorts = new Ports<(datagram: Datagram) => void>();
+  readonly localNames = new LocalNames();
+  /** In the format of /etc/hosts. No other name exists. */
+  hostsFile = "127.0.0.1 localhost\n";
   readonly #options: NetworkOptions;
   readonly #links = new Map<string, Link>();
-  readonly #listeners = new Map<string, Listener>();
+  readonly #localListeners = new Ports<Listener>();
   readonly #usedPorts = new Map<number, number>();
 
   constructor(options: NetworkOptions) {
     this.#options = options;
+  }
+
+  addHost(name: string, ip: number): void {
+    this.hostsFile += `${ipText(ip)} ${name}\n`;
   }
 
   link({ from, to }: { readonly from: number; readonly to: number }): Link {
@@ -134,54 +88,92 @@ export class Network {
     return link;
   }
 
-  /** Returns an error number if the port is in use. A listener accepts on all addresses of its machine. */
-  listen(machine: number, wanted: Address): Listener | number {
-    const port = wanted.port || this.#freePort(machine);
-    const key = `${machine}:${port}`;
-    if (this.#listeners.has(key)) return errno.EADDRINUSE;
-    const close = (isSilent?: boolean): void => {
-      this.#listeners.delete(key);
-      for (const socket of listener.backlog) socket.close(isSilent);
-    };
-    const address = { ip: wanted.ip, port };
-    const listener: Listener = { type: "listener", address, backlog: [], onReady: () => undefined, close };
-    this.#listeners.set(key, listener);
-    return listener;
+  /**
+   * Returns an error number if the port is in use.
+   *
+   * @param on absent: the listener accepts on all IPv4 addresses of its machine
+   */
+  listen(machine: number, wanted: Address, on?: Pick<Binding, "ips" | "isShared">): Listener | number {
+    const port = wanted.port || this.freePort(machine);
+    return listenOn(this.listeners, { ips: [anyIp], ...on, machine, port }, wanted.ip);
   }
 
-  connect(machine: number, to: Address): Socket {
-    const isLocal = to.ip === 0 || to.ip === loopback;
-    const target = isLocal ? this.#listenerOfLoopback(machine, to.port) : to.ip;
-    const client = { ip: isLocal ? loopback : machine, port: this.#freePort(machine) };
+  /** @param bound the address of the client, if it has chosen one */
+  connect(machine: number, to: Address, bound?: Address): Socket {
     const server = { ip: to.ip || loopback, port: to.port };
-    const linkOf = (from: number, other: number) => (from === other ? undefined : this.link({ from, to: other }));
+    const target = this.#machineOf(this.listeners, machine, server);
+    const client = this.sourceOf(machine, server, bound);
     const taps = this.#options.tapsOf?.(client, server);
     const name = `${client.ip}:${client.port}`;
     const { later } = this.#options.timeline;
     const onLoss = (): void => near.abort();
+    const [out, back] = [this.#linkOf(machine, target), this.#linkOf(target, machine)];
     const near = Socket.connect(
-      { address: client, later, carry: this.#carrierOf(`${name}>`, linkOf(machine, target), taps?.request, onLoss) },
-      { address: server, later, carry: this.#carrierOf(`${name}<`, linkOf(target, machine), taps?.response, onLoss) },
-      (socket) => {
-        const listener = this.#listeners.get(`${target}:${to.port}`);
-        listener?.backlog.push(socket);
-        listener?.onReady(readable);
-        return listener !== undefined;
-      },
+      { address: client, later, carry: this.#carrierOf(`${name}>`, out, taps?.request, onLoss) },
+      { address: server, later, carry: this.#carrierOf(`${name}<`, back, taps?.response, onLoss) },
+      (socket) => offer(socket, this.listeners.find(target, server)?.owner),
     );
     return near;
   }
 
-  #listenerOfLoopback(machine: number, port: number): number {
-    if (this.#options.sharesLoopback !== true || this.#listeners.has(`${machine}:${port}`)) return machine;
-    const key = [...this.#listeners.keys()].find((each) => each.endsWith(`:${port}`));
-    return key === undefined ? machine : Number.parseInt(key, 10);
+  /** For a Unix socket. Returns an error number if its name is in use. */
+  listenLocally(machine: number, { port }: Address): Listener | number {
+    return listenOn(this.#localListeners, { machine, ips: [anyIp], port }, anyIp);
   }
 
-  #freePort(machine: number): number {
-    const used = this.#usedPorts.get(machine) ?? 0;
-    this.#usedPorts.set(machine, used + 1);
-    return firstFreePort + (used % (65_536 - firstFreePort));
+  /** Returns undefined if no Unix socket with that name listens. */
+  connectLocally(machine: number, to: Address): Socket | undefined {
+    const target = this.#machineOf(this.#localListeners, machine, { ...to, ip: loopback });
+    const [near, far] = Socket.pair(to, this.#options.timeline.later);
+    return offer(far, this.#localListeners.find(target, to)?.owner) ? near : undefined;
+  }
+
+  /** @param onRefused runs when the sender learns that no process has bound the port */
+  send(machine: number, datagram: Datagram, onRefused?: () => void): void {
+    const { from, to, bytes } = datagram;
+    const target = this.#machineOf(this.datagramPorts, machine, to);
+    this.#options.timeline.note(`${from.ip}:${from.port} to ${to.ip}:${to.port}`, bytes);
+    this.#carryDatagram(this.#linkOf(machine, target), bytes.length, () => {
+      const receive = this.datagramPorts.find(target, to)?.owner;
+      if (receive !== undefined) receive(datagram);
+      else if (onRefused !== undefined) this.#carryDatagram(this.#linkOf(target, machine), 0, onRefused);
+    });
+  }
+
+  /** The address from which a machine sends to that one. */
+  sourceOf(machine: number, { ip }: Address, bound: Address | undefined): Address {
+    const routed = ip === loopback6 ? loopback6 : isLoopback(ip) ? loopback : machine;
+    return { ip: bound?.ip || routed, port: bound?.port ?? this.freePort(machine) };
+  }
+
+  freePort(machine: number): number {
+    const counter = this.#options.sharesLoopback ? loopback : machine;
+    const portOf = (count: number): number => firstFreePort + (count % freePorts);
+    const isBound = (port: number): boolean => this.listeners.has(port) || this.datagramPorts.has(port);
+    let used = this.#usedPorts.get(counter) ?? 0;
+    for (const last = used + freePorts; used < last && isBound(portOf(used)); ) used += 1;
+    this.#usedPorts.set(counter, used + 1);
+    return portOf(used);
+  }
+
+  /** The machine that gets what `machine` sends to that address. */
+  #machineOf<Owner>(ports: Ports<Owner>, machine: number, to: Address): number {
+    if (!isLoopback(to.ip)) return to.ip;
+    if (!this.#options.sharesLoopback) return machine;
+    return (ports.find(machine, to) ?? ports.find(undefined, to))?.binding.machine ?? machine;
+  }
+
+  /** Undefined within a machine. */
+  #linkOf(from: number, to: number): Link | undefined {
+    return from === to ? undefined : this.link({ from, to });
+  }
+
+  #carryDatagram(link: Link | undefined, sizeBytes: number, deliver: () => void): void {
+    const { timeline } = this.#options;
+    if (link === undefined) timeline.at(timeline.nowNs + loopbackNs, deliver);
+    else
+      for (const atNs of link.datagramArrivalsNs(timeline.nowNs, sizeBytes))
+        timeline.at(atNs, () => link.pass(deliver));
   }
 
   /** @param link undefined within a machine */
@@ -222,4 +214,23 @@ export class Network {
       timeline.at(lastNs, deliver);
     };
   }
+}
+
+function listenOn(ports: Ports<Listener>, binding: Binding, ip: number): Listener | number {
+  if (!ports.isFree(binding)) return errno.EADDRINUSE;
+  const close = (isSilent?: boolean): void => {
+    free();
+    for (const socket of listener.backlog) socket.close(isSilent);
+  };
+  const address = { ip, port: binding.port };
+  const listener: Listener = { type: "listener", address, backlog: [], onReady: () => undefined, close };
+  const free = ports.bind(binding, listener);
+  return listener;
+}
+
+/** Returns false if there is no listener. */
+function offer(socket: Socket, listener: Listener | undefined): boolean {
+  listener?.backlog.push(socket);
+  listener?.onReady(readable);
+  return listener !== undefined;
 }

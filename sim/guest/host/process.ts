@@ -4,6 +4,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
+import { bsdCalls } from "./bsd-calls.ts";
 import { Descriptors } from "./descriptors.ts";
 import { errno } from "./errno.ts";
 import { FileCalls } from "./file-calls.ts";
@@ -242,7 +243,7 @@ export class GuestProcess {
       wakeAt: this.#wakeAt,
     };
     const [files, sockets] = [new FileCalls(guest), new SocketCalls(guest)];
-    const invoked = invocation && invocationCalls(invocation, guest, (number) => this.signal(number));
+    const invoked = invocation && { ...invocationCalls(invocation, guest), ...bsdCalls(guest) };
     return {
       sim: { ...this.#schedulingCalls(random.fork("switches")), ...files.sim, ...sockets.sim, ...invoked },
       wasi_snapshot_preview1: { ...this.#systemCalls(random.fork("bytes")), ...files.wasi, ...sockets.wasi },
@@ -295,6 +296,7 @@ export class GuestProcess {
         return clock.monotonicNs;
       },
       wall_us: () => clock.wallUs,
+      wall_ns: () => clock.wallNs,
       missing: (nameAt: number, nameLength: number) => this.#lacking(this.#memory.text(nameAt, nameLength)),
       assertion: (at: number, length: number) => {
         timeline.note("assertion", this.#memory.bytes(at, length));

@@ -1,8 +1,11 @@
 /*
- * The calls of a guest for its sockets, and its poller. See `overlay/std/net` and `overlay/std/runtime/netpoll_wasip1.go`.
+ * The poller of a guest, and the few calls with which etcd opens connections. Users' programs have `bsd-calls.ts`.
+ * See `overlay/std/net` and `overlay/std/runtime/netpoll_wasip1.go`.
  */
 import { errno } from "./errno.ts";
 import type { Guest } from "./guest.ts";
+import { GuestSocket } from "./guest-socket.ts";
+import { Socket, writable } from "./socket.ts";
 import type { HostCalls } from "./wasm.ts";
 
 const shutDownWriting = 2;
@@ -26,7 +29,7 @@ export class SocketCalls {
         const socket = descriptors.of("listener", fd)?.backlog.shift();
         return socket === undefined ? errno.EAGAIN : memory.set32(fdAt, descriptors.add(socket));
       },
-      sock_shutdown: (fd: number, how: number) => void (how & shutDownWriting && descriptors.of("socket", fd)?.end()),
+      sock_shutdown: (fd: number, how: number) => void (how & shutDownWriting && this.#connection(fd)?.end()),
     };
   }
 
@@ -39,9 +42,9 @@ export class SocketCalls {
         const opened = isListener ? network.listen(machine.ip, address) : network.connect(machine.ip, address);
         return typeof opened === "number" ? -opened : descriptors.add(opened);
       },
-      sock_status: (fd: number) => descriptors.of("socket", fd)?.status ?? errno.EBADF,
+      sock_status: (fd: number) => this.#connection(fd)?.status ?? errno.EBADF,
       sock_address: (fd: number, isRemote: number) => {
-        const socket = descriptors.of("socket", fd);
+        const socket = this.#connection(fd);
         const address = isRemote ? socket?.peerAddress : (socket ?? descriptors.of("listener", fd))?.address;
         return BigInt((address?.ip ?? 0) * 65_536 + (address?.port ?? 0));
       },
@@ -53,6 +56,8 @@ export class SocketCalls {
           this.#ready.set(fd, (this.#ready.get(fd) ?? 0) | mode);
           if (this.#isIdle) wakeAt(timeline.nowNs);
         };
+        // Go waits before it asks whether a connection is established, which may have happened by now.
+        if (polled instanceof GuestSocket) polled.onReady(writable);
       },
       poll_next: () => this.#nextReady(),
       idle: (durationNs: number) => {
@@ -60,6 +65,11 @@ export class SocketCalls {
         if (durationNs > 0) wakeAt(timeline.nowNs + clock.trueNsOf(durationNs));
       },
     };
+  }
+
+  #connection(fd: number): Socket | undefined {
+    const open = this.#guest.descriptors.get(fd);
+    return open instanceof Socket ? open : undefined;
   }
 
   /** Go uses the record of a closed descriptor again, so its events are dropped. */

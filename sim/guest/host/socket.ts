@@ -2,6 +2,7 @@
  * One end of a TCP connection: an ordered stream with a window, a half-close and resets.
  */
 import type { Later } from "../../../scenarios/later.ts";
+import type { Address } from "./addresses.ts";
 import { errno } from "./errno.ts";
 
 export const readable = 1;
@@ -15,9 +16,15 @@ const windowBytes = 1 << 20;
  */
 export const keepAliveMs = 2_000;
 
-export interface Address {
-  readonly ip: number;
-  readonly port: number;
+export type { Address };
+
+/** What a descriptor needs of any socket. `read` and `write` return a count, or a negative error number. */
+export interface Channel {
+  readonly type: "socket";
+  onReady: (mode: number) => void;
+  read(target: Uint8Array): number;
+  write(bytes: Uint8Array): number;
+  close(isSilent?: boolean): void;
 }
 
 /** Handles a packet at its receiver. Returns true if it delivered bytes to an open socket. */
@@ -31,7 +38,7 @@ interface End {
   readonly later: Later;
 }
 
-export class Socket {
+export class Socket implements Channel {
   readonly type = "socket";
   readonly address: Address;
   /** 0 while the connection works, or else an error number. */
@@ -47,6 +54,7 @@ export class Socket {
   #unreadBytes = 0;
   #hasEnd = false;
   #isClosed = false;
+  #isPair = false;
 
   private constructor({ address, carry, later }: End) {
     this.address = address;
@@ -72,6 +80,15 @@ export class Socket {
     return near;
   }
 
+  /** The ends of a pipe or of a Unix socket. Bytes take no time, and a write learns at once that the peer is closed. */
+  static pair(server: Address, later: Later): readonly [client: Socket, server: Socket] {
+    const carry: Carrier = (arrive) => void arrive();
+    const near = new Socket({ address: { ip: 0, port: 0 }, carry, later });
+    const far = new Socket({ address: server, carry, later });
+    [near.#peer, far.#peer, near.#isPair, far.#isPair] = [far, near, true, true];
+    return [near, far];
+  }
+
   get peerAddress(): Address {
     return this.#peer.address;
   }
@@ -79,7 +96,7 @@ export class Socket {
   /** Copies the bytes. Returns how many it took, or a negative error number. */
   write(bytes: Uint8Array): number {
     const peer = this.#peer;
-    if (this.status !== 0) return -errno.EPIPE;
+    if (this.status !== 0 || (this.#isPair && peer.#isClosed)) return -errno.EPIPE;
     if (peer.#unreadBytes >= windowBytes) return -errno.EAGAIN;
     const copy = Buffer.from(bytes.subarray(0, windowBytes - peer.#unreadBytes));
     peer.#unreadBytes += copy.length;
@@ -117,6 +134,11 @@ export class Socket {
     return this.#hasEnd || (this.status !== 0 && this.status !== errno.EINPROGRESS);
   }
 
+  /** Whether the peer has ended its direction in order. */
+  get hasPeerEnded(): boolean {
+    return this.#hasEnd;
+  }
+
   /** Ends this direction. */
   end(): void {
     const peer = this.#peer;
@@ -129,18 +151,34 @@ export class Socket {
   /** @param isSilent the peer learns of the end only when it sends or probes, as after a power loss */
   close(isSilent = false): void {
     const hasUnreadBytes = this.#inbox.length > 0;
-    this.#isClosed = true;
-    this.#inbox = [];
-    this.onReady = () => undefined;
+    this.#discard();
+    if (this.#isPair) this.#closePair();
     // A peer that waits for the window would never send. Its probes of the window meet a reset.
-    if (isSilent ? this.#peer.isProbing || this.#unreadBytes >= windowBytes : hasUnreadBytes) this.#reset();
+    else if (isSilent ? this.#peer.isProbing || this.#unreadBytes >= windowBytes : hasUnreadBytes) this.#reset();
     else if (isSilent) this.#later(keepAliveMs, () => this.#reset());
     else this.end();
+  }
+
+  /** As a close after SO_LINGER with no time. */
+  closeWithReset(): void {
+    this.#discard();
+    this.#reset();
   }
 
   /** Resets both ends at once, after packets were lost. */
   abort(): void {
     for (const end of [this, this.#peer]) end.#setStatus(errno.ECONNRESET);
+  }
+
+  #discard(): void {
+    this.#isClosed = true;
+    this.#inbox = [];
+    this.onReady = () => undefined;
+  }
+
+  #closePair(): void {
+    this.end();
+    this.#peer.onReady(writable);
   }
 
   #receive(bytes: Uint8Array): boolean {

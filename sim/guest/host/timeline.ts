@@ -17,6 +17,8 @@ export class Timeline {
   events = 0;
   /** Receives each effect that enters the digest. The bytes change afterwards. */
   onNote: ((effect: string, bytes?: Uint8Array) => void) | undefined;
+  /** The processes of users' programs that have started. */
+  processes = 0;
 
   /** The time of the current event, which never decreases. */
   get nowMs(): number {

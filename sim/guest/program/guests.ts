@@ -13,7 +13,7 @@ import type { BuiltPackage } from "../compile/build-package.ts";
 import { Clock } from "../host/clock.ts";
 import { Disk } from "../host/disk.ts";
 import { isTrap } from "../host/host-errors.ts";
-import { ipText, Network } from "../host/network.ts";
+import { Network } from "../host/network.ts";
 import { Stalls } from "../host/stalls.ts";
 import { nsPerUs, Timeline } from "../host/timeline.ts";
 import { portOf } from "./endpoint.ts";
@@ -61,7 +61,6 @@ export class Guests {
     this.files = new HostFiles(this.#disk.tree);
     this.#disk.underlay = this.files;
     this.files.append("/dev", "null", new Uint8Array());
-    this.files.append("/etc", "hosts", Buffer.from("127.0.0.1 localhost\n"));
   }
 
   /** Returns a guest that does not run before its first `restart`. */
@@ -78,7 +77,8 @@ export class Guests {
       disk: this.#disk,
       stalls,
     };
-    this.files.append("/etc", "hosts", Buffer.from(`${ipText(ip)} ${name}\n`));
+    this.#network.addHost(name, ip);
+    machine.clock.skew(this.#random.fork(`clock/${options.name}`), ip);
     const random = this.#random.fork(`process/${options.name}`);
     const onTest = this.#tallyOf(options).note;
     const onAssertion = (assertion: Assertion | undefined): void => this.assertions.note(options.name, assertion);

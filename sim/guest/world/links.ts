@@ -1,5 +1,5 @@
 /*
- * The faults of the links between members. TCP neither repeats nor reorders, so those parameters have no effect.
+ * The faults of the links between members. Only datagrams are repeated and reordered.
  */
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 import type { Blockage, Link, LinkSettings } from "../host/network.ts";
@@ -8,10 +8,18 @@ import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 
 /** A plan has whole milliseconds, and even the fastest link takes some time. */
-export const settingsOf = ({ minDelayMs, maxDelayMs, lossPpm }: LinkParameters): LinkSettings => ({
+export const settingsOf = ({
+  minDelayMs,
+  maxDelayMs,
+  lossPpm,
+  duplicatePpm,
+  reorderPpm,
+}: LinkParameters): LinkSettings => ({
   minDelayNs: minDelayMs * nsPerMs + 50 * nsPerUs,
   maxDelayNs: maxDelayMs * nsPerMs + 300 * nsPerUs,
   lossPpm,
+  duplicatePpm,
+  reorderPpm,
   bytesPerSecond: 0,
 });
 
@@ -59,7 +67,7 @@ export class Links {
 
   /** Packets that are on their way keep their delay, unless a limited rate has left a long backlog. */
   heal(selection: Selection): void {
-    this.set(selection, { ...settingsOf(this.#stage.plan.link), lossPpm: 0 });
+    this.set(selection, { ...settingsOf(this.#stage.plan.link), lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
     for (const link of this.#select(selection)) link.heal(this.#stage.timeline);
   }
 

@@ -53,6 +53,8 @@ export abstract class GuestNode {
     this.membership = planned.joins ? "later" : "now";
     const clock = new Clock(timeline);
     clock.jump(planned.clockOffsetMs);
+    clock.skew(stage.random.fork(`clock/${name}`), ip);
+    network.addHost(name, ip);
     const random = stage.random.fork(`disk/${name}`);
     const disk = new Disk({ timeline, clock, name, faults, syncMs: plan.syncMs, random });
     this.machine = { name, ip, timeline, network, clock, disk, stalls: new Stalls(mayStall) };

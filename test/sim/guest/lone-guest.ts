@@ -3,6 +3,7 @@
  */
 import { type BuiltPackage, buildPackage } from "../../../sim/guest/compile/build-package.ts";
 import type { Machine } from "../../../sim/guest/host/guest.ts";
+import type { MissingCall } from "../../../sim/guest/host/missing-call.ts";
 import type { GuestProcess } from "../../../sim/guest/host/process.ts";
 import { invocationOf, programOf } from "../../../sim/guest/program/go-program.ts";
 import { SimRandom } from "../../../sim/random.ts";
@@ -18,6 +19,7 @@ export class LoneGuest {
   readonly lines: string[] = [];
   readonly process: GuestProcess;
   exitCode: number | undefined;
+  missing: MissingCall | undefined;
   readonly #machine: Machine;
 
   constructor(built: BuiltPackage, machine: Machine, args: readonly string[]) {
@@ -27,7 +29,13 @@ export class LoneGuest {
     const onExit = (code: number): void => {
       this.exitCode = code;
     };
-    this.process = programOf(built).start({ machine, invocation, random: new SimRandom(1), onLine, onExit }, 0);
+    const onMissingCall = (call: MissingCall): void => {
+      this.missing = call;
+    };
+    this.process = programOf(built).start(
+      { machine, invocation, random: new SimRandom(1), onLine, onExit, onMissingCall },
+      0,
+    );
   }
 
   /** Runs the machine until the process has printed that line, has ended, or waits for nothing. Returns its lines. */

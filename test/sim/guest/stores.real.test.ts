@@ -74,6 +74,14 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect([code, stderr]).toEqual([2, expect.stringMatching(message)]);
   });
 
+  test("a call that the host lacks leaves the run without a verdict", async () => {
+    const { verdict, checks } = await guestScope.run(await planOn(`${file}:server=exec`));
+    expect([verdict, checks.find(({ name }) => name === "run-complete")?.detail]).toEqual([
+      "unknown",
+      expect.stringMatching(/n1 needs .* in main\.main \(main\.go:\d+/),
+    ]);
+  });
+
   test("--verify shows the first difference that a client with global state causes", async () => {
     const plan = await planOn(`${file}:client=global-counter`);
     const { verdict, checks } = await guestScope.run(plan, { ...defaultMode, verify: true });

@@ -1,12 +1,10 @@
-// Names that programs for Linux commonly use. Limits and socket options have no effect.
+// Names that programs for Linux commonly use. Limits have no effect.
 
 package syscall
 
 const (
-	SOL_SOCKET, SO_REUSEADDR, SO_SNDBUF, SO_RCVBUF, SO_KEEPALIVE, SO_REUSEPORT = 1, 2, 7, 8, 9, 15
-	TCP_NODELAY                                                                = 1
-	RUSAGE_SELF                                                                = 0
-	SIGIO, SIGVTALRM                                                           = SIGPOLL, SIGVTARLM
+	RUSAGE_SELF      = 0
+	SIGIO, SIGVTALRM = SIGPOLL, SIGVTARLM
 )
 
 type Statfs_t struct {
@@ -27,8 +25,6 @@ func Getrlimit(resource int, limit *Rlimit) error {
 	return nil
 }
 
-func Setrlimit(resource int, limit *Rlimit) error           { return nil }
-func Getrusage(who int, usage *Rusage) error                { return nil }
-func SetsockoptInt(fd, level, option, value int) error      { return nil }
-func Fdatasync(fd int) error                                { return Fsync(fd) }
-func Exec(path string, arguments, variables []string) error { return ENOSYS }
+func Setrlimit(resource int, limit *Rlimit) error { return nil }
+func Getrusage(who int, usage *Rusage) error      { return nil }
+func Fdatasync(fd int) error                      { return Fsync(fd) }

@@ -19,7 +19,18 @@ func simVariableNames(at unsafe.Pointer, size int32) int32
 //go:noescape
 func simVariable(name string, at unsafe.Pointer, size int32) int32
 
-//go:wasmimport sim raise
+//go:wasmimport sim host_name
+//go:noescape
+func simHostName(at unsafe.Pointer, size int32) int32
+
+//go:wasmimport sim hosts
+//go:noescape
+func simHosts(at unsafe.Pointer, size int32) int32
+
+//go:wasmimport sim process_id
+func simProcessID() int32
+
+// Provided by the runtime.
 func simRaise(signal uint32)
 
 func simText(ask func(unsafe.Pointer, int32) int32) (string, bool) {
@@ -74,9 +85,18 @@ func Environ() []string {
 }
 
 func simHostname() string {
-	name, _ := Getenv("HOSTNAME")
+	name, _ := simText(simHostName)
 	return name
 }
+
+// SimHosts returns the names of all machines, in the format of /etc/hosts.
+func SimHosts() string {
+	text, _ := simText(simHosts)
+	return text
+}
+
+func Getpid() int  { return int(simProcessID()) }
+func Getppid() int { return 1 }
 
 // Kill reaches only the process itself.
 func Kill(pid int, signal Signal) error {

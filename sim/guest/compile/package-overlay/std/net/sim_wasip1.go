@@ -1,0 +1,39 @@
+// What Go's code for Linux needs to run on the sockets of the host. It takes the place of etcd's file with this name.
+
+package net
+
+import (
+	"os"
+	"syscall"
+)
+
+func sysSocket(family, kind, _ int) (int, error) {
+	fd, err := syscall.SimSocket(family, kind)
+	return fd, os.NewSyscallError("socket", err)
+}
+
+func setDefaultSockopts(fd, family, _ int, onlyIPv6 bool) error {
+	if family != syscall.AF_INET6 || !onlyIPv6 {
+		return nil
+	}
+	return syscall.SetsockoptInt(fd, syscall.IPPROTO_IPV6, syscall.IPV6_V6ONLY, 1)
+}
+
+func setDefaultListenerSockopts(int) error  { return nil }
+func setDefaultMulticastSockopts(int) error { return syscall.SimMissing("multicast") }
+
+func setReadBuffer(fd *netFD, size int) error  { return fd.simSetOption(syscall.SO_RCVBUF, size) }
+func setWriteBuffer(fd *netFD, size int) error { return fd.simSetOption(syscall.SO_SNDBUF, size) }
+func setLinger(fd *netFD, seconds int) error   { return fd.simSetOption(syscall.SO_LINGER, seconds) }
+func setKeepAlive(*netFD, bool) error          { return nil }
+
+func (fd *netFD) simSetOption(option, value int) error {
+	return fd.pfd.RawControl(func(number uintptr) { syscall.SetsockoptInt(int(number), syscall.SOL_SOCKET, option, value) })
+}
+
+func fileConn(*os.File) (Conn, error)             { return nil, syscall.SimMissing("dup") }
+func fileListener(*os.File) (Listener, error)     { return nil, syscall.SimMissing("dup") }
+func filePacketConn(*os.File) (PacketConn, error) { return nil, syscall.SimMissing("dup") }
+
+// simHosts takes the place of /etc/hosts.
+func simHosts() (*file, error) { return &file{data: []byte(syscall.SimHosts()), atEOF: true}, nil }

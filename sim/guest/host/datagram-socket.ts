@@ -1,0 +1,94 @@
+/*
+ * A socket for UDP. Source: udp(7).
+ */
+import { type Address, anyIp, loopback } from "./addresses.ts";
+import { errno } from "./errno.ts";
+import { GuestSocket } from "./guest-socket.ts";
+import type { Datagram } from "./network.ts";
+import { readable } from "./socket.ts";
+
+const payloadBytesMax = 65_507;
+/** Further datagrams are dropped. Each also costs the bytes of its record, as in Linux's buffer. */
+const bufferBytes = 1 << 20;
+const recordBytes = 512;
+
+export class DatagramSocket extends GuestSocket {
+  readonly #inbox: Datagram[] = [];
+  #usedBytes = 0;
+  #error = 0;
+  #free: (() => void) | undefined;
+
+  bind(wanted: Address): number {
+    const { network } = this.machine;
+    const binding = this.bindingOf(wanted, network.datagramPorts);
+    if (typeof binding === "number") return binding;
+    this.#free = network.datagramPorts.bind(binding, this.#receive);
+    return 0;
+  }
+
+  connect({ ip, port }: Address): number {
+    this.peer = { ip: ip || loopback, port };
+    this.address = this.#sourceFor(this.peer);
+    return 0;
+  }
+
+  takeError(): number {
+    const error = this.#error;
+    this.#error = 0;
+    return error;
+  }
+
+  write(bytes: Uint8Array): number {
+    return this.peer === undefined ? -errno.EDESTADDRREQ : this.send(bytes, this.peer);
+  }
+
+  /** Copies the bytes. Returns their number, or a negative error number. */
+  send(bytes: Uint8Array, { ip, port }: Address): number {
+    const error = bytes.length > payloadBytesMax ? errno.EMSGSIZE : port === 0 ? errno.EINVAL : this.takeError();
+    if (error !== 0) return -error;
+    const to = { ip: ip || loopback, port };
+    const datagram = { from: this.#sourceFor(to), to, bytes: Uint8Array.from(bytes) };
+    this.machine.network.send(this.machine.ip, datagram, this.peer && this.#refused);
+    return bytes.length;
+  }
+
+  read(target: Uint8Array): number {
+    const next = this.take(target);
+    return typeof next === "number" ? -next : Math.min(next.bytes.length, target.length);
+  }
+
+  /** Copies as much of the oldest datagram as fits, and drops its rest. Returns it, or an error number. */
+  take(target: Uint8Array): Datagram | number {
+    if (this.#error !== 0) return this.takeError();
+    const next = this.#inbox.shift();
+    if (next === undefined) return errno.EAGAIN;
+    this.#usedBytes -= next.bytes.length + recordBytes;
+    target.set(next.bytes.subarray(0, target.length));
+    return next;
+  }
+
+  close(): void {
+    this.onReady = () => undefined;
+    this.#free?.();
+  }
+
+  #sourceFor(to: Address): Address {
+    if (this.address === undefined) this.bind({ ip: anyIp, port: 0 });
+    return this.machine.network.sourceOf(this.machine.ip, to, this.address);
+  }
+
+  readonly #receive = (datagram: Datagram): void => {
+    const { from, bytes } = datagram;
+    const { peer = from } = this;
+    if (peer.ip !== from.ip || peer.port !== from.port || this.#usedBytes >= bufferBytes) return;
+    this.#usedBytes += bytes.length + recordBytes;
+    this.#inbox.push(datagram);
+    this.onReady(readable);
+  };
+
+  /** Only a connected socket learns that no process has bound the port of its peer. */
+  readonly #refused = (): void => {
+    this.#error = errno.ECONNREFUSED;
+    this.onReady(readable);
+  };
+}
