@@ -129,6 +129,11 @@ export class CallFaults {
     return refusal;
   }
 
+  /** The member has changed a file without a call, through a mapping. */
+  noteChange(member: string): void {
+    this.#onUse?.(member, "changedAtMs");
+  }
+
   /** Counts the call. Returns the trap that it springs, and removes that trap. One call springs at most one. */
   springTrap(call: FileCall, when: Trap["when"]): Trap | undefined {
     if (!this.#of(call.member).isAttached) return undefined;

@@ -51,6 +51,17 @@ export class FileContent {
     return this.#cached.stored();
   }
 
+  /** The page that contains this offset. Undefined if it was never written. */
+  pageAt(offset: number): Uint8Array | undefined {
+    return this.#cached.pageAt(offset);
+  }
+
+  /** The page that begins at this offset reaches the disk now, before older changes. */
+  writeBack(offset: number): void {
+    const page = this.pageAt(offset);
+    if (page !== undefined) this.#durable.store(offset, Math.min(this.size, offset + pageBytes), [page]);
+  }
+
   /** Copies the bytes. */
   write(offset: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;

@@ -20,6 +20,11 @@ interface Attributes {
   readonly inode: number;
   readonly bornMs: number;
   modifiedMs: number;
+  /** The times that utimensat(2) has set. The next change of the node ends the second. */
+  givenAccessNs?: bigint;
+  givenModifiedNs?: bigint | undefined;
+  /** The number of its names. */
+  links: number;
   /** As for chmod(2). */
   permissions: number;
   /** The name that it was given last. */
@@ -34,7 +39,12 @@ export interface DirectoryNode extends Attributes {
   entries: Map<string, TreeNode>;
   durableEntries: Map<string, TreeNode>;
 }
-export type TreeNode = FileNode | DirectoryNode;
+/** The target lies in the inode, so it is durable together with the name. */
+export interface SymlinkNode extends Attributes {
+  readonly type: "symlink";
+  readonly target: string;
+}
+export type TreeNode = FileNode | DirectoryNode | SymlinkNode;
 
 export interface Place {
   readonly directory: DirectoryNode;
@@ -88,9 +98,18 @@ export class FileTree {
     return { type: "directory", ...this.#attributes(permissions), entries: new Map(), durableEntries: new Map() };
   }
 
+  newSymlink(target: string): SymlinkNode {
+    return { type: "symlink", ...this.#attributes(0o777), target };
+  }
+
   #attributes(permissions: number): Attributes {
     const nowMs = this.#options.nowMs();
-    return { inode: this.#options.nextInode(), bornMs: nowMs, modifiedMs: nowMs, permissions };
+    return { inode: this.#options.nextInode(), bornMs: nowMs, modifiedMs: nowMs, links: 0, permissions };
+  }
+
+  #touch(node: TreeNode): void {
+    node.modifiedMs = this.#options.nowMs();
+    node.givenModifiedNs = undefined;
   }
 
   /** Gives a name to a new node, or a further name to a file. */
@@ -114,7 +133,8 @@ export class FileTree {
     if (node === undefined) return "ENOENT";
     if (node === replaced) return undefined;
     if (isWithin(to.directory, node)) return "EINVAL";
-    if (replaced !== undefined && replaced.type !== node.type) return node.type === "file" ? "EISDIR" : "ENOTDIR";
+    if (replaced?.type === "directory" && node.type !== "directory") return "EISDIR";
+    if (replaced !== undefined && replaced.type !== "directory" && node.type === "directory") return "ENOTDIR";
     if (replaced?.type === "directory" && replaced.entries.size > 0) return "ENOTEMPTY";
     const takesContent = this.#options.kind === "ext4" && node.type === "file" && replaced !== undefined;
     const syncContent = takesContent ? node.content.beginSync() : undefined;
@@ -122,13 +142,15 @@ export class FileTree {
     return undefined;
   }
 
-  /** A file that loses its name frees its space. */
+  /** A file that loses its last name frees its space. */
   #changeNames(change: NameChange): void {
+    for (const { node } of change.names) if (node !== undefined) node.links += 1;
     for (const { directory, name, node } of change.names) {
       const old = directory.entries.get(name);
-      if (old?.type === "file" && !change.names.some((part) => part.node === old)) this.freeBytes += old.content.size;
+      if (old !== undefined) old.links -= 1;
+      if (old?.type === "file" && old.links === 0) this.freeBytes += old.content.size;
       if (node !== undefined) node.place = { directory, name };
-      directory.modifiedMs = this.#options.nowMs();
+      this.#touch(directory);
     }
     applyNames(change, "entries");
     this.#unsyncedNames.push(change);
@@ -156,7 +178,7 @@ export class FileTree {
   #allocate(file: FileNode, size: number): boolean {
     if (size - file.content.size > this.freeBytes) return false;
     this.freeBytes -= size - file.content.size;
-    file.modifiedMs = this.#options.nowMs();
+    this.#touch(file);
     return true;
   }
 
@@ -177,7 +199,7 @@ export class FileTree {
 
   /** The unsynced changes of a directory. A rename between two directories brings the earlier changes of the other. */
   #changesOf(node: TreeNode): readonly NameChange[] {
-    if (node.type === "file") return [];
+    if (node.type !== "directory") return [];
     const directories = new Set([node]);
     return this.#unsyncedNames.toReversed().filter(({ names }) => {
       if (!names.some(({ directory }) => directories.has(directory))) return false;
@@ -199,9 +221,12 @@ export class FileTree {
     const kept = unsynced.slice(0, losesAll ? 0 : random.below(unsynced.length + 1));
     for (const change of kept) makeDurable(change);
     let lostBytes = 0;
+    const found = new Set<TreeNode>();
     for (const node of nodesBelow(this.root)) {
-      if (node.type === "file") lostBytes += node.content.losePower(random, { losesAll });
-      else restoreNames(node);
+      node.links = found.has(node) ? node.links + 1 : 1;
+      found.add(node);
+      if (node.type === "directory") restoreNames(node);
+      else if (node.type === "file" && node.links === 1) lostBytes += node.content.losePower(random, { losesAll });
     }
     return { lostBytes, lostNames: unsynced.length - kept.length };
   }

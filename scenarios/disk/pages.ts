@@ -31,6 +31,11 @@ export class Pages {
     return length;
   }
 
+  /** The page that contains this offset. Undefined if it was never written. */
+  pageAt(offset: number): Uint8Array | undefined {
+    return this.#pages.get(Math.floor(offset / pageBytes));
+  }
+
   /** The pages that were written, each with its offset. All others hold zeros. */
   *stored(): Generator<readonly [number, Uint8Array]> {
     for (const [index, page] of this.#pages) yield [index * pageBytes, page];

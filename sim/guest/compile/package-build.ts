@@ -7,6 +7,7 @@ import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { BuildError } from "./build-error.ts";
 import { explainFailure } from "./build-failure.ts";
 import type { Workshop } from "./builder.ts";
+import { storagePackages } from "./file-edits.ts";
 import type { GoPackage } from "./go-package.ts";
 import { changeOf, type LinuxFiles, onPortableLinux, useLinuxFiles } from "./linux-files.ts";
 import { blamedIn, type Listed } from "./listed-packages.ts";
@@ -56,7 +57,7 @@ class PackageBuild {
   readonly #own: OwnFiles;
   readonly #workshop: Workshop;
   readonly #changed: ReadonlySet<string>;
-  /** By import path, the packages of others that do not compile with their files for WebAssembly. */
+  /** By import path, the packages of others that do not compile or work with their files for WebAssembly. */
   readonly asOnLinux = new Map<string, LinuxFiles>();
 
   constructor(source: GoPackage, module: ModuleCopy, own: OwnFiles, workshop: Workshop) {
@@ -77,23 +78,25 @@ class PackageBuild {
     for (;;) {
       const list = [await this.#overlayFlag(), "-deps", ...(isTest ? ["-test"] : []), "."];
       this.packages = await this.#module.list(list);
+      if (await this.#takeLinuxFiles(this.packages.filter(({ ImportPath }) => storagePackages.test(ImportPath))))
+        continue;
       try {
         const flags = [await this.#overlayFlag(), "-trimpath", withoutFolders(work), linker];
         await this.#module.run([...command, ...flags, "-o", output, "."]);
         return;
       } catch (error) {
         if (!(error instanceof GoFailure)) throw error;
-        if (await this.#takeLinuxFiles(error.message)) continue;
+        if (await this.#takeLinuxFiles(blamedIn(error.message, this.packages))) continue;
         first ??= error;
         if (!this.#own.retreat(error.message) || !this.#own.keepsTests) throw first;
       }
     }
   }
 
-  /** Returns false if Linux has no further file for any of the packages that the output blames. */
-  async #takeLinuxFiles(output: string): Promise<boolean> {
+  /** Returns false if Linux has no further file for any of these packages. */
+  async #takeLinuxFiles(packages: readonly Listed[]): Promise<boolean> {
     const before = this.asOnLinux.size;
-    for (const onWasm of blamedIn(output, this.packages)) {
+    for (const onWasm of packages) {
       const path = onWasm.ImportPath;
       const isDecided = this.#changed.has(path) || this.asOnLinux.has(path) || this.#own.has(path);
       if (isDecided || onWasm.IgnoredGoFiles === undefined || /\s/.test(path)) continue;

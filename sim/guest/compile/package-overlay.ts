@@ -3,6 +3,7 @@
  * library. They are apart, because each change of the other overlay changes the builds of etcd.
  */
 import { basename, dirname, join } from "node:path";
+import { fileEdits, storageEdits, storagePackages } from "./file-edits.ts";
 import { linuxEdits } from "./linux-edits.ts";
 import {
   type Edit,
@@ -30,6 +31,7 @@ const libraryEdits: readonly Edit[] = [
   { file: "syscall/syscall_wasip1.go", pattern: /^func (Kill|Getrlimit)\(/gm, replacement: "func wasi$1(" },
   { file: "syscall/syscall_wasip1.go", pattern: /return "wasip1", nil/, replacement: "return simHostname(), nil" },
   ...linuxEdits,
+  ...fileEdits,
   { file: "testing/testing.go", pattern: /^\tfn\(t\)$/m, replacement: "\tt.simBegin(); fn(t)" },
   { file: "testing/testing.go", pattern: /^func \(t \*T\) report\(\) \{/m, replacement: "$& t.simEnd()" },
   { file: "testing/fuzz.go", pattern: /^func \(f \*F\) report\(\) \{/m, replacement: "$& f.simEnd()" },
@@ -46,29 +48,9 @@ const libraryEdits: readonly Edit[] = [
   { file: "time/zoneinfo_wasip1.go", pattern: /\[\]string\{\}/, replacement: '[]string{"/usr/share/zoneinfo/"}' },
 ];
 
-/** The limits of a 64-bit machine. Bolt has a file with them for each processor, but none for WebAssembly. */
-const boltLimits = "\nconst maxMapSize, maxAllocSize = 1<<48 - 1, 1<<31 - 1\n";
-const oldBoltEdits = (path: string): readonly Edit[] => [
-  {
-    file: `${path}/bolt_unix.go`,
-    pattern: /syscall\.Syscall\(syscall\.SYS_MADVISE.*/,
-    replacement: "0, 0, syscall.Errno(0)",
-  },
-  { file: `${path}/bucket.go`, pattern: /:= brokenUnaligned /, replacement: ":= false " },
-];
-
-/** A file is named by the import path of its package. Each edit applies only to the releases that have its pattern. */
-const moduleEdits: readonly Edit[] = [
-  ...["github.com/boltdb/bolt", "github.com/coreos/bbolt"].flatMap((path) => [
-    ...oldBoltEdits(path),
-    { file: `${path}/bolt_unix.go`, pattern: /$/, replacement: boltLimits },
-  ]),
-  ...oldBoltEdits("go.etcd.io/bbolt"),
-];
-
 /** Changes with everything that the overlay adds or edits. Each table of edits must be a part of it. */
 export const packageOverlayHash = (): string =>
-  overlayHash() + hashOfChanges(folder, [...libraryEdits, ...moduleEdits]);
+  overlayHash() + hashOfChanges(folder, [...libraryEdits, ...storageEdits]) + storagePackages.source;
 
 /** Faultline's own code takes the place of these packages, also in a build for this machine. */
 export const isOfAssertions = (path: string): boolean =>
@@ -77,7 +59,7 @@ export const isOfAssertions = (path: string): boolean =>
 /** The packages of other modules that get further files or edits. */
 export const changedPackages = (hasAssertions: boolean): ReadonlySet<string> =>
   new Set(
-    [...moduleFolders.flatMap(packagesIn), ...moduleEdits.map(({ file }) => dirname(file))].filter(
+    [...moduleFolders.flatMap(packagesIn), ...storageEdits.map(({ file }) => dirname(file))].filter(
       (path) => hasAssertions || !isOfAssertions(path),
     ),
   );
@@ -91,7 +73,7 @@ export function packageOverlay(place: OverlayPlace): Overlay {
 /** @param folders of those changed packages that the program imports. None may lie in the module cache */
 export function changeModules(overlay: Overlay, folders: ReadonlyMap<string, string>): void {
   for (const modules of moduleFolders) overlay.addFiles(modules, (path) => folders.get(path));
-  for (const edit of moduleEdits) {
+  for (const edit of storageEdits) {
     const packageFolder = folders.get(dirname(edit.file));
     if (packageFolder !== undefined) overlay.applyTo(join(packageFolder, basename(edit.file)), edit);
   }

@@ -8,16 +8,22 @@ import type { Channel } from "./socket.ts";
 export interface OpenFile {
   readonly type: "file";
   readonly node: TreeNode;
+  readonly isReadable?: boolean;
+  readonly isWritable?: boolean;
   readonly isAppending: boolean;
   /** O_SYNC or O_DSYNC: a write returns when it is durable. */
   readonly isSynchronous?: boolean;
   position: number;
   /** The entries of a directory at the beginning of a listing. */
   listing?: readonly (readonly [string, TreeNode])[];
-  lock?: "shared" | "exclusive" | undefined;
+  /** Also runs when the process ends. */
+  readonly onClose?: () => void;
 }
 
-/** The standard input, output and error. */
+export const sizeOf = (node: TreeNode): number =>
+  node.type === "file" ? node.content.size : node.type === "symlink" ? Buffer.byteLength(node.target) : 0;
+
+/** The standard input, output and error, or another device. */
 export interface Stream {
   readonly type: "stream";
   read(target: Uint8Array): number;
@@ -49,13 +55,10 @@ export class Descriptors {
     return found?.type === type ? (found as Extract<Descriptor, { type: Type }>) : undefined;
   }
 
-  get files(): readonly OpenFile[] {
-    return [...this.#open.values()].filter((each) => each.type === "file");
-  }
-
   close(number: number, isSilent = false): void {
     const descriptor = this.#open.get(number);
     this.#open.delete(number);
+    if (descriptor?.type === "file") descriptor.onClose?.();
     if (descriptor?.type === "socket" || descriptor?.type === "listener") descriptor.close(isSilent);
   }
 

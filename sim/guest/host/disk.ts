@@ -3,9 +3,18 @@
  */
 import type { Random } from "../../../core/index.ts";
 import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../../../scenarios/disk/call-faults.ts";
-import { type DirectoryNode, FileTree, type Place, type TreeError } from "../../../scenarios/disk/file-tree.ts";
+import {
+  type DirectoryNode,
+  type FileNode,
+  FileTree,
+  type Place,
+  pathOf,
+  type TreeError,
+} from "../../../scenarios/disk/file-tree.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
+import { Locks } from "./locks.ts";
+import { Mappings } from "./mappings.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
 
 export interface DiskOptions {
@@ -43,6 +52,8 @@ export interface Underlay {
 
 export class Disk {
   readonly tree: FileTree;
+  readonly locks = new Locks();
+  readonly mappings = new Mappings((file, offset, bytes) => this.#store(file, offset, bytes));
   underlay: Underlay | undefined;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
@@ -55,7 +66,8 @@ export class Disk {
     this.#syncRandom = options.random.fork("sync");
     const nowMs = (): number => Math.floor(options.clock.wallUs / 1_000);
     this.tree = new FileTree({ kind: "ext4", nowMs, nextInode: () => ++this.#inodes });
-    this.tree.add({ directory: this.tree.root, name: "tmp" }, this.tree.newDirectory(0o777));
+    this.tree.add({ directory: this.tree.root, name: "tmp" }, this.tree.newDirectory(0o1777));
+    this.tree.add({ directory: this.tree.root, name: "dev" }, this.tree.newDirectory(0o755));
     this.tree.syncAll();
   }
 
@@ -67,6 +79,34 @@ export class Disk {
   detach(): void {
     this.#generation += 1;
     this.#options.faults.detach(this.#options.name, false);
+  }
+
+  /** Returns the number of bytes. Like `write` and `resize`, it keeps the file and its mappings equal. */
+  read(file: FileNode, offset: number, target: Uint8Array): number {
+    this.mappings.beforeUse(file, offset, offset + target.length);
+    return file.content.readInto(target, offset);
+  }
+
+  write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
+    this.mappings.beforeUse(file, offset, offset + bytes.length);
+    const error = this.tree.write(file, offset, bytes);
+    if (error === undefined) this.mappings.afterWrite(file, offset, bytes);
+    return error;
+  }
+
+  resize(file: FileNode, sizeBytes: number): TreeError | undefined {
+    this.mappings.beforeUse(file, sizeBytes, file.content.size);
+    const error = this.tree.resize(file, sizeBytes);
+    this.mappings.afterResize(file);
+    return error;
+  }
+
+  /** A store into a mapping is no call, so no fault delays or refuses it. It needs no space either. */
+  #store(file: FileNode, offset: number, bytes: Uint8Array): void {
+    const { timeline, faults, name } = this.#options;
+    timeline.note(`store ${name} ${pathOf(file)} at ${offset}`, bytes);
+    faults.noteChange(name);
+    this.tree.write(file, offset, bytes);
   }
 
   begin(change: Change): DiskCall {

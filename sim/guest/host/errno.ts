@@ -1,9 +1,11 @@
 /** The error numbers of WASI preview 1. A call that returns a count returns them negated. */
 export const errno = {
+  EACCES: 2,
   EADDRINUSE: 3,
   EADDRNOTAVAIL: 4,
   EAGAIN: 6,
   EBADF: 8,
+  EBUSY: 10,
   ECONNREFUSED: 14,
   ECONNRESET: 15,
   EDESTADDRREQ: 17,
@@ -13,7 +15,10 @@ export const errno = {
   EINVAL: 28,
   EIO: 29,
   EISDIR: 31,
+  ELOOP: 32,
   EMSGSIZE: 35,
+  ENAMETOOLONG: 37,
+  ENODEV: 43,
   ENOENT: 44,
   ENOMEM: 48,
   ENOSPC: 51,
@@ -22,5 +27,7 @@ export const errno = {
   ENOTDIR: 54,
   ENOTEMPTY: 55,
   ENOTSOCK: 57,
+  EPERM: 63,
   EPIPE: 64,
+  ESPIPE: 70,
 } as const;

@@ -4,7 +4,6 @@
 import type { Clock } from "./clock.ts";
 import type { Descriptors } from "./descriptors.ts";
 import type { Disk } from "./disk.ts";
-import type { Mappings } from "./mappings.ts";
 import type { Memory } from "./memory.ts";
 import type { Network } from "./network.ts";
 import type { Stalls } from "./stalls.ts";
@@ -25,7 +24,8 @@ export interface Guest {
   readonly machine: Machine;
   readonly descriptors: Descriptors;
   readonly memory: Memory;
-  readonly mappings: Mappings;
+  /** Ends the process for something that Linux has and the host lacks, by throwing. For etcd it returns ENOSYS. */
+  lack(name: string): number;
   /** Runs before each call that sends bytes or changes a file. The process may end here, and the call then throws. */
   beforeEffect(): void;
   /** Lets the process run again at this time, unless it runs earlier. */

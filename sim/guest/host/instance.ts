@@ -11,9 +11,10 @@ import { type HostCalls, type Imports, type WasmModule, wasm } from "./wasm.ts";
 
 /** `simHeapLimit` in `overlay/std/runtime/sim_wasip1.go`. */
 export const heapBytesMax = 512 << 20;
-/** etcd maps 10 GB, but WebAssembly has 4 GB. A mapped file cannot grow beyond this size. */
+/** etcd maps 10 GB and Badger 2 GB, but WebAssembly has 4 GB. A longer mapping is cut off at this size. */
 export const mappingBytes = 256 << 20;
-export const mappingsMax = 5;
+/** For all mappings of a process. */
+export const mappedBytesMax = 6 * mappingBytes;
 const wasmPageBytes = 65_536;
 
 /** Addresses that the runtime reports when its packages are initialized. */
@@ -85,7 +86,7 @@ function withWholeMemory(module: WasmModule, imports: Imports): InstanceType<typ
   try {
     const instance = new wasm.Instance(module, imports);
     const { memory } = instance.exports;
-    memory.grow((heapBytesMax + mappingsMax * mappingBytes - memory.buffer.byteLength) / wasmPageBytes);
+    memory.grow((heapBytesMax + mappedBytesMax - memory.buffer.byteLength) / wasmPageBytes);
     return instance;
   } catch (error) {
     // Jest gives each test file its own classes of errors.

@@ -12,7 +12,6 @@ import type { Guest, Machine } from "./guest.ts";
 import { failedCall, isTrap } from "./host-errors.ts";
 import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
-import { Mappings } from "./mappings.ts";
 import type { Memory } from "./memory.ts";
 import { framesIn, type MissingCall } from "./missing-call.ts";
 import { SocketCalls } from "./socket-calls.ts";
@@ -74,7 +73,6 @@ export class GuestProcess {
   readonly #options: ProcessOptions;
   readonly #descriptors = new Descriptors();
   readonly #memory: Memory;
-  readonly #mappings: Mappings;
   #layout: Layout | undefined;
   #state: "suspended" | "running" | "ended" = "suspended";
   #isPaused = false;
@@ -90,7 +88,6 @@ export class GuestProcess {
     this.#options = options;
     this.#onLine = options.onLine;
     this.#memory = instance.memory;
-    this.#mappings = new Mappings(instance.memory);
     this.#layout = image;
     instance.connect(this.#imports(), this.#lacking);
     this.#openStreams();
@@ -142,7 +139,7 @@ export class GuestProcess {
     timeline.note(`end ${name}`);
     this.#descriptors.closeAll(isSilent);
     disk.detach();
-    this.#mappings.removeAll();
+    disk.mappings.removeAll(this.#memory);
     if (!isOnStack) this.#options.onRelease();
   }
 
@@ -235,14 +232,14 @@ export class GuestProcess {
       machine,
       descriptors: this.#descriptors,
       memory: this.#memory,
-      mappings: this.#mappings,
+      lack: this.#lacking,
       beforeEffect: () => {
         onEffect?.();
         this.#unwindIfEnded();
       },
       wakeAt: this.#wakeAt,
     };
-    const [files, sockets] = [new FileCalls(guest), new SocketCalls(guest)];
+    const [files, sockets] = [new FileCalls(guest, random.fork("devices")), new SocketCalls(guest)];
     const invoked = invocation && { ...invocationCalls(invocation, guest), ...bsdCalls(guest) };
     return {
       sim: { ...this.#schedulingCalls(random.fork("switches")), ...files.sim, ...sockets.sim, ...invoked },

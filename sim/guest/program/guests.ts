@@ -60,7 +60,6 @@ export class Guests {
     });
     this.files = new HostFiles(this.#disk.tree);
     this.#disk.underlay = this.files;
-    this.files.append("/dev", "null", new Uint8Array());
   }
 
   /** Returns a guest that does not run before its first `restart`. */

@@ -1,7 +1,16 @@
 /*
  * Shows guests the files of this machine. Each is copied into memory at its first use, so a guest can change none of them.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync, type Stats, statSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  type Stats,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import {
   type DirectoryNode,
@@ -24,6 +33,7 @@ export class HostFiles implements Underlay {
   readonly #seen = new Set<string>();
   /** The files that a listing has named, and whose content is not read yet. */
   readonly #unread = new Map<TreeNode, string>();
+  readonly #savedLinks = new Set<string>();
 
   constructor(tree: FileTree) {
     this.#tree = tree;
@@ -81,8 +91,9 @@ export class HostFiles implements Underlay {
   }
 
   #nodeFor(stat: Stats | undefined): TreeNode | undefined {
-    if (stat?.isDirectory()) return this.#tree.newDirectory(0o755);
-    return stat?.isFile() && stat.size <= fileBytesMax ? this.#tree.newFile(0o644) : undefined;
+    // A guest owns every file, and may read what this user has read.
+    if (stat?.isDirectory()) return this.#tree.newDirectory((stat.mode & 0o7777) | 0o500);
+    return stat?.isFile() && stat.size <= fileBytesMax ? this.#tree.newFile((stat.mode & 0o7777) | 0o400) : undefined;
   }
 
   /** Creates what is missing. */
@@ -106,11 +117,15 @@ export class HostFiles implements Underlay {
       if (this.#seen.has(path) && !directory.entries.has(name)) rmSync(path, { recursive: true, force: true });
     }
     for (const [name, node] of directory.entries) {
-      if (node.type === "directory") this.#save(node, join(target, name));
-      else if (!this.#unread.has(node)) {
-        const bytes = new Uint8Array(node.content.size);
-        node.content.readInto(bytes, 0);
-        writeFileSync(join(target, name), bytes);
+      if (this.#unread.has(node)) continue;
+      const path = join(target, name);
+      // Nothing may be written through a link that an earlier save has made.
+      if (node.type === "symlink" || this.#savedLinks.delete(path)) rmSync(path, { recursive: true, force: true });
+      if (node.type === "directory") this.#save(node, path);
+      else if (node.type === "file") writeFileSync(path, node.content.read(0, node.content.size));
+      else {
+        symlinkSync(node.target, path);
+        this.#savedLinks.add(path);
       }
     }
   }

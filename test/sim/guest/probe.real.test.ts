@@ -13,7 +13,20 @@ import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 import { compiled, LoneGuest } from "./lone-guest.ts";
 
-const topics = ["files", "streams", "addresses", "datagrams", "local sockets", "signals", "errors"];
+const topics = [
+  "files",
+  "modes",
+  "links",
+  "devices",
+  "locks",
+  "mappings",
+  "streams",
+  "addresses",
+  "datagrams",
+  "local sockets",
+  "signals",
+  "errors",
+];
 const source = join(import.meta.dirname, "probe");
 /** A guest is an ordinary user. Root would ignore the modes of files. */
 const user = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};

@@ -117,7 +117,7 @@ export class FileSystem {
       case "statistics":
         return protocol.encodeStatistics({ totalBytes, freeBytes: Math.min(totalBytes, tree.freeBytes) });
       case "open":
-        if (node.type === "file") return protocol.encodeOpened(0);
+        if (node.type !== "directory") return protocol.encodeOpened(0);
         this.#listings.set(++this.#lastNumber, [...node.entries]);
         return protocol.encodeOpened(this.#lastNumber);
       case "list":

@@ -124,6 +124,7 @@ const owner = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
 const sizeOf = (node: TreeNode): number => (node.type === "file" ? node.content.size : blockBytes);
 const modeOf = (node: TreeNode): number =>
   (node.type === "file" ? constants.S_IFREG : constants.S_IFDIR) | node.permissions;
+const linksOf = (node: TreeNode): number => (node.type === "file" ? node.links : 1);
 const secondsOf = (ms: number): number => Math.floor(ms / 1_000);
 const nanosOf = (ms: number): number => (ms % 1_000) * 1_000_000;
 
@@ -131,7 +132,7 @@ function attributesOf(node: TreeNode): Field[] {
   const [seconds, nanos] = [secondsOf(node.modifiedMs), nanosOf(node.modifiedMs)];
   return [
     ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), seconds, seconds, seconds),
-    ...all(4, nanos, nanos, nanos, modeOf(node), 1, ...owner, 0, blockBytes),
+    ...all(4, nanos, nanos, nanos, modeOf(node), linksOf(node), ...owner, 0, blockBytes),
   ];
 }
 
@@ -149,7 +150,10 @@ export function encodeBirth(node: TreeNode): Buffer {
   return structure(
     288,
     [...all(8, cachedSeconds, 0, 0, 0), ...all(4, basicAndBirth, blockBytes), ...all(8, 0)],
-    [...all(4, 1, ...owner, modeOf(node)), ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), 0)],
+    [
+      ...all(4, linksOf(node), ...owner, modeOf(node)),
+      ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), 0),
+    ],
     ...[node.modifiedMs, node.bornMs, node.modifiedMs, node.modifiedMs].map(time),
   );
 }

@@ -24,7 +24,13 @@ func Syscall6(number, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errno
 	case number == SYS_MADVISE:
 		return 0, 0, 0
 	}
-	return ^uintptr(0), 0, SimMissing("the system call " + strconv.Itoa(int(number)))
+	if r1, err = simFileCall(number, a1, a2, a3, a4); err == ENOSYS {
+		err = SimMissing("the system call " + strconv.Itoa(int(number)))
+	}
+	if err != 0 {
+		r1 = ^uintptr(0)
+	}
+	return r1, 0, err
 }
 
 func Syscall(number, a1, a2, a3 uintptr) (r1, r2 uintptr, err Errno) {

@@ -1,0 +1,80 @@
+/*
+ * What the program in `probe/` finds on a disk that it shares, that is slow, or that loses power.
+ */
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { CallFaults, patternOf } from "../../../scenarios/disk/call-faults.ts";
+import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
+import { Disk } from "../../../sim/guest/host/disk.ts";
+import type { Machine } from "../../../sim/guest/host/guest.ts";
+import { describeMissing } from "../../../sim/guest/host/missing-call.ts";
+import { loneMachine } from "../../../sim/guest/host/program.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { buildMsMax, whyNoGo } from "./go.ts";
+import { compiled, LoneGuest } from "./lone-guest.ts";
+
+function textsOn({ disk }: Machine): Record<string, string> {
+  const files = [...disk.tree.root.entries].flatMap(([name, node]) =>
+    node.type === "file" ? [[name, Buffer.from(node.content.read(0, 9)).toString()]] : [],
+  );
+  return Object.fromEntries(files);
+}
+
+const noGo = whyNoGo();
+
+describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, () => {
+  let built: BuiltPackage;
+  const start = (topic: string, machine = loneMachine(0), folder = "/") =>
+    new LoneGuest(built, machine, [topic, folder]);
+
+  beforeAll(async () => {
+    built = await compiled(join(import.meta.dirname, "probe"));
+  }, buildMsMax);
+
+  test.for(["flock", "fcntl"])("a lock of %s excludes another process until its holder is killed", (call) => {
+    const machine = loneMachine(0);
+    const holder = start(`holds ${call}`, machine);
+    holder.run("locked: <nil>");
+    const rival = start(`holds ${call}`, machine);
+    machine.timeline.later(100, () => holder.process.kill(false));
+    expect(rival.run("locked: <nil>")).toEqual(["locked: <nil>"]);
+    expect(machine.timeline.nowMs).toBeGreaterThan(100);
+    expect(machine.timeline.nowMs).toBeLessThan(200);
+    rival.process.kill(false);
+  });
+
+  test("a kill keeps all writes and stores, and a power loss only the durable ones", () => {
+    const machine = loneMachine(0);
+    const guest = start("leaves files", machine);
+    guest.run("written:");
+    guest.process.kill(false);
+    const durable = { msync: "new", fsync: "new", O_SYNC: "new", O_DSYNC: "new" };
+    expect(textsOn(machine)).toEqual({ ...durable, store: "new", write: "new" });
+    machine.disk.tree.losePower({ below: () => 0 });
+    expect(textsOn(machine)).toEqual({ ...durable, store: "old", write: "old" });
+  });
+
+  test.for(["files", "links", "mappings"])("a slow disk changes no result of the calls for %s", (topic) => {
+    const lone = loneMachine(0);
+    const faults = new CallFaults(lone.timeline.later, () => undefined);
+    faults.addRule(lone.name, { ...patternOf({ call: "any", file: "any" }), delayMs: 50 });
+    const disk = new Disk({ ...lone, faults, syncMs: { min: 1, max: 2 }, random: new SimRandom(1) });
+    expect(start(topic, { ...lone, disk }, "/tmp").run()).toEqual(start(topic, loneMachine(0), "/tmp").run());
+    expect(lone.timeline.nowMs).toBeGreaterThan(100);
+  });
+
+  test("the standard streams have paths", () => {
+    expect(start("prints to devices").run()).toEqual(["/dev/stdout", "/dev/stderr", "still open:"]);
+  });
+
+  test("a second process that maps a file for writing ends with the call and its place", () => {
+    const machine = loneMachine(0);
+    const first = start("maps a file", machine);
+    first.run("mapped: 4");
+    const second = start("maps a file", machine);
+    second.run();
+    expect(second.missing && describeMissing("n2", second.missing)).toMatch(
+      /^n2 needs a writable mapping that two processes share \(for syscall\.Mmap\), .* in main\.mapped \(mappings\.go/,
+    );
+  });
+});
