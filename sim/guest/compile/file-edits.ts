@@ -74,6 +74,6 @@ export const storageEdits: readonly Edit[] = [
   alignedBolt("go.etcd.io/bbolt"),
 ];
 
-/** The packages of storage engines whose files for WebAssembly have no mappings or no locks. They get those for Linux. */
+/** These get their files for Linux. Those for WebAssembly may compile, but lack mappings, locks or O_DSYNC. */
 export const storagePackages =
-  /^github\.com\/(?:dgraph-io\/(?:badger(?:\/v\d+)?|ristretto(?:\/v\d+)?\/z)|cockroachdb\/pebble(?:\/v\d+)?\/vfs)$/;
+  /^github\.com\/(?:dgraph-io\/(?:badger(?:\/v\d+)?(?:\/y)?|ristretto(?:\/v\d+)?\/z)|cockroachdb\/pebble(?:\/v\d+)?\/vfs)$/;

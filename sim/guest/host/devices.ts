@@ -1,7 +1,7 @@
 /*
  * The files below /dev. They are on no disk, so no fault touches them.
  */
-import type { Random } from "../../../core/index.ts";
+import { type Random, unreachable } from "../../../core/index.ts";
 import type { Descriptors, Stream } from "./descriptors.ts";
 
 /** In the order of their descriptors. */
@@ -25,7 +25,11 @@ export function streamOf(device: Device, descriptors: Descriptors, random: Rando
         for (let position = 0; position < target.length; position++) target[position] = random.below(256);
         return target.length;
       });
-    default:
+    case "stdin":
+    case "stdout":
+    case "stderr":
       return descriptors.of("stream", standardStreams.indexOf(device));
+    default:
+      return unreachable(device);
   }
 }
