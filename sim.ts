@@ -3,8 +3,8 @@
  * file joins the simulator with real processes and reports, which sim/ does not import. Each is loaded on demand.
  */
 
-import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/campaign.ts";
 import type { SimulateOptions } from "./sim/program/options.ts";
+import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/run-campaign.ts";
 import type { Program } from "./sim/program/simulation.ts";
 
 export type { Untested } from "./scenarios/findings/untested.ts";
@@ -39,7 +39,10 @@ async function load(): Promise<typeof simulate> {
   const environment: Environment = {
     release: { version: etcdVersion, storageVersion: storageVersionOf(undefined) },
     withServices,
-    realWorld: async (settings) => (await import("./chaos/program/real-world.ts")).realWorld(settings),
+    async realWorld(settings) {
+      const { realWorld, discardLogs } = await import("./chaos/program/real-world.ts");
+      return { world: await realWorld(settings), discardLogs };
+    },
     async userRequests(users) {
       const { checkUsers, requestsFor } = await import("./chaos/cluster/users.ts");
       checkUsers(users);
@@ -48,9 +51,6 @@ async function load(): Promise<typeof simulate> {
     explain: async (failure, out) => (await import("./reports/files/program-failure.ts")).explain(failure, out),
     writeReport: async (run, place) => (await import("./reports/files/program-failure.ts")).writeReport(run, place),
     linesOfUntested: async (untested) => (await import("./reports/explain/untested-text.ts")).linesOfUntested(untested),
-    async discardLogs(run) {
-      if (run.memberLogs !== undefined) (await import("./chaos/program/real-world.ts")).discardLogs(run);
-    },
   };
   return (options, program) => simulateIn(environment, options, program);
 }

@@ -9,14 +9,13 @@
 import type { Random } from "../../core/index.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { FaultTargets } from "../../scenarios/program/fault-targets.ts";
-import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
 import { Operator } from "../../scenarios/program/operator.ts";
 import { operatorCaller } from "../../scenarios/program/program-failure.ts";
 import { CommandFailed, MembersFailed } from "../../scenarios/program/run-errors.ts";
-import { type ObserverSettings, type Purpose, RunObserver } from "../../scenarios/program/run-observer.ts";
-import type { TrialResult } from "../../scenarios/program/trial.ts";
+import { RunObserver } from "../../scenarios/program/run-observer.ts";
+import type { TrialRequest, TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { requestsFor } from "../cluster/users.ts";
@@ -26,15 +25,10 @@ import type { Launched, Launcher } from "./processes/launcher.ts";
 import { changedHere } from "./processes/shared-resources.ts";
 import { Waits } from "./waits.ts";
 
-export interface CommandTrial {
+export interface CommandTrial extends TrialRequest {
   readonly job: Job;
-  readonly purpose: Purpose;
-  readonly observing: ObserverSettings;
-  /** True: after the healing, the run waits until the instances keep the rules for programs, or have broken one. */
-  readonly awaitsRecovery: boolean;
   /** True: the run looks for ports and files that it would share with another run. */
   readonly probes: boolean;
-  readonly faults: readonly ProgramFault[];
   readonly random: Random;
   /** An empty directory for the commands. */
   readonly directory: string;

@@ -2,21 +2,20 @@
  * Makes one run of a campaign. This file does so on real processes, and `virtual/threads.ts` in virtual time.
  */
 import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
 import { assert, type Random } from "../../core/index.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
-import { CalmComparison, type FurtherRun } from "../../scenarios/program/calm-comparison.ts";
+import { CalmComparison } from "../../scenarios/program/calm-comparison.ts";
 import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
 import { CommandFailed, RunStopped } from "../../scenarios/program/run-errors.ts";
+import type { PendingRun } from "../../scenarios/program/trial.ts";
 import { type CommandResult, CommandRun, type CommandTrial } from "./command-run.ts";
 import { localLauncher } from "./processes/launcher.ts";
 import { discardLogs, type RealWorld } from "./real-world.ts";
 
 /** Plain data, so that it can go to another thread. */
-export interface TrialRequest extends Omit<CommandTrial, "random" | "signal"> {
-  readonly plan: Plan;
-}
+export type CommandRequest = Omit<CommandTrial, "random" | "signal">;
 
-export type TrialRunner = (request: TrialRequest, signal: AbortSignal) => Promise<CommandResult>;
+export type TrialRunner = (request: CommandRequest, signal: AbortSignal) => Promise<CommandResult>;
 
 /** Any other error is a failure of Faultline, of the machine or of the command line, and never a violation. */
 const isAboutTheRun = (error: unknown): boolean =>
@@ -28,33 +27,22 @@ const isAboutTheRun = (error: unknown): boolean =>
 export const obstacleOf = ({ outcome }: CommandResult): { readonly error: unknown } | undefined =>
   "error" in outcome && !isAboutTheRun(outcome.error) ? outcome : undefined;
 
-/** Returns a runner that confirms each finding by a run without faults. */
+/** Returns a runner that confirms each finding by a run without faults. Each run gets a new directory in the given one. */
 export function confirming(runner: TrialRunner): TrialRunner {
-  const comparison = new CalmComparison();
+  const comparison = new CalmComparison(discardLogs);
   return async (request, signal) => {
-    let last = await runner(request, signal);
-    const steps = comparison.confirmed(last);
-    const runs = new Set([last.run]);
-    try {
-      let step = steps.next();
-      while (!step.done && obstacleOf(last) === undefined) {
-        last = await runner(changedFor(step.value, request), signal);
-        runs.add(last.run);
-        step = steps.next(last);
-      }
-      const result = step.done && obstacleOf(last) === undefined ? step.value : last;
-      runs.delete(result.run);
-      return result;
-    } finally {
-      for (const run of runs) discardLogs(run);
+    const confirmed: PendingRun<undefined> = { request };
+    let shares: string | undefined;
+    for (const pending of comparison.confirm(confirmed)) {
+      const directory = mkdtempSync(join(request.directory, "seed-"));
+      const result = await runner({ ...request, ...pending.request, directory }, signal);
+      if (obstacleOf(result) !== undefined) return result;
+      shares ??= result.shares;
+      pending.result = result;
     }
+    assert(confirmed.result !== undefined, "a comparison that has ended has a result");
+    return { ...confirmed.result, shares };
   };
-}
-
-function changedFor({ purpose, calm }: FurtherRun, request: TrialRequest): TrialRequest {
-  const withoutFaults = purpose && { purpose, faults: [], plan: { ...request.plan, faults: [] } };
-  const directory = mkdtempSync(`${request.directory}-`);
-  return { ...request, directory, probes: false, observing: { ...request.observing, calm }, ...withoutFaults };
 }
 
 export const realRunner =

@@ -7,7 +7,6 @@ import { ClusterError } from "../../chaos/cluster/cluster-error.ts";
 import { Interruption } from "../../chaos/cluster/process/interruption.ts";
 import { Supervisor } from "../../chaos/cluster/process/supervisor.ts";
 import { parseTarget } from "../../chaos/drill/targets/parse-target.ts";
-import { Campaign, type CampaignOptions } from "../../chaos/program/campaign.ts";
 import {
   type RunFlags,
   realOptionsOf,
@@ -20,8 +19,9 @@ import { nameOf } from "../../chaos/program/processes/commands.ts";
 import type { Job } from "../../chaos/program/processes/job.ts";
 import { unfilledPlaceholder } from "../../chaos/program/processes/launch.ts";
 import { realWorld } from "../../chaos/program/real-world.ts";
+import { runCampaign } from "../../chaos/program/run-campaign.ts";
 import { RunPool } from "../../chaos/program/run-pool.ts";
-import { confirming, realRunner } from "../../chaos/program/trial-runner.ts";
+import { confirming, realRunner, type TrialRunner } from "../../chaos/program/trial-runner.ts";
 import { UncaughtErrors } from "../../chaos/program/uncaught.ts";
 import { TrialThreads } from "../../chaos/program/virtual/threads.ts";
 import { runVerb } from "../../reports/cli/command.ts";
@@ -31,12 +31,13 @@ import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import { allSituations, type ProgramChecks } from "../../scenarios/program/program-checks.ts";
-import { demandsOf, noDemands, ProgramTally } from "../../scenarios/program/program-tally.ts";
+import type { ProgramChecks } from "../../scenarios/program/program-checks.ts";
+import { noDemands, ProgramTally } from "../../scenarios/program/program-tally.ts";
 import { programRuleNames } from "../../scenarios/program/rules/concern.ts";
 import { hidesWrites } from "../../scenarios/program/seeds/seed-plans.ts";
 import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
 import { goPackageOf } from "../../sim/guest/compile/go-package.ts";
+import type { Build } from "../../sim/guest/world/target.ts";
 import { onBuilds, type Settings, settingsOf } from "../../sim/program/options.ts";
 import { seedsMax } from "../../sim/program/seeds.ts";
 import type { Packages } from "./run-go.ts";
@@ -77,17 +78,23 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
     if (unfilled) throw new UsageError(unfilled);
     const signal = AbortSignal.any([interruption.signal, uncaught.signal]);
     const settings = settingsOfFlags(flags, options, signal);
-    if (main === undefined) {
-      const runner = confirming(realRunner(await realWorld(settings), settings.randomOf));
-      return await runCampaign(job, flags, { printer, tally, scratch, signal, settings, runner, jobs: flags.jobs });
-    }
+    const runWith = (runner: TrialRunner, jobs: number | undefined, builds?: readonly Build[]): Promise<number> => {
+      if (hidesWrites(settings))
+        printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
+      const onSharing = (what: string): void =>
+        printer.printNote(`one run at a time, because the command ${what}; see --free-ports, {dir} and --jobs`);
+      const pool = new RunPool({ jobs, cores: Math.min(defaultJobs(), jobsDefaultMax), onSharing });
+      const parts = { job, flags, tally, printer, runner, pool, scratch, signal };
+      return runCampaign({ ...parts, settings: onBuilds(settings, builds) });
+    };
+    if (main === undefined)
+      return await runWith(confirming(realRunner(await realWorld(settings), settings.randomOf)), flags.jobs);
     const { prepareGo } = await import("./run-go.ts");
     const { packages, builds } = await prepareGo({ main, job, flags, argv, signal });
     const cores = flags.jobs ?? defaultJobs();
     threads = new TrialThreads(packages, cores);
     // Results come in order, so each thread has a second run to go on with.
-    const world = { settings: onBuilds(settings, builds), runner: threads.run, jobs: 2 * cores };
-    return await runCampaign(job, flags, { printer, tally, scratch, signal, ...world });
+    return await runWith(threads.run, 2 * cores, builds);
   } catch (error) {
     if (interruption.signal.aborted) {
       const work = tally.workOf(noDemands);
@@ -114,66 +121,17 @@ const checksOf = ({ checks: enforced = [], ignore: ignored = [] }: RunFlags): Pr
 });
 
 function settingsOfFlags(flags: RunFlags, { target, faults }: WorldOptions, signal: AbortSignal): Settings {
-  const { members, out, faultsS } = flags;
-  return settingsOf({ seeds: seedListOf(flags), members, faults, out, signal, target, faultsForMs: faultsS * 1_000 });
-}
-
-interface CampaignParts extends Pick<CampaignOptions, "runner" | "tally" | "scratch" | "signal"> {
-  readonly printer: RunPrinter;
-  readonly settings: Settings;
-  /** The runs at a time; undefined: as many as are safe. */
-  readonly jobs: number | undefined;
-}
-
-async function runCampaign(job: Job, flags: RunFlags, parts: CampaignParts): Promise<number> {
-  const { printer, tally, scratch, signal, settings, runner, jobs } = parts;
-  const { faults, shrinkS, recoverS } = flags;
-  const { faultsMs } = job;
+  const { members, out, faultsS, recoverS, memberFlag: memberFlags = [] } = flags;
+  const faultsForMs = faultsS * 1_000;
   const checks = checksOf(flags);
-  const { ignored } = checks;
-  const plans = { ...settings, memberFlags: flags.memberFlag ?? [] };
-  if (hidesWrites(plans)) {
-    printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
-  }
-  const namesSeed = (flags.seed !== undefined && flags.seeds === undefined) || settings.isRepeat;
-  const pool = new RunPool({
-    jobs,
-    cores: Math.min(defaultJobs(), jobsDefaultMax),
-    onSharing: (what) =>
-      printer.printNote(`one run at a time, because the command ${what}; see --free-ports, {dir} and --jobs`),
-  });
-  const campaign = new Campaign({
-    job,
-    plans,
-    seeds: settings.seeds,
-    aims: settings.aimed ?? (faults.length > 0 && !namesSeed && !ignored.includes(allSituations)),
-    checks,
-    tally,
-    observing: {
-      ignored,
-      recoverMs: recoverS === undefined ? undefined : recoverS * 1_000,
-      ttlMsMax: Math.max(ttlMsMax, faultsMs),
-      outageMs: 1.5 * faultsMs,
-    },
-    runner,
-    pool,
-    shrinkMs: shrinkS * 1_000,
-    scratch,
-    signal,
-    onRun: printer.printRun,
-    onNote: printer.printNote,
-    onShrinking: ({ run, text }) => {
-      const [reason] = text.split("\n");
-      process.stderr.write(`seed ${run.seed} fails: ${reason}\ntrying fewer faults for at most ${shrinkS} s\n`);
-    },
-  });
-  const failure = await campaign.run();
-  // A rule or a check of the store judges only the history of its own run.
-  if (pool.hasOverlapped && failure?.cause !== undefined)
-    printer.printNote("runs overlapped; if their commands share a port or a file, give --jobs 1");
-  if (failure === undefined) signal.throwIfAborted();
-  const work = tally.workOf(failure === undefined ? demandsOf(settings) : noDemands);
-  return printer.printEnd({ ...work, failure, reached: tally.reached });
+  const observing = {
+    ignored: checks.ignored,
+    recoverMs: recoverS === undefined ? undefined : recoverS * 1_000,
+    ttlMsMax: Math.max(ttlMsMax, faultsForMs),
+    outageMs: 1.5 * faultsForMs,
+  };
+  const settings = settingsOf({ seeds: seedListOf(flags), members, faults, out, signal, target, faultsForMs });
+  return { ...settings, memberFlags, checks, observing };
 }
 
 async function jobOf(words: readonly string[], flags: RunFlags, scratch: string): Promise<Job> {

@@ -1,10 +1,12 @@
 /*
- * The result of one run of a program, and the decision whether and how it has failed.
+ * One run of a program: its request, its result, and the decision whether and how it has failed.
  */
+import { assert } from "../../core/index.ts";
 import { type CheckResult, lackingResult, runCompleteCheck, unknownResult, type Violation } from "../check/verdict.ts";
 import { causeOf } from "../findings/causes.ts";
 import { faultsCheck, verdictOfRun } from "../findings/run-verdict.ts";
 import { sumUntested, type Untested } from "../findings/untested.ts";
+import type { Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { ProgramFault } from "./faults.ts";
@@ -13,7 +15,33 @@ import { type ProgramFailure, programCheck } from "./program-failure.ts";
 import { missedSituation } from "./program-tally.ts";
 import { type Concern, programRules } from "./rules/concern.ts";
 import { RunStopped } from "./run-errors.ts";
-import type { Observation } from "./run-observer.ts";
+import type { Observation, ObserverSettings, Purpose } from "./run-observer.ts";
+
+/** Plain data, so that it can go to another thread. */
+export interface TrialRequest {
+  /** The cluster and its checks. */
+  readonly plan: Plan;
+  readonly faults: readonly ProgramFault[];
+  readonly purpose: Purpose;
+  readonly observing: ObserverSettings;
+  /** True: after the healing, the run waits until the program keeps the rules for programs, or has broken one. */
+  readonly awaitsRecovery: boolean;
+}
+
+export interface PendingRun<Result> {
+  readonly request: TrialRequest;
+  /** The world sets it before it takes the next run. */
+  result?: TrialResult<Result>;
+}
+
+export type Runs<Result, Value = void> = Generator<PendingRun<Result>, Value, undefined>;
+
+export function* resultOf<Result>(request: TrialRequest): Runs<Result, TrialResult<Result>> {
+  const pending: PendingRun<Result> = { request };
+  yield pending;
+  assert(pending.result !== undefined, "a world that takes the next run has executed the previous one");
+  return pending.result;
+}
 
 export type ProgramOutcome<Result> = { readonly result: Result } | { readonly error: unknown };
 

@@ -2,11 +2,11 @@
  * The options of `simulate`: their validation and their defaults.
  */
 
+import type { CampaignSettings } from "../../scenarios/program/campaign.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import { ignorableNames, type ProgramChecks } from "../../scenarios/program/program-checks.ts";
+import { ignorableNames } from "../../scenarios/program/program-checks.ts";
 import { type ProgramRule, programRuleNames } from "../../scenarios/program/rules/concern.ts";
-import type { ObserverSettings } from "../../scenarios/program/run-observer.ts";
 import { type ProgramFaultKind, programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
 import { type PlanSettings, planOf } from "../../scenarios/program/seeds/seed-plans.ts";
 import type { Users } from "../../scenarios/program/users.ts";
@@ -98,14 +98,11 @@ interface TargetSettings extends Pick<PlanSettings, "isSimulated" | "keepsV2InKe
   readonly etcdSource: string | undefined;
 }
 
-export interface Settings extends Required<Pick<SimulateOptions, Defaulted>>, PlanSettings, TargetSettings, SeedChoice {
-  /**
-   * True: each seed first runs with only the basic kinds. A regression test that names its seed and `"all"` thus keeps
-   * its faults, however many kinds `"all"` has. Further faults would change the timing, and mostly hide its bug.
-   */
-  readonly alsoRunsBasic: boolean;
-  readonly checks: ProgramChecks;
-  readonly observing: ObserverSettings;
+export interface Settings
+  extends Required<Pick<SimulateOptions, Defaulted>>,
+    CampaignSettings,
+    TargetSettings,
+    SeedChoice {
   readonly progress: (progress: Progress) => void;
   readonly signal: AbortSignal | undefined;
 }

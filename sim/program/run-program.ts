@@ -5,17 +5,15 @@
 
 import { assert, type Request } from "../../core/index.ts";
 import type { Later } from "../../scenarios/later.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Transport } from "../../scenarios/program/calls/transport.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { FaultTargets } from "../../scenarios/program/fault-targets.ts";
-import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { PlanError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
 import { Operator } from "../../scenarios/program/operator.ts";
 import type { ProgramCluster } from "../../scenarios/program/program-cluster.ts";
-import { type ObserverSettings, type Purpose, RunObserver } from "../../scenarios/program/run-observer.ts";
-import type { ProgramOutcome, TrialResult } from "../../scenarios/program/trial.ts";
+import { RunObserver } from "../../scenarios/program/run-observer.ts";
+import type { ProgramOutcome, TrialRequest, TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { SimRandom } from "../random.ts";
 import { catchUncaught } from "../sandbox/uncaught.ts";
@@ -28,18 +26,11 @@ import { simulationOf } from "./simulation-of-run.ts";
 import type { Stage } from "./virtual/stage.ts";
 
 /** The input of one run. */
-export interface Trial<Result> {
+export interface Trial<Result> extends TrialRequest {
   /** Runs the set-up, if there is one, and returns the program with its result. */
   readonly prepare: (simulation: Simulation) => Prepared<Result> | Promise<Prepared<Result>>;
   /** Requests that create the users and enable authentication. */
   readonly userRequests: readonly Request[];
-  /** The cluster and its checks. */
-  readonly plan: Plan;
-  readonly faults: readonly ProgramFault[];
-  readonly purpose: Purpose;
-  readonly observing: ObserverSettings;
-  /** True: `heal()` waits until the program keeps the rules for programs, or has broken one. */
-  readonly awaitsRecovery: boolean;
   readonly limitMs: number;
   readonly signal: AbortSignal | undefined;
   readonly withServices: (transport: Transport) => Transport;

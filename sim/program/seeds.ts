@@ -3,8 +3,9 @@
  */
 
 import { isSituationName } from "../../scenarios/program/aim/situations.ts";
+import type { CampaignSettings } from "../../scenarios/program/campaign.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import { type AimedRunName, calmRun } from "../../scenarios/program/program-checks.ts";
+import { calmRun } from "../../scenarios/program/program-checks.ts";
 import { seedVariable } from "../../scenarios/program/program-failure.ts";
 
 /** The environment variable that replaces a number of seeds: `1000` or `501..1000` as in `--seeds`, or `501-1000`. */
@@ -24,16 +25,9 @@ export interface Progress {
   readonly elapsedMs: number;
 }
 
-export interface SeedChoice {
-  readonly seeds: readonly number[];
+export interface SeedChoice extends Pick<CampaignSettings, "seeds" | "selected" | "isRepeat" | "aimed"> {
   /** True: the user has named each seed. False: they come from a number or a range. */
   readonly areNamed: boolean;
-  /** Positions of the faults that the environment selects; undefined: all. */
-  readonly selected: readonly number[] | undefined;
-  /** True: the environment names one run. */
-  readonly isRepeat?: true;
-  /** That run, if it is not a seed's. */
-  readonly aimed?: AimedRunName;
 }
 
 const range = (first: number, last: number): number[] =>

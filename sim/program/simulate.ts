@@ -5,10 +5,10 @@
 import { messageOf } from "../../core/text.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { assertRealTimers } from "../sandbox/virtual-time.ts";
-import { Campaign, type Environment, type SimulatedRuns } from "./campaign.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { compileEtcd } from "./go/packages.ts";
 import { onBuilds, type SimulateOptions, settingsOf } from "./options.ts";
+import { type Environment, type SimulatedRuns, SimulationRunner } from "./run-campaign.ts";
 import type { Trial } from "./run-program.ts";
 import type { Program, Simulation } from "./simulation.ts";
 
@@ -43,7 +43,7 @@ export async function simulateIn<Result, Fixture>(
     const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
     const real = settings.isSimulated ? undefined : await environment.realWorld(settings);
     const code = { userRequests, prepare: preparationOf(options, program) };
-    return await new Campaign({ environment, settings, code, real, histories }).run();
+    return await new SimulationRunner({ environment, settings, code, real, histories }).run();
   } finally {
     isRunning = false;
   }

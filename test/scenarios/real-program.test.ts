@@ -7,7 +7,7 @@ import { findingOf } from "../../reports/explain/verdict.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
-import { shrinkRealRun } from "../../scenarios/program/shrink-real-run.ts";
+import { longestFirst } from "../../scenarios/program/shrink-failure.ts";
 
 test("the first repeat keeps only the longest fault of a client", () => {
   const needed: ProgramFault = { atMs: 7, fault: { fault: "cutOff", client: 0 }, forMs: 5_000 };
@@ -18,7 +18,7 @@ test("the first repeat keeps only the longest fault of a client", () => {
   });
   const smallest = new SmallestPlan<readonly ProgramFault[]>([...others, needed]);
   const sizes: number[] = [];
-  for (const attempt of shrinkRealRun(smallest)) {
+  for (const attempt of longestFirst(smallest)) {
     sizes.push(attempt.plan.length);
     attempt.fails = attempt.plan.includes(needed);
   }

@@ -21,10 +21,10 @@ import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Work } from "../../../scenarios/findings/judgement.ts";
 import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
+import type { FinishedRun } from "../../../scenarios/program/campaign.ts";
 import { type AimedRunName, originOf } from "../../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import type { FinishedRun } from "../campaign.ts";
 import { discardLogs } from "../real-world.ts";
 import type { RunFlags } from "./options.ts";
 
@@ -51,6 +51,7 @@ export class RunPrinter {
     this.#test = test;
   }
 
+  /** Also removes the logs of its members. */
   readonly printRun = ({ run, aimed, selection, counts, warnings }: FinishedRun): void => {
     const { out, reportAll, json } = this.#flags;
     if (!this.#hasNamedTarget) note(`tested   ${testedText(testedOf(run))}`);
@@ -67,9 +68,16 @@ export class RunPrinter {
       else note(`\nwarning: ${explain(warning, out, this.#test).message}\n`);
       this.#warned.add(cause);
     }
+    discardLogs(run);
   };
 
   readonly printNote = (text: string): void => note(`note     ${text}`);
+
+  printShrinking({ run, text }: ProgramFailure): void {
+    note(
+      `seed ${run.seed} fails: ${text.replace(/\n.*/s, "")}\ntrying fewer faults for at most ${this.#flags.shrinkS} s`,
+    );
+  }
 
   /** @returns the exit code */
   printEnd({ failure, reached, ...work }: Ending): number {

@@ -9,12 +9,12 @@ import { CommandFailed, HostError, MembersFailed, RunStopped } from "../../../sc
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { Thread } from "../../cluster/thread.ts";
 import type { CommandResult } from "../command-run.ts";
-import type { TrialRequest, TrialRunner } from "../trial-runner.ts";
+import type { CommandRequest, TrialRunner } from "../trial-runner.ts";
 
 /** What the worker serves. */
 export type TrialApi<Setup> = {
   prepare(setup: Setup): void;
-  run(request: TrialRequest): Promise<SentResult>;
+  run(request: CommandRequest): Promise<SentResult>;
 };
 
 /** An error loses its class between threads. Each class comes before the one that it extends. */

@@ -1,0 +1,102 @@
+/*
+ * Executes the campaign of one `faultline run`: several runs at a time, and shrinking for a limited time.
+ */
+import { messageOf } from "../../core/text.ts";
+import { Campaign, type CampaignSettings, type Task } from "../../scenarios/program/campaign.ts";
+import type { ProgramTally } from "../../scenarios/program/program-tally.ts";
+import { CommandFailed, HostError } from "../../scenarios/program/run-errors.ts";
+import type { ErrorDescription } from "../../scenarios/program/trial.ts";
+import { ClusterError } from "../cluster/cluster-error.ts";
+import type { RunFlags } from "./commands/options.ts";
+import type { RunPrinter } from "./commands/printer.ts";
+import type { Job } from "./processes/job.ts";
+import { discardLogs } from "./real-world.ts";
+import type { RunPool } from "./run-pool.ts";
+import { obstacleOf, type TrialRunner } from "./trial-runner.ts";
+
+interface CommandCampaign {
+  readonly job: Job;
+  readonly flags: RunFlags;
+  readonly settings: CampaignSettings;
+  readonly tally: ProgramTally;
+  readonly printer: RunPrinter;
+  readonly runner: TrialRunner;
+  readonly pool: RunPool;
+  /** Each run gets a directory in this one. */
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+}
+
+/** @returns the exit code @throws MisuseError for a command that cannot be tested */
+export async function runCampaign(parts: CommandCampaign): Promise<number> {
+  const { job, flags, settings, tally, printer, pool, signal } = parts;
+  const aimsCount = settings.checks.enforced.length > 0;
+  const campaign = new Campaign<undefined>({
+    settings,
+    aims: flags.faults.length > 0 && (flags.seed === undefined || flags.seeds !== undefined),
+    aimsCount,
+    aimKinds: settings.kinds,
+    isCalmTimed: true,
+    shrinking: flags.shrinkS > 0 ? "quick" : "off",
+    tally,
+    describe,
+    onRun: printer.printRun,
+    discard: discardLogs,
+  });
+  const runInPool = (task: Task) => async () => {
+    await runTask(campaign, task, { ...parts, signal: AbortSignal.any([signal, pool.signal]) });
+    if (campaign.isOver) pool.end();
+  };
+  for (const { goal, tasks, note } of campaign.stages()) {
+    if (note !== undefined) printer.printNote(note);
+    try {
+      // A script for an earlier release may share a file that no probe finds, and its exit code must not change.
+      const mayOverlap = aimsCount || goal === "warnings" || job.portNames.length > 0;
+      if (goal !== "shrinking") await pool.all(tasks.map(runInPool), { mayOverlap });
+      else for (const task of tasks) await shrink(campaign, task, parts);
+    } catch (error) {
+      const what = goal === "shrinking" ? goal : "the runs with aimed faults";
+      const isOfWorld = error instanceof ClusterError || error instanceof HostError;
+      if (goal === "verdict" || (goal === "warnings" && !isOfWorld)) throw error;
+      // After Ctrl-C or an error, the failure that is known by then still gets its report.
+      if (!signal.aborted) printer.printNote(`${what} ended early: ${messageOf(error)}`);
+    }
+  }
+  const { failure, work } = campaign;
+  // A rule or a check of the store judges only the history of its own run.
+  if (pool.hasOverlapped && failure?.cause !== undefined)
+    printer.printNote("runs overlapped; if their commands share a port or a file, give --jobs 1");
+  if (failure === undefined) signal.throwIfAborted();
+  return printer.printEnd({ ...work, failure, reached: tally.reached });
+}
+
+function shrink(campaign: Campaign<undefined>, task: Task, parts: CommandCampaign): Promise<void> {
+  if (campaign.failure !== undefined) parts.printer.printShrinking(campaign.failure);
+  return runTask(campaign, task, parts, performance.now() + parts.flags.shrinkS * 1_000);
+}
+
+/** @param endMs no further run begins after this time */
+async function runTask(
+  campaign: Campaign<undefined>,
+  task: Task,
+  { job, runner, pool, scratch, signal }: CommandCampaign,
+  endMs = Number.POSITIVE_INFINITY,
+): Promise<void> {
+  for (const pending of campaign.runsOf(task)) {
+    signal.throwIfAborted();
+    if (performance.now() >= endMs) return;
+    const result = await runner({ ...pending.request, job, probes: pool.needsProbe, directory: scratch }, signal);
+    pool.learn(result.shares);
+    const obstacle = obstacleOf(result);
+    if (signal.aborted || obstacle !== undefined) {
+      discardLogs(result.run);
+      throw signal.aborted ? signal.reason : obstacle?.error;
+    }
+    pending.result = result;
+  }
+}
+
+function describe(error: unknown): ErrorDescription {
+  const text = messageOf(error);
+  return { rule: "CommandFailed", place: error instanceof CommandFailed ? error.kind : text, text };
+}

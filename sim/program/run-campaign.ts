@@ -1,0 +1,211 @@
+/*
+ * Executes the campaign of one `simulate`, one run after the other, and turns its end into a result or an error.
+ */
+
+import { assert, type Request } from "../../core/index.ts";
+import { messageOf } from "../../core/text.ts";
+import { causeOf } from "../../scenarios/findings/causes.ts";
+import { type Judgement, judge, type Problem, testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
+import type { Lessons } from "../../scenarios/program/aim/lessons.ts";
+import type { Transport } from "../../scenarios/program/calls/transport.ts";
+import { CalmComparison } from "../../scenarios/program/calm-comparison.ts";
+import { Campaign, type FinishedRun, type Stage } from "../../scenarios/program/campaign.ts";
+import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
+import type { AimedRunName } from "../../scenarios/program/program-checks.ts";
+import { type ProgramFailure, seedVariable } from "../../scenarios/program/program-failure.ts";
+import { ProgramTally } from "../../scenarios/program/program-tally.ts";
+import { HostError } from "../../scenarios/program/run-errors.ts";
+import { programFaultKinds } from "../../scenarios/program/seeds/program-faults.ts";
+import type { Failure, TrialRequest, TrialResult } from "../../scenarios/program/trial.ts";
+import type { Users } from "../../scenarios/program/users.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import type { Release } from "../cluster/clients/simulated-transport.ts";
+import { SimulationFailure } from "./errors.ts";
+import { describeThrown } from "./failure.ts";
+import { compilePackage, UnbuiltPackage } from "./go/packages.ts";
+import type { Settings } from "./options.ts";
+import { type RealWorld, runReal } from "./real-run.ts";
+import type { Trial } from "./run-program.ts";
+import { seedsMax } from "./seeds.ts";
+import { runSimulated } from "./simulated-run.ts";
+
+/** A run in which the program returned and no check failed. It is unknown if the program never called the store. */
+export interface SimulatedRun<Result = unknown> extends RunResult {
+  /** The value that the program returned. */
+  readonly result: Result;
+  /** The faults of the plan that began before the program ended. */
+  readonly faults: readonly ProgramFault[];
+  /** The findings that do not count, because the option `checks` or `ignore` says so. */
+  readonly warnings: readonly string[];
+  /** For the runs that the option `checks` adds: "calm", or the situation that the run has reached. */
+  readonly situation?: AimedRunName;
+  /** In the calm run: the situations that do not apply. */
+  readonly leftOut?: Lessons["leftOut"];
+  /** With the option `reportAll`: the path of report.html. */
+  readonly report?: string;
+}
+
+/** The runs in their order, and all that none of them has tested. */
+export type SimulatedRuns<Result = unknown> = readonly SimulatedRun<Result>[] & {
+  readonly untested: readonly Untested[];
+};
+
+/** The parts of `simulate` that are outside sim/. The entry point provides them. */
+export interface Environment {
+  readonly release: Release;
+  readonly withServices: (transport: Transport) => Transport;
+  readonly realWorld: (settings: Settings) => Promise<RealMembers>;
+  /** Returns the requests that create the users. Rejects if their description is wrong. */
+  readonly userRequests: (users: Users) => Promise<readonly Request[]>;
+  /** Writes the report below `out`. Returns its path and the message of the error. */
+  readonly explain: (
+    failure: ProgramFailure,
+    out: string,
+  ) => Promise<{ readonly message: string; readonly report: string | undefined }>;
+  /** Writes the report of a run that has passed, and returns its path. */
+  readonly writeReport: (
+    run: RunResult,
+    place: { readonly selection: string; readonly out: string },
+  ) => Promise<string>;
+  readonly linesOfUntested: (untested: readonly Untested[]) => Promise<readonly string[]>;
+}
+
+interface RealMembers {
+  readonly world: RealWorld;
+  readonly discardLogs: (run: RunResult) => void;
+}
+
+interface RunnerOptions<Result> {
+  readonly environment: Environment;
+  readonly settings: Settings;
+  readonly code: Pick<Trial<Result>, "prepare" | "userRequests">;
+  readonly real: RealMembers | undefined;
+  /** The number of runs that keep their histories. */
+  readonly histories: number;
+}
+
+const say = (text: string): void => void process.stderr.write(`simulate: ${text}\n`);
+
+export class SimulationRunner<Result> {
+  readonly #options: RunnerOptions<Result>;
+  readonly #campaign: Campaign<Result>;
+  readonly #discard = (run: RunResult): void => this.#options.real?.discardLogs(run);
+  readonly #comparison = new CalmComparison(this.#discard);
+  /** The runs that the current task has passed. */
+  readonly #finished: FinishedRun<Result>[] = [];
+  readonly #runs: SimulatedRun<Result>[] = [];
+  /** The rules and checks that have given a warning. Each is printed once. */
+  readonly #warned = new Set<string | undefined>();
+  #hasEndedDuringFaults = false;
+
+  constructor(options: RunnerOptions<Result>) {
+    const { settings } = options;
+    this.#options = options;
+    this.#campaign = new Campaign({
+      settings,
+      aims: settings.checks.enforced.length > 0,
+      aimsCount: true,
+      aimKinds: settings.kinds.length > 0 ? settings.kinds : programFaultKinds,
+      isCalmTimed: false,
+      shrinking: settings.shrink && settings.isSimulated ? "exact" : "off",
+      tally: new ProgramTally(settings.checks),
+      describe: describeThrown,
+      onRun: (finished) => this.#finished.push(finished),
+      discard: this.#discard,
+    });
+  }
+
+  /** @throws SimulationFailure, or MisuseError also if the verdict is unknown */
+  async run(): Promise<SimulatedRuns<Result>> {
+    for (const stage of this.#campaign.stages()) {
+      await this.#runStage(stage).catch((error: unknown) => {
+        if (stage.goal === "verdict" || this.#options.settings.signal?.aborted) throw error;
+        say(`${stage.goal} ended early: ${messageOf(error)}`);
+      });
+    }
+    const { failure, work } = this.#campaign;
+    const runs = this.#runs;
+    const judgement = judge({ runs: failure === undefined ? runs : [...runs, failure.run], ...work });
+    const { verdict, untested } = judgement;
+    if (failure !== undefined) throw await this.#errorOf({ ...failure, run: { ...failure.run, untested } });
+    if (verdict !== "holds") {
+      const [first] = untested.filter(({ isRequired }) => isRequired);
+      const reason = `the verdict is unknown: ${judgement.problems[0]?.text ?? first?.reason}`;
+      if (this.#isAccepted(judgement)) say(`warning: ${reason}`);
+      else throw new MisuseError([reason, ...(await this.#options.environment.linesOfUntested(untested))].join("\n"));
+    }
+    // Not enumerable, so that the result still equals a plain list of its runs.
+    return Object.defineProperty(Object.assign(runs, { untested }), "untested", { enumerable: false });
+  }
+
+  async #runStage({ tasks }: Stage): Promise<void> {
+    const { seeds, budgetMs, progress } = this.#options.settings;
+    const total = seeds.length === seedsMax ? undefined : seeds.length;
+    let passed = 0;
+    let startMs: number | undefined;
+    for (const task of tasks) {
+      if (typeof task === "number") startMs ??= performance.now();
+      for (const confirmed of this.#campaign.runsOf(task))
+        for (const pending of this.#comparison.confirm(confirmed))
+          pending.result = await this.#execute(pending.request);
+      for (const finished of this.#finished.splice(0)) await this.#keep(finished);
+      if (this.#campaign.isOver) return;
+      if (typeof task !== "number" || startMs === undefined) continue;
+      const elapsedMs = performance.now() - startMs;
+      progress({ seed: task, passed: ++passed, total, elapsedMs });
+      if (elapsedMs >= budgetMs) return;
+    }
+  }
+
+  async #execute(request: TrialRequest): Promise<TrialResult<Result>> {
+    const { environment, code, real, settings } = this.#options;
+    const { limitMs, signal } = settings;
+    const { withServices, release } = environment;
+    signal?.throwIfAborted();
+    const trial = { ...code, ...request, limitMs, signal, withServices };
+    const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real.world));
+    signal?.throwIfAborted();
+    const error = "error" in done.outcome ? done.outcome.error : undefined;
+    if (error instanceof HostError) throw error;
+    if (!(error instanceof UnbuiltPackage)) return done;
+    await compilePackage(error.path, signal);
+    return this.#execute(request);
+  }
+
+  async #keep({ run, outcome, faults, aimed, selection, ...done }: FinishedRun<Result>): Promise<void> {
+    const { environment, histories, settings } = this.#options;
+    const { reportAll, out, faultsForMs } = settings;
+    assert("result" in outcome, "a run without a failure has a result");
+    for (const { run: failed, text } of done.warnings) {
+      const cause = causeOf(failed);
+      if (!this.#warned.has(cause)) say(`warning with ${seedVariable}=${selection}: ${text}`);
+      this.#warned.add(cause);
+    }
+    const report = reportAll ? { report: await environment.writeReport(run, { selection, out }) } : undefined;
+    this.#discard(run);
+    this.#hasEndedDuringFaults ||= done.endedMs < faultsForMs;
+    const history = this.#runs.length < histories ? run.history : [];
+    const warnings = done.warnings.map(({ text }) => text);
+    const { lessons } = done.observation;
+    const more = { ...(aimed && { situation: aimed }), ...(lessons && { leftOut: lessons.leftOut }), ...report };
+    this.#runs.push({ ...run, history, result: outcome.result, faults, warnings, ...more });
+  }
+
+  async #errorOf(failure: ProgramFailure & Failure): Promise<SimulationFailure> {
+    const { run, faults, cause } = failure;
+    const { message, report } = await this.#options.environment.explain(failure, this.#options.settings.out);
+    this.#discard(run);
+    return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
+  }
+
+  /**
+   * Released versions accept two programs that test too little, so these only get a warning: one that uses virtual time
+   * without the store, and one that outlasts the faults and so has met all that can hit it.
+   */
+  #isAccepted({ failed, problems }: Judgement): boolean {
+    const isHarmless = ({ name }: Problem): boolean => name === "faults" && !this.#hasEndedDuringFaults;
+    return failed.every(testedTooLittle) && problems.every(isHarmless);
+  }
+}
