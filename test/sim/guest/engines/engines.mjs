@@ -1,0 +1,37 @@
+/*
+ * The store file of main.go.
+ */
+import { once } from "node:events";
+import { connect } from "node:net";
+import { setting, store } from "faultline";
+
+const engine = setting("engine", ["raft-boltdb", "raft-boltdb-v2", "pebble", "badger"]);
+const writes = setting("writes", ["sync", "no-sync"]);
+
+async function ask(socket, line) {
+  if (socket.closed) throw new Error("the connection is closed");
+  socket.write(`${line}\n`);
+  return new Promise((resolve, reject) => {
+    socket.once("close", reject).once("data", (answer) => {
+      socket.off("close", reject);
+      resolve(String(answer).trim() || undefined);
+    });
+  });
+}
+
+export default store({
+  go: { engines: "." },
+  nodes: 1,
+  ports: ["client"],
+  promises: ["linearizable-writes", "linearizable-reads", "durable"],
+  failoverMs: 200,
+  start: ({ host, ports, directory }) => ["engines", engine, writes, `${host}:${ports.client}`, directory],
+  async connect({ host, ports }) {
+    const socket = connect(ports.client, host);
+    await once(socket, "connect");
+    return socket;
+  },
+  close: (socket) => socket.destroy(),
+  read: (socket, key) => ask(socket, `get ${key}`),
+  write: (socket, key, value) => ask(socket, `put ${key} ${value}`),
+});
