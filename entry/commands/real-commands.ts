@@ -5,7 +5,6 @@
 
 export const all = async (argv: readonly string[]): Promise<number> => (await import("./main-job.ts")).run(argv);
 export const run = async (argv: readonly string[]): Promise<number> => (await import("./run-job.ts")).run(argv);
-export const drill = async (argv: readonly string[]): Promise<number> =>
-  (await import("../../chaos/drill/commands/drill-command.ts")).run(argv);
+export const drill = async (argv: readonly string[]): Promise<number> => (await import("./drill-job.ts")).run(argv);
 export const runbook = async (argv: readonly string[]): Promise<number> =>
   (await import("../../chaos/runbook/commands/runbook-command.ts")).run(argv);

@@ -4,11 +4,9 @@
  */
 
 import { realpathSync } from "node:fs";
-import { dirname } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
-import type { Untested } from "../../scenarios/findings/untested.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { errorOf, errorText } from "../../scenarios/server/store/store-error.ts";
 import { readStoreName } from "../../scenarios/server/store/store-name.ts";
@@ -17,8 +15,8 @@ import { hashOf } from "../guest/compile/cache.ts";
 import { ClientSandbox } from "../guest/servers/store/client-sandbox.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
 import { keepScript, type StoreCode, StoreScript } from "../guest/servers/store/store-script.ts";
-import type { Build, GuestTarget } from "../guest/world/target.ts";
-import { whileCompiling } from "./compiling.ts";
+import type { GuestTarget } from "../guest/world/target.ts";
+import { buildEach } from "./store-builds.ts";
 
 /** @throws UsageError, BuildError */
 export async function storeTargetOf(text: string): Promise<Required<GuestTarget>> {
@@ -32,15 +30,9 @@ export async function storeTargetOf(text: string): Promise<Required<GuestTarget>
     const remedy = isBuiltIn ? "" : '; if its server is one, add for example go: { kv: "./cmd/kv" }';
     throw new UsageError(`the simulator runs only Go programs, and ${name} names no Go package${remedy}\n${advice}`);
   }
-  const builds: Build[] = [];
-  const untested: Untested[] = [];
-  await whileCompiling(async (observerOf) => {
-    for (const [command, source] of Object.entries(facts.go ?? {})) {
-      const built = await buildCommand({ written: source, base: dirname(path) }, observerOf(source), advice);
-      builds.push({ source, command, version: built.version, hash: built.hash });
-      untested.push(...built.untested);
-    }
-  });
+  const built = await buildEach(text, facts.go, (command, observer) => buildCommand(command, observer, advice));
+  const builds = built.map(({ source, command, version, hash }) => ({ source, command, version, hash }));
+  const untested = built.flatMap((each) => each.untested);
   // A plan must also find its file from another working directory.
   const target = isBuiltIn ? text : `${path}${text.slice(name.length)}`;
   const store = { target, hash: hashOf(JSON.stringify([bundled.hash, settings])) };

@@ -14,11 +14,13 @@ import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
+import { isCommandOf } from "../guest/compile/build-command.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
 import { buildNativeEtcd, isSourceOf } from "../guest/compile/build-etcd.ts";
 import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { buildObserverOf } from "./compiling.ts";
+import { goCommandsOf } from "./store-builds.ts";
 
 export interface DrillOrder {
   /** The directory of the simulated run. */
@@ -37,6 +39,7 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
     return { problem: "a drill starts all members with one release" };
   }
   try {
+    if (plan.store !== undefined) requireSameCode(plan.store.target, plan.builds);
     const binaries = plan.store === undefined ? await binariesOf(plan.builds, order) : [];
     return await drill(causeOf(failed), binaries, order);
   } catch (error) {
@@ -45,6 +48,14 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
     throw error;
   } finally {
     order.progress.clear();
+  }
+}
+
+/** The drill compiles the present code, in which the user may have repaired the bug. @throws BuildError */
+function requireSameCode(target: string, builds: readonly PlannedBuild[]): void {
+  for (const { command = "", source, hash } of builds) {
+    if (goCommandsOf(target, { [command]: source }).every((each) => isCommandOf(each, hash))) continue;
+    throw new BuildError(`the code of ${command} has changed since the simulation`);
   }
 }
 
@@ -100,5 +111,7 @@ export async function runDrill(
   const { run: directory }: { readonly run?: string } = output === "" ? {} : JSON.parse(output);
   if (directory !== undefined && existsSync(directory)) return { directory };
   if (child.signalCode !== null) return { problem: `it was ended by ${child.signalCode}` };
-  return { problem: errors.trimEnd().split("\n").at(-1) ?? "" };
+  // An error may go on with the lines of a log or of the compiler.
+  const lines = errors.trimEnd().split("\n");
+  return { problem: lines.findLast((line) => line.startsWith("faultline: ")) ?? lines.at(-1) ?? "" };
 }

@@ -32,6 +32,7 @@ import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
+import { readStoreName } from "../../../scenarios/server/store/store-name.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { type Ability, capabilityLines, capabilitySummary, type NetworkKind, whyNot } from "../machine/abilities.ts";
@@ -40,6 +41,7 @@ import { type DrillOptions, exitCodeOfDrillError, generateDrill } from "../recor
 import { chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
+import type { BuildGo } from "../targets/store/programs.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
 import { fitPlan } from "./fit-plan.ts";
 import { runPlans } from "./run-plans.ts";
@@ -47,7 +49,7 @@ import { runSearch } from "./search-command.ts";
 import { runTrial, runTrialOnServedDisks, trialResultOf } from "./trial.ts";
 
 interface DrillFlags extends SearchFlags, TargetOptions {
-  readonly target: string;
+  readonly target?: string;
   readonly seed?: number;
   readonly seeds?: SeedRange;
   readonly plan?: string;
@@ -60,13 +62,14 @@ type GivenFlags = Omit<DrillFlags, "network"> & { readonly network?: string };
 
 /**
  * @param argv the arguments after `drill`
+ * @param buildGo absent: as with `--installed`
  * @returns the exit code: 0 all checks hold, 1 a check failed, 2 wrong usage, 3 the drill itself failed
  */
-export function run(argv: readonly string[]): Promise<number> {
+export function run(argv: readonly string[], buildGo?: BuildGo): Promise<number> {
   const program = newCommand("faultline drill")
     .description("run scenarios on real processes and check what their clients observed")
     .argument("[scenario...]", "scenario names (default: all that run on real processes; see faultline list scenarios)")
-    .addOption(targetFlag(drilledTargets).default("faultline"))
+    .addOption(targetFlag(drilledTargets, "(default: faultline, or the store of a simulated plan)"))
     .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
     .addOption(flag("--seeds", "seed s runs scenario s mod count").conflicts("plan"))
     .addOption(flag("--from"))
@@ -90,12 +93,13 @@ export function run(argv: readonly string[]): Promise<number> {
       "another etcd, to which members are upgraded or downgraded; may be repeated",
       repeated,
     )
+    .option("--installed", "run the programs in PATH, instead of compiling the Go packages of a store file")
     .option("--file-system <kind>", "what a power loss keeps: posix (default for faultline) or ext4 (for others)")
     .option("--probe", "list the faults this machine supports, and try a store file; then exit")
     .addOption(flag("--out").default(defaultOut))
     .addOption(flag("--json", "one object for each run, or one for a whole search"))
     .addHelpText("after", help);
-  return runVerb(program, argv, drill);
+  return runVerb(program, argv, (names: readonly string[], flags: GivenFlags) => drill(names, { ...flags, buildGo }));
 }
 
 const help = `
@@ -120,6 +124,8 @@ Examples:
   faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
   faultline drill leader-killed --target zookeeper
   faultline drill --search-s 300 --target ./my-store.ts
+  faultline drill --search-s 300 --target nats@2.15.3
+  faultline drill --plan reports/out/RUN/shrunk.json
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
@@ -127,7 +133,8 @@ Examples:
 type Work = (options: DrillOptions) => Promise<number>;
 
 async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
-  const target = await loadTarget(given.target, given, (name) => compileStore(storePathOf(name)));
+  const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
+  const target = await loadTarget(given.target ?? targetOfPlan(plan), given, (name) => compileStore(storePathOf(name)));
   if ("problem" in target) throw new UsageError(target.problem);
   const { network = target.prefersNamespaces === true ? "auto" : "proxy" } = given;
   const flags = { ...applyNoShrink(given), network };
@@ -145,7 +152,6 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
   let work: Work;
   if (search === undefined) {
     const shard = shardOfFlags(flags);
-    const plan = flags.plan === undefined ? undefined : readPlan(flags.plan, [...names, ...from]);
     const plansFor =
       plan === undefined ? await plansOf({ ...flags, names, runsAll }, target, seeds, shard) : () => [plan];
     const seedsText = "seed" in seeds ? `--seed ${seed}` : `--seeds ${rangeText(seeds)}`;
@@ -164,6 +170,7 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
       return runSearch({ ...begun, planOf }, options, how);
     };
   }
+  await target.build?.();
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
   return runDrills(work, target, chosen.network, flags);
@@ -186,7 +193,6 @@ function checkCombination(flags: DrillFlags, target: Target): void {
       "--shard divides seeds: add --seeds or --search-s",
     );
   } else {
-    refuseIf(flags.plan !== undefined, "--search-s generates its own plans; leave --plan out");
     // The verdict of a search excuses undecided runs, which fail a range of seeds.
     refuseIf(
       seeds !== undefined,
@@ -206,7 +212,8 @@ function checkCombination(flags: DrillFlags, target: Target): void {
 }
 
 /** The flags that must be equal in all shards. The first seeds of a search may differ, as the default ones do. */
-function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network, from = [] }: DrillFlags): string[] {
+function flagsOfShards(flags: DrillFlags): string[] {
+  const { tls, installed, memberFlag = [], release = [], fileSystem, network, from = [] } = flags;
   const hashOf = (path: string): string => createHash("sha256").update(readTextFile(path)).digest("hex").slice(0, 16);
   return [
     ...from.map((path) => `--from ${hashOf(path)}`),
@@ -214,6 +221,7 @@ function flagsOfShards({ tls, memberFlag = [], release = [], fileSystem, network
     ...release.map((binary) => `--release ${basename(binary)}`),
     ...(fileSystem === undefined ? [] : [`--file-system ${fileSystem}`]),
     ...(tls ? ["--tls"] : []),
+    ...(installed ? ["--installed"] : []),
     `--network ${network}`,
   ];
 }
@@ -271,12 +279,25 @@ function fittedSearch(planOf: (run: number) => Plan, target: Target): (run: numb
   };
 }
 
-function readPlan(path: string, names: readonly string[]): Plan {
+function readPlan({ searchS }: GivenFlags, path: string, names: readonly string[]): Plan {
+  if (searchS !== undefined) throw new UsageError("--search-s generates its own plans; leave --plan out");
   if (names.length > 0) throw new UsageError(`--plan ${path} and scenario ${names[0]} exclude each other; remove one`);
   if (!existsSync(path)) throw new UsageError(`--plan ${path} does not exist; use the plan.json of a run`);
   const { plan, file } = readPlanFile(path, "--plan ");
   if (!isStepPlan(plan)) return plan;
   throw new UsageError(`--plan ${file} has the steps of the scope ${plan.scope}, and no cluster; use faultline replay`);
+}
+
+/** @throws UsageError if the plan names a store file that is missing */
+function targetOfPlan(plan: Plan | undefined): string {
+  if (plan?.store === undefined) return "faultline";
+  const { target } = plan.store;
+  const named = readStoreName(target);
+  if ("problem" in named || named.isBuiltIn || existsSync(named.name)) return target;
+  const settings = target.slice(named.name.length);
+  throw new UsageError(
+    `the plan ran with ${named.name}, which does not exist here; add --target FILE${settings} with the path of that file`,
+  );
 }
 
 /**

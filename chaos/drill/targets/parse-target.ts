@@ -18,6 +18,7 @@ import { runningTarget } from "./running.ts";
 import { serverTarget } from "./server/server.ts";
 import { checkTemplate } from "./server/template.ts";
 import { type CompileStore, loadStore } from "./store/load-store.ts";
+import type { BuildGo } from "./store/programs.ts";
 import type { LoadedStore } from "./store/store-cluster.ts";
 import { storeTarget } from "./store/store-target.ts";
 import type { Problem, Target } from "./target.ts";
@@ -30,6 +31,9 @@ export interface TargetOptions {
   readonly memberFlag?: readonly string[];
   readonly release?: readonly string[];
   readonly fileSystem?: string;
+  readonly installed?: boolean;
+  /** Absent: as with `installed`. */
+  readonly buildGo?: BuildGo | undefined;
 }
 
 /** For the targets with etcd's API. */
@@ -78,6 +82,7 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
     fileSystem !== options.fileSystem,
     `--file-system "${options.fileSystem}" is unknown; use ${fileSystemKinds.join(" or ")}`,
   );
+  refuseIf(options.installed && !namesStore(text), `--installed is for a store file with go; leave it out for ${text}`);
   if (program !== undefined) {
     const [issue] = flags.flatMap((flag) => memberFlag(flag, "--member-flag") ?? []);
     if (issue !== undefined) throw new OptionError(issueText(issue));
@@ -94,7 +99,8 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
   }
   if (namesStore(text)) {
     refuseIf(flags.length > 0, "--member-flag: write the flags into the file of the store");
-    return { store: text, with: (store) => storeTarget(text, store, { fileSystem }) };
+    const buildGo = options.installed ? undefined : options.buildGo;
+    return { store: text, with: (store) => storeTarget(text, store, { fileSystem, buildGo }) };
   }
   refuseIf(flags.length > 0, "--member-flag cannot change a cluster that is already running");
   refuseIf(fileSystem !== undefined, "--file-system cannot change a cluster that is already running");

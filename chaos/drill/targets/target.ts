@@ -43,6 +43,8 @@ export interface Target {
   readonly trial?: Trial;
   /** The abilities that targets of its kind can have, on any machine. Absent: a probe lists all. */
   readonly possibleAbilities?: readonly Ability[];
+  /** Compiles its programs. It comes first, and outside the drill's namespaces, in which Go can download nothing. */
+  build?(): Promise<void>;
   /** Finds out which calls it supports. Returns the target for all further steps, and its findings as data and text. */
   examine?(
     options: Pick<ClusterOptions, "logFileOf" | "signal">,

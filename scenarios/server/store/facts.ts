@@ -35,6 +35,10 @@ const goPackages: Shape = (value, place) => {
   if (!isRecord(value) || Object.keys(value).length === 0) {
     return { place, problem: "it names no command", remedy: 'write { kv: "./cmd/kv" }' };
   }
+  const path = Object.keys(value).find((command) => !/^\w[\w.+-]*$/.test(command));
+  if (path !== undefined) {
+    return { place, problem: `"${path}" is no name of a program`, remedy: "use one such as kv, here and in start" };
+  }
   const wrong = Object.entries(value).find(([, source]) => typeof source !== "string" || !goPackage.test(source));
   return (
     wrong && {

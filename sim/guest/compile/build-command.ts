@@ -6,7 +6,7 @@ import { arch, env, platform } from "node:process";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { BuildError } from "./build-error.ts";
 import { type BuildObserver, build, type Recipe, requireUnchanged, type Workshop } from "./builder.ts";
-import { type CachedProgram, factsPathOf, hashOf } from "./cache.ts";
+import { type CachedProgram, factsPathOf, hashOf, isCachedAs } from "./cache.ts";
 import { type CommandSource, commandSourceOf, type GoCommand } from "./command-source.ts";
 import { goSetting } from "./go-flags.ts";
 import type { GoPackage } from "./go-package.ts";
@@ -50,7 +50,7 @@ export async function buildCommand(command: GoCommand, observer: BuildObserver, 
   const factsPath = factsPathOf(names.key);
   const recipe: Recipe = {
     ...names,
-    note: `compiling ${command.written} for the simulator; the first build can take minutes`,
+    note: noteOf(command, source, "the simulator"),
     async compile(workshop) {
       const opened = await open(command, source, workshop);
       const untested = await compileGuest({ ...opened, workshop, isServer: true, advice: () => advice });
@@ -63,12 +63,15 @@ export async function buildCommand(command: GoCommand, observer: BuildObserver, 
 }
 
 /** The same package with its files for this machine, for drills. It may use cgo, and logs its broken assertions. @throws BuildError */
-export async function buildNativeCommand(command: GoCommand, observer: BuildObserver): Promise<CachedProgram> {
+export async function buildNativeCommand(
+  command: GoCommand,
+  observer: BuildObserver,
+): Promise<CachedProgram & Pick<BuiltCommand, "version">> {
   const source = commandSourceOf(command);
   const recipe: Recipe = {
     ...namesOf(source, "native", [platform, arch, ...settingsOfC.map(goSetting)]),
     isNative: true,
-    note: `compiling ${command.written} for real processes; the first build can take minutes`,
+    note: noteOf(command, source, "real processes"),
     async compile(workshop) {
       const { module } = await open(command, source, workshop);
       await compileNative(module, workshop).catch(
@@ -77,7 +80,17 @@ export async function buildNativeCommand(command: GoCommand, observer: BuildObse
       requireUnchanged(command.written, { before: source.fingerprint, now: commandSourceOf(command).fingerprint });
     },
   };
-  return build(recipe, observer);
+  const version = source.type === "folder" ? "local" : source.version.replace(/^v/, "");
+  return { ...(await build(recipe, observer)), version };
+}
+
+/** Whether the present code of the command has given this build for the simulator. @throws BuildError */
+export const isCommandOf = (command: GoCommand, hash: string): boolean =>
+  isCachedAs(namesOf(commandSourceOf(command), "go", []).key, hash);
+
+function noteOf({ name, written }: GoCommand, source: CommandSource, world: string): string {
+  const place = source.type === "folder" ? `the Go package in ${source.folder}` : written;
+  return `compiling ${name} (${place}) for ${world}; the first build can take minutes`;
 }
 
 /** @throws GoFailure */

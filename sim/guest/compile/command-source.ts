@@ -7,6 +7,8 @@ import { BuildError } from "./build-error.ts";
 import { localFingerprintOf } from "./local-modules.ts";
 
 export interface GoCommand {
+  /** Of the program, in the store file. */
+  readonly name: string;
   /** A folder such as `./cmd/kv`, or a package with a version such as `example.org/kv/cmd/kv@v1.2.3`. */
   readonly written: string;
   /** The folder of the store file. */
@@ -26,7 +28,7 @@ export type CommandSource = {
 const example = "a folder such as ./cmd/kv, or a package with its version such as example.org/kv/cmd/kv@v1.2.3";
 
 /** @throws BuildError */
-export function commandSourceOf({ written, base }: GoCommand): CommandSource {
+export function commandSourceOf({ written, base }: Omit<GoCommand, "name">): CommandSource {
   const [, path, version = ""] = /^(\w[\w-]*\.[^@\s]*[^@\s/])@(.*)$/s.exec(written) ?? [];
   if (path !== undefined) {
     if (/^(?:v\d+\.\d+\.\d+(?:[-+][\w.+-]+)?|[\da-f]{7,40})$/.test(version))

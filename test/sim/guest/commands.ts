@@ -11,7 +11,8 @@ import { SimRandom } from "../../../sim/random.ts";
 export const observer = { signal: new AbortController().signal, onNote: () => {}, onProgress: () => {} };
 export const sdk = "github.com/antithesishq/antithesis-sdk-go";
 
-export const buildIn = (base: string, written = ".") => buildCommand({ written, base }, observer, "the advice");
+export const buildIn = (base: string, written = ".") =>
+  buildCommand({ name: "kv", written, base }, observer, "the advice");
 
 /** Runs the program until it exits. */
 export function runBuild(hash: string) {

@@ -17,10 +17,7 @@ import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
 import type { Command } from "../../../cluster/link/links.ts";
-import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
-import { runProgram } from "../../../cluster/process/run-program.ts";
 import { createTemporaryDirectory } from "../../../cluster/process/temporary-directory.ts";
-import { isProgram, programNamed } from "../../../cluster/programs.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { Answer, Capabilities, NetworkKind } from "../../machine/abilities.ts";
 import { probeWallClockOf } from "../../machine/wall-clock.ts";
@@ -31,34 +28,44 @@ import { localAbilities } from "../local-abilities.ts";
 import type { OpenTarget, Target } from "../target.ts";
 import { oneAtATime } from "./one-at-a-time.ts";
 import { callBeforeStart, type EarlyCalls, refuseOtherServer } from "./other-server.ts";
+import { type BuildGo, StorePrograms } from "./programs.ts";
 import { type LoadedStore, StoreCluster } from "./store-cluster.ts";
 import { loadMs, onThisMachine } from "./store-process.ts";
 
 type Setup = Pick<MemberSetup, "fileSystem">;
 
+interface Given extends Setup {
+  /** Absent: the nodes run installed programs, also if the file has `go`. */
+  readonly buildGo?: BuildGo | undefined;
+}
+
 /** What the runs so far have shown. The trial comes first, so all later steps can depend on it. */
 interface Known {
-  /** What the nodes have run. */
-  readonly programs: Set<string>;
+  readonly programs: StorePrograms;
   early?: EarlyCalls;
   /** Whether the last cluster had files in its directories when it was ready. Absent: none was ready yet. */
   hasFiles?: boolean;
 }
 
 /** @param name the text of `--target` @throws OptionError */
-export function storeTarget(name: string, store: LoadedStore, setup: Setup): Target {
+export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setup }: Given): Target {
   if (!store.has.includes("start")) {
     throw new OptionError(`${store.file.name}: store.start: is missing; add it, or name the file in a nodes file`);
   }
-  const known: Known = { programs: new Set() };
+  const programs = new StorePrograms(store);
+  const known: Known = { programs };
+  const options = [
+    ...(setup.fileSystem ? ["--file-system", setup.fileSystem] : []),
+    ...(store.go !== undefined && buildGo === undefined ? ["--installed"] : []),
+  ];
   const trial = trialOf(store, seededRandom);
   const warning = `${store.file.name}: no node has a file in its directory after a write, so power losses and disk faults test nothing; in start, make it the server's data directory`;
   let tested: Promise<Tested> | undefined;
-  const testedOnce = (): Promise<Tested> => (tested ??= testedOf(name, store));
+  const testedOnce = (): Promise<Tested> => (tested ??= programs.tested(name));
   return {
     name,
     shortName: basename(store.file.name).replace(/\.\w+$/, ""),
-    selection: { options: setup.fileSystem ? ["--file-system", setup.fileSystem] : [], environment: {} },
+    selection: { options, environment: {} },
     startsMembers: true,
     facilities: [],
     prefersNamespaces: store.nodes > 1,
@@ -68,12 +75,15 @@ export function storeTarget(name: string, store: LoadedStore, setup: Setup): Tar
       judge: (run) => trial.judge(run) ?? (needsFiles(store) && known.hasFiles === false ? { warning } : undefined),
     },
     possibleAbilities,
-    abilities: (network) => abilitiesOf(store, network, [...known.programs]),
+    async build() {
+      if (store.go !== undefined && buildGo !== undefined) programs.built = await buildGo(name, store.go);
+    },
+    abilities: (network) => abilitiesOf(store, network, [...programs.used]),
     fit: (plan) => planOnStore(plan, store, seededRandom),
     tested: () => testedOnce(),
     open: oneAtATime(
       () => known.early?.hasFixedPorts === true,
-      (options) => testedOnce().then(() => open(store, { ...setup, known }, options)),
+      (cluster) => testedOnce().then(() => open(store, { ...setup, known }, cluster)),
     ),
   };
 }
@@ -128,24 +138,11 @@ async function abilitiesOf(
 
 async function clockOf(store: LoadedStore, programs: readonly string[]): Promise<Answer> {
   if (!survives(store, "clockJump")) return inExceptFaults;
+  if (store.go !== undefined) return { whyNot: "libfaketime cannot reach a Go program; faultline sim moves its clock" };
   if (store.version === undefined) return { whyNot: "add version to the file; the drill tries libfaketime with it" };
   const scratch = createTemporaryDirectory("faultline-probe-");
   const server = { programs, version: store.version.map(String), timeoutMs: onThisMachine(2_000) };
   return probeWallClockOf(server, scratch).finally(() => rmSync(scratch, { recursive: true, force: true }));
-}
-
-/** @throws OptionError if the server is missing */
-async function testedOf(program: string, { version: command, file, install }: LoadedStore): Promise<Tested> {
-  const signal = AbortSignal.timeout(onThisMachine(10_000));
-  const printed = command && (await runProgram(command.map(String), { signal }));
-  const output = `${printed?.stdout}\n${printed?.stderr}`;
-  if (printed?.exitCode) {
-    const remedy =
-      install === undefined ? "install the server, or correct the command" : `to install the server, run: ${install}`;
-    throw new OptionError(`${file.name}: the command of version failed; ${remedy}\n${logExcerpt(output.split("\n"))}`);
-  }
-  const version = /\d+(?:\.\d+)+/.exec(output)?.[0];
-  return { program, ...(version === undefined ? {} : { version }), flags: [] };
 }
 
 async function open(
@@ -156,13 +153,15 @@ async function open(
   // In its own namespace, each node can have the same ports.
   const shared = options.machine?.network === "netns" ? await freePorts(store.ports.length) : undefined;
   let cluster: StoreCluster | undefined;
+  let { env } = process;
   const launcher: Launcher = async ({ name }) => {
     assert(cluster !== undefined, "the cluster exists before its first node starts");
     const commands = await cluster.host.require(loadMs, "start", cluster.names.indexOf(name));
-    for (const [program = ""] of commands) known.programs.add(pathOf(program, store));
-    return { ...joined(commands), env: process.env, notes: [] };
+    for (const words of commands) known.programs.note(words);
+    return { ...joined(commands), env, notes: [] };
   };
   const create = async (processes: MemberProcesses): Promise<StoreCluster> => {
+    env = known.programs.environmentIn(processes.directory);
     const nodes = await nodesOf(store, processes, shared);
     const early =
       known.early ?? (await callBeforeStart(store, { nodes, key: probeKey, logFile: options.logFileOf("client") }));
@@ -170,7 +169,7 @@ async function open(
     const beforeCalls =
       known.hasFiles !== undefined ? undefined : (check: () => void) => refuseOtherServer(early, store, check);
     const created = new StoreCluster(store, { members: processes, nodes, beforeCalls }, options);
-    await prepare(created, store, processes).catch((error: unknown) =>
+    await prepare(created, store, processes, known).catch((error: unknown) =>
       created.close().then(() => Promise.reject(error)),
     );
     cluster = created;
@@ -214,7 +213,12 @@ async function nodesOf(
   return [first, ...others];
 }
 
-async function prepare(cluster: StoreCluster, store: LoadedStore, processes: MemberProcesses): Promise<void> {
+async function prepare(
+  cluster: StoreCluster,
+  store: LoadedStore,
+  processes: MemberProcesses,
+  known: Known,
+): Promise<void> {
   await cluster.load();
   for (const [position, name] of cluster.names.entries()) {
     await processes.changeFiles(name, { kills: false }, async (directory) => {
@@ -222,14 +226,9 @@ async function prepare(cluster: StoreCluster, store: LoadedStore, processes: Mem
       await cluster.host.require(Math.max(loadMs, startMsOf(store)), "prepare", position);
     });
   }
-}
-
-/** @throws OptionError if the program is missing */
-function pathOf(program: string, { file, install }: LoadedStore): string {
-  const path = program.includes("/") ? [program].find(isProgram) : programNamed(program);
-  if (path !== undefined) return path;
-  const remedy = install === undefined ? "install it, or give its whole path in start" : `run: ${install}`;
-  throw new OptionError(`${file.name}: the program ${program} is not installed; ${remedy}`);
+  if (known.programs.built.length === 0 || known.hasFiles !== undefined) return;
+  const commands = await Promise.all(cluster.names.map((_, node) => cluster.host.require(loadMs, "start", node)));
+  known.programs.requireUse(commands.flat());
 }
 
 /** The processes of a node share a process group. When one of them ends, the node ends. */

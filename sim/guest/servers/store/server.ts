@@ -124,8 +124,8 @@ export class StoreServer implements Server {
 }
 
 function testedOf(program: string, { builds = [] }: Plan): Server["origin"]["tested"] {
-  const versions = builds.flatMap(({ version }) => (version === "local" ? [] : version));
-  const binary = builds.map(({ source, hash }) => `${source}, build ${hash}`).join("; ");
+  const versions = [...new Set(builds.map(({ version }) => version))];
+  const binary = builds.map(({ command, hash }) => `${command}, build ${hash}`).join("; ");
   return { program, ...(versions.length > 0 && { version: versions.join(", ") }), binary, flags: [] };
 }
 

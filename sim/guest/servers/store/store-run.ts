@@ -7,6 +7,7 @@ import { shellWord } from "../../../../core/text.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../../scenarios/program/misuse.ts";
+import { splitCommand } from "../../../../scenarios/server/store/command.ts";
 import { attemptMs } from "../../../../scenarios/server/store/readiness.ts";
 import type { Store } from "../../../../scenarios/server/store/store.ts";
 import {
@@ -118,12 +119,10 @@ export class StoreRun {
     const refusal = (problem: string) =>
       new BuildError(`${script.name}: start: ${problem}\n${drillAdvice(stored.target)}`);
     if (second !== undefined) throw refusal("a simulated node has only one process");
-    const first = command[0] === "env" ? command.findIndex((word, at) => at > 0 && !word.includes("=")) : 0;
-    const [words, settings] = [command.slice(first), command.slice(1, first)];
+    const { words, variables } = splitCommand(command);
     const build = this.#plan.builds?.find((each) => each.command === words[0]);
     if (build === undefined)
       throw refusal(`the simulator runs only Go programs; name the package of "${words[0]}" in go`);
-    const variables = new Map(settings.map((text) => [text.replace(/=.*/s, ""), text.replace(/.*?=/s, "")]));
     return { hash: build.hash, words, variables };
   }
 

@@ -1,0 +1,101 @@
+/*
+ * The programs that the nodes of a store run: those that Faultline compiles from the file's `go`, and installed ones.
+ */
+import { mkdirSync, symlinkSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import type { Tested } from "../../../../scenarios/history/tested.ts";
+import { programOf } from "../../../../scenarios/server/store/command.ts";
+import { OptionError } from "../../../cluster/cluster-error.ts";
+import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
+import { runProgram } from "../../../cluster/process/run-program.ts";
+import { type Environment, isProgram, programNamed } from "../../../cluster/programs.ts";
+import type { LoadedStore } from "./store-cluster.ts";
+import { onThisMachine } from "./store-process.ts";
+
+export interface BuiltProgram {
+  /** Its name in `go` and in `start`. */
+  readonly command: string;
+  readonly path: string;
+  readonly hash: string;
+  /** Such as 2.15.3, or `local` for a folder. */
+  readonly version: string;
+}
+
+/**
+ * Compiles the packages of `go` for this machine.
+ *
+ * @param target the text that names the store
+ * @throws an error for the user
+ */
+export type BuildGo = (target: string, go: NonNullable<LoadedStore["go"]>) => Promise<readonly BuiltProgram[]>;
+
+export class StorePrograms {
+  /** The paths of all that the nodes have run. */
+  readonly used = new Set<string>();
+  built: readonly BuiltProgram[] = [];
+  readonly #store: LoadedStore;
+
+  constructor(store: LoadedStore) {
+    this.#store = store;
+  }
+
+  /** Puts the compiled programs first in `PATH`, so that a wrapper such as `env` or `sh` finds them too. */
+  environmentIn(directory: string): Environment {
+    if (this.built.length === 0) return process.env;
+    const folder = join(directory, "programs");
+    mkdirSync(folder);
+    for (const { command, path } of this.built) symlinkSync(path, join(folder, command));
+    return { ...process.env, PATH: [folder, process.env["PATH"] ?? "/usr/bin:/bin"].join(delimiter) };
+  }
+
+  /** @param commands those of all nodes @throws OptionError if the drill would test other code than it has compiled */
+  requireUse(commands: readonly (readonly string[])[]): void {
+    const words = new Set(commands.flat().flatMap((word) => word.split(/[\s;&|]+/)));
+    if (this.built.some(({ command }) => words.has(command))) return;
+    const [names, program] = [this.built.map(({ command }) => command).join(", "), programOf(commands[0] ?? [])];
+    throw new OptionError(
+      `${this.#store.file.name}: start runs "${program}", but go names only ${names}; use the same name in both, or give --installed to compile nothing`,
+    );
+  }
+
+  /** Call it before the command runs. @throws OptionError if its program is missing */
+  note(words: readonly string[]): void {
+    const { file, install, go } = this.#store;
+    const program = programOf(words);
+    // `env` searches the PATH that it sets.
+    if (words[0] === "env" && words.some((word) => word.startsWith("PATH="))) return;
+    const path =
+      this.#builtPathOf(program) ?? (program.includes("/") ? [program].find(isProgram) : programNamed(program));
+    if (path !== undefined) return void this.used.add(path);
+    const remedy = install === undefined ? "install it, or give its whole path in start" : `run: ${install}`;
+    const other = go?.[program] === undefined ? "name its package in go, or " : "leave --installed out, or ";
+    throw new OptionError(`${file.name}: the program ${program} is not installed; ${go ? other : ""}${remedy}`);
+  }
+
+  /** @throws OptionError if the server is missing */
+  async tested(program: string): Promise<Tested> {
+    const version = (await this.#printedVersion()) ?? this.built[0]?.version;
+    const binary = Object.keys(this.#store.go ?? {})
+      .flatMap((name) => {
+        const built = this.built.find(({ command }) => command === name);
+        return built === undefined ? (programNamed(name) ?? []) : `${name}, build ${built.hash}`;
+      })
+      .join("; ");
+    return { program, ...(version !== undefined && { version }), ...(binary !== "" && { binary }), flags: [] };
+  }
+
+  #builtPathOf = (name: string): string | undefined => this.built.find(({ command }) => command === name)?.path;
+
+  async #printedVersion(): Promise<string | undefined> {
+    const { version, file, install } = this.#store;
+    if (version === undefined) return undefined;
+    const [program = "", ...args] = version.map(String);
+    const signal = AbortSignal.timeout(onThisMachine(10_000));
+    const printed = await runProgram([this.#builtPathOf(program) ?? program, ...args], { signal });
+    const output = `${printed.stdout}\n${printed.stderr}`;
+    if (!printed.exitCode) return /\d+(?:\.\d+)+/.exec(output)?.[0];
+    const remedy =
+      install === undefined ? "install the server, or correct the command" : `to install the server, run: ${install}`;
+    throw new OptionError(`${file.name}: the command of version failed; ${remedy}\n${logExcerpt(output.split("\n"))}`);
+  }
+}

@@ -1,0 +1,7 @@
+/*
+ * `faultline drill` with the simulator's compiler, for the Go packages of a store file.
+ */
+import { run as drill } from "../../chaos/drill/commands/drill-command.ts";
+
+export const run = (argv: readonly string[]): Promise<number> =>
+  drill(argv, async (target, go) => (await import("../../sim/campaign/store-builds.ts")).nativeBuildsOf(target, go));
