@@ -10,6 +10,7 @@ import { checkCorruption } from "./guarantees/corruption.ts";
 import { checkDurable } from "./guarantees/durable.ts";
 import { checkLeases } from "./guarantees/leases.ts";
 import { checkLinearizable } from "./guarantees/linearizable.ts";
+import { checkLists } from "./guarantees/lists.ts";
 import { checkLocks } from "./guarantees/locks.ts";
 import { checkProgress } from "./guarantees/progress.ts";
 import { checkDurableValues, checkStaleValues } from "./guarantees/registers.ts";
@@ -75,6 +76,11 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
     meaning:
       "The CORRUPT alarm is raised for every member whose data changed and for no other, and no write is accepted after it.",
     run: checkCorruption,
+  },
+  lists: {
+    meaning:
+      "A read of a list returns only appended items, as often, as soon and in the order that the store promises.",
+    run: (context) => checkLists(context.history),
   },
 };
 

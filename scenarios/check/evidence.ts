@@ -52,7 +52,9 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
   },
   durable: {
     lack: "no key was read after its last acknowledged write",
-    attemptsIn: unanswered("puts", (op) => op.step.kind === "put"),
+    attemptsIn: (history) =>
+      unanswered("puts", (op) => op.step.kind === "put")(history) ??
+      unanswered("appends", (op) => op.step.source.op === "append")(history),
   },
   progress: { lack: "the history has no phase after the healing" },
   locks: {
@@ -62,6 +64,10 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
   rights: { lack: "no call of a user was answered" },
   retention: { lack: "there was no automatic compaction" },
   corruption: { lack: "no fault changed a stored value" },
+  lists: {
+    lack: "no read of a list returned an item, or two if their order is promised",
+    attemptsIn: unanswered("reads of a list", (op) => op.step.source.op === "readAll"),
+  },
 };
 
 export function requireEvidence(name: CheckName, result: CheckResult, history: CompactHistory): CheckResult {

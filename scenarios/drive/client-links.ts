@@ -2,7 +2,16 @@
  * Carries the calls and watches of sessions to the clients of the members, with one stream for each watch.
  */
 import { assert, type LeaseId, type Request } from "../../core/index.ts";
-import type { CallMetadata, CallResult, Cancel, KeepAliveResult, MemberClient, WatchStream } from "./member-client.ts";
+import type { Operation } from "../history/history.ts";
+import type {
+  CallMetadata,
+  CallResult,
+  Cancel,
+  KeepAliveResult,
+  MemberClient,
+  OperationResult,
+  WatchStream,
+} from "./member-client.ts";
 import type { CallerId, CallOptions, SessionCaller, SessionLinks, WatchRequest } from "./session-links.ts";
 
 export interface LinkOptions {
@@ -42,6 +51,13 @@ export class ClientLinks implements SessionLinks {
     const { link, client } = this.#route(caller, options);
     const done = (result: CallResult): void => this.#return(link, callId, result);
     this.#calls.set(callId, client.call(request, metadataOf(options), done));
+  }
+
+  perform(caller: CallerId, callId: number, operation: Operation, options: CallOptions): boolean {
+    const { link, client } = this.#route(caller, options);
+    const cancel = client.perform?.(operation, (result) => this.#return(link, callId, result));
+    if (cancel !== undefined) this.#calls.set(callId, cancel);
+    return cancel !== undefined;
   }
 
   keepAlive(caller: CallerId, callId: number, leaseId: LeaseId, options: CallOptions): void {
@@ -97,7 +113,7 @@ export class ClientLinks implements SessionLinks {
     for (const watch of this.#streams.keys()) this.closeWatch(watch);
   }
 
-  #return({ caller }: Link, callId: number, result: CallResult | KeepAliveResult): void {
+  #return({ caller }: Link, callId: number, result: CallResult | KeepAliveResult | OperationResult): void {
     // Otherwise the session has abandoned this call.
     if (this.#calls.delete(callId)) this.#options.handle(() => caller.receive({ ...result, callId }));
   }

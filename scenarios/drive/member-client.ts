@@ -4,6 +4,7 @@
  */
 import type { Answer, Header, KeepAliveReply, LeaseId, Request, StreamRequest, WatchReply } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
+import type { Operation, OperationAnswer } from "../history/history.ts";
 
 /** The result of a call: the inputs of a session, without time and call id. */
 export type CallResult =
@@ -19,6 +20,7 @@ export type CallResult =
   | { readonly type: "connectionLost" };
 export type CallFailure = Exclude<CallResult, { readonly type: "reply" }>;
 export type KeepAliveResult = { readonly type: "reply"; readonly reply: KeepAliveReply } | CallFailure;
+export type OperationResult = { readonly type: "answer"; readonly answer: OperationAnswer } | CallFailure;
 export type BytesResult = { readonly type: "bytes"; readonly bytes: Uint8Array } | CallFailure;
 
 /** Metadata of a call. */
@@ -49,6 +51,8 @@ export type Cancel = () => void;
 
 /** No method calls its handlers before it returns. */
 export interface MemberClient {
+  /** Only for a store that lacks etcd's API. It then gets all calls of a plan. */
+  perform?(operation: Operation, done: (result: OperationResult) => void): Cancel;
   call(request: Request, metadata: CallMetadata, done: (result: CallResult) => void): Cancel;
   /** Opens a keep-alive stream, sends one request, takes the first reply and closes the stream. */
   keepAlive(leaseId: LeaseId, metadata: CallMetadata, done: (result: KeepAliveResult) => void): Cancel;

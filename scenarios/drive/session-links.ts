@@ -11,7 +11,8 @@ import type {
   StreamRequest,
   WatchReply,
 } from "../../core/index.ts";
-import type { CallResult } from "./member-client.ts";
+import type { Operation } from "../history/history.ts";
+import type { OperationResult } from "./member-client.ts";
 
 /** Identifies a caller: its position in the order in which callers were connected. */
 export type CallerId = number;
@@ -19,7 +20,7 @@ export type CallerId = number;
 /** A message that reaches a session. */
 export type SessionResult =
   | { readonly type: "reply"; readonly callId: number; readonly reply: Reply | KeepAliveReply }
-  | (Extract<CallResult, { type: "status" }> & { readonly callId: number })
+  | (Extract<OperationResult, { type: "status" | "answer" }> & { readonly callId: number })
   /** Refused: the request never reached a member. Lost: it may have taken effect. */
   | { readonly type: "connectionRefused" | "connectionLost"; readonly callId: number }
   | { readonly type: "watchReply"; readonly watch: number; readonly reply: WatchReply }
@@ -49,6 +50,8 @@ export type WatchRequest = Exclude<StreamRequest, { type: "leaseKeepAlive" }>;
 export interface SessionLinks {
   connect(caller: SessionCaller): CallerId;
   call(caller: CallerId, callId: number, request: Request, options: CallOptions): void;
+  /** Takes the place of `call` for a store. Returns false, and does nothing, if the member has etcd's API. */
+  perform?(caller: CallerId, callId: number, operation: Operation, options: CallOptions): boolean;
   keepAlive(caller: CallerId, callId: number, leaseId: LeaseId, options: CallOptions): void;
   abandon(callId: number, member: number): void;
   openWatch(caller: CallerId, watch: number, request: WatchRequest, options: CallOptions): void;

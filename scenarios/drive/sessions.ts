@@ -3,10 +3,12 @@
  * machines of scenarios/session; this file wakes them, sends what they ask for, and hands them the results.
  */
 
-import { unreachable } from "../../core/index.ts";
+import { assert, unreachable } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
+import { isOfList } from "../history/history.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../session/client.ts";
+import { requestOf } from "../session/convert.ts";
 import { type FinalReads, FinalSession } from "../session/final.ts";
 import type { Recorder } from "../session/recorder.ts";
 import { type WatchInput, type WatchOutput, WatchSession } from "../session/watch.ts";
@@ -68,10 +70,10 @@ export class PlannedSessions {
     this.#world.wakeAt(this.#addClient(client), this.#world.nowMs());
   }
 
-  beginFinal({ withoutHashes, keyByKey, atLeader }: FinalReads = {}, boundMs?: number): void {
+  beginFinal({ withoutHashes, keyByKey, atLeader, lists }: FinalReads = {}, boundMs?: number): void {
     const isAsked = (member: number): boolean => this.#world.servesClients(member);
     const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser };
-    const session = new FinalSession({ ...options, withoutHashes, keyByKey, atLeader, boundMs });
+    const session = new FinalSession({ ...options, withoutHashes, keyByKey, atLeader, lists, boundMs });
     this.#world.wakeAt(this.#add({ client: 0 }, { kind: "final", requireLeader: false, session }), this.#world.nowMs());
   }
 
@@ -140,6 +142,7 @@ export class PlannedSessions {
       case "reply":
         return { type: "reply", nowMs, callId: result.callId, reply: result.reply };
       case "status":
+      case "answer":
         return { ...result, nowMs };
       case "connectionRefused":
       case "connectionLost":
@@ -169,8 +172,11 @@ export class PlannedSessions {
           this.#world.wakeAt(caller, output.atMs);
           break;
         case "call": {
-          const { callId, request, member, credential } = output;
-          links.call(caller, callId, request, { member, credential, requireLeader });
+          const { callId, operation, member, credential } = output;
+          const options = { member, credential, requireLeader };
+          if (links.perform?.(caller, callId, operation, options) === true) break;
+          assert(!isOfList(operation), "only a store file has lists");
+          links.call(caller, callId, requestOf(operation), options);
           break;
         }
         case "keepAlive": {

@@ -34,7 +34,7 @@ const damageRules = [
 ];
 
 export function storeFindingsOf(run: CheckedRun): StoreFinding[] {
-  if (storeChecks.every((name) => violationsOf(run, name).length === 0)) return [];
+  if ([...storeChecks, "lists"].every((name) => violationsOf(run, name).length === 0)) return [];
   const lacksRevisions = run.history.some(
     (it) => it.type === "return" && it.outcome === "ok" && it.revision === unreported,
   );
@@ -84,7 +84,23 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
     ...violationsOf(run, "replicas")
       .slice(0, 1)
       .map((violation) => own("replicas", violation, "")),
+    ...findingsOfLists(run, faults),
   ];
+}
+
+/**
+ * A wrong item stays in its list and shows again after other faults, so only the first violation of a rule is evidence.
+ * Its fault lies between the last of its other calls and its read.
+ */
+function findingsOfLists(run: CheckedRun, faults: FaultEvidence): StoreFinding[] {
+  const firsts = new Map<string, Violation>();
+  for (const violation of violationsOf(run, "lists")) {
+    if (!firsts.has(violation.rule)) firsts.set(violation.rule, violation);
+  }
+  return [...firsts.values()].map((violation) => {
+    const circumstance = faults.ofAnswer({ right: violation.calls.at(-2), wrong: violation.calls.at(-1) });
+    return { check: "lists", violation, circumstance, recordedAs: [] };
+  });
 }
 
 function findingsByRevisions(run: CheckedRun): StoreFinding[] {

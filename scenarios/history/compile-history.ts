@@ -5,6 +5,7 @@
 
 import { unreachable } from "../../core/index.ts";
 import { firstIndex } from "../binary-search.ts";
+import { staleCompare } from "./call-errors.ts";
 import { ColumnBuffer } from "./columns.ts";
 import { placeCompactions } from "./compactions.ts";
 import {
@@ -12,6 +13,7 @@ import {
   type HistoryEvent,
   type HistoryMeta,
   isKv,
+  isOfList,
   type KvOperation,
   type Operation,
   type TxnOperation,
@@ -56,6 +58,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
         if (open.get(op.id) !== undefined) malformed ??= `call ${op.id} appears twice`;
         open.set(op);
         ops.push(op);
+        if (isOfList(event.operation)) revisioned = false;
         break;
       }
       case "return": {
@@ -68,7 +71,10 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
         op.outcome = event.outcome;
         if (event.outcome !== "unknown") op.ret = at;
         if (event.outcome === "failed") op.error = event.error;
-        if (event.outcome === "ok") {
+        if (event.outcome === "ok" && event.answer.op === "txn" && event.answer.isStale === true) {
+          op.outcome = "failed";
+          op.error = staleCompare;
+        } else if (event.outcome === "ok") {
           op.revision = event.revision;
           op.answer = event.answer;
           if (event.answer.op !== op.step.source.op) malformed ??= `call ${event.id} is answered by another kind`;
@@ -319,6 +325,8 @@ class Compiler {
       case "leaseKeepAlive":
       case "look":
       case "login":
+      case "append":
+      case "readAll":
         break;
       default:
         return unreachable(source);
@@ -384,6 +392,8 @@ function roleOf(operation: Operation): Role {
     case "look":
     case "auth":
     case "login":
+    case "append":
+    case "readAll":
       return "observation";
     case "put":
     case "deleteRange":

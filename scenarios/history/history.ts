@@ -109,8 +109,34 @@ export interface LoginOperation {
   readonly user: string;
   readonly password: string;
 }
+/** What a store promises for a read of a list. */
+export interface ListPromises {
+  /** "client": the items of each connection are in order. "total": all are, alike in each read. Absent: a set. */
+  readonly order?: "client" | "total";
+  /** The read may lack recent items. */
+  readonly stale?: true;
+  /** The read may have an item several times. */
+  readonly duplicates?: true;
+}
+export interface ReadAllOperation extends ListPromises {
+  readonly op: "readAll";
+  readonly list: string;
+}
+/** A call of a log, a queue or a set. Only store files have them. No item is appended twice. */
+export type ListOperation = { readonly op: "append"; readonly list: string; readonly item: string } | ReadAllOperation;
+export type ListAnswer =
+  /** `connection` tells the clients of one member apart. */
+  | { readonly op: "append"; readonly connection: number }
+  | { readonly op: "readAll"; readonly items: readonly string[] };
+
+export const isOfList = <Of extends { readonly op: string }>(
+  item: Of,
+): item is Extract<Of, { op: ListOperation["op"] }> => item.op === "append" || item.op === "readAll";
+
 /** Any request that a history records. */
-export type Operation =
+export type Operation = EtcdOperation | ListOperation;
+/** A request of etcd's API. */
+export type EtcdOperation =
   | KvOperation
   /** The reply comes only after the old revisions are removed from the backend. */
   | { readonly op: "compact"; readonly revision: number; readonly physical?: true }
@@ -129,12 +155,15 @@ export const isKv = <Of extends { readonly op: string }>(item: Of): item is Extr
 
 /** Bodies of replies. Each inner reply of a transaction has the `revision` of its own header. */
 export type OperationAnswer =
+  | ListAnswer
   | { readonly op: "range"; readonly kvs: readonly HistoryKeyValue[]; readonly count: number; readonly more: boolean }
   | { readonly op: "put"; readonly prevKv?: HistoryKeyValue }
   | { readonly op: "deleteRange"; readonly deleted: number; readonly prevKvs?: readonly HistoryKeyValue[] }
   | {
       readonly op: "txn";
       readonly succeeded: boolean;
+      /** Of a store's compare-and-set: it wrote nothing, and may have compared an old value. */
+      readonly isStale?: true;
       readonly responses: readonly (OperationAnswer & { readonly revision: number })[];
     }
   | { readonly op: "compact" }

@@ -3,6 +3,7 @@
  * parses these lines.
  */
 import { authText } from "./auth-text.ts";
+import { staleCompare } from "./call-errors.ts";
 import type {
   CompareOperation,
   HistoryKeyValue,
@@ -93,6 +94,10 @@ export function operationText(operation: Operation): string {
       return authText(operation);
     case "login":
       return `login of ${operation.user}`;
+    case "append":
+      return `append ${quoteBytes(operation.item)} to ${quoteBytes(operation.list)}`;
+    case "readAll":
+      return `read all of ${quoteBytes(operation.list)}`;
     default:
       return JSON.stringify(operation satisfies never);
   }
@@ -151,6 +156,12 @@ export function listText(texts: readonly string[]): string {
     : `${texts.slice(0, listShownMax).join(", ")}, … ${texts.length - listShownMax} more`;
 }
 
+/** Shows the end of a long list, where two reads usually differ. */
+function itemsText(items: readonly string[]): string {
+  const last = items.slice(-listShownMax).map((item) => quoteBytes(item));
+  return items.length > last.length ? `${items.length} items: …, ${last.join(", ")}` : last.join(", ") || "no items";
+}
+
 /** The body of an accepted answer. */
 export function answerText(answer: OperationAnswer): string {
   switch (answer.op) {
@@ -165,10 +176,14 @@ export function answerText(answer: OperationAnswer): string {
     case "deleteRange":
       return `deleted ${answer.deleted}`;
     case "txn":
+      if (answer.isStale) return staleCompare;
       return `${answer.succeeded ? "then" : "else"}: ${answer.responses.length === 0 ? "nothing" : listText(answer.responses.map(answerText))}`;
     case "compact":
     case "leaseRevoke":
+    case "append":
       return "done";
+    case "readAll":
+      return itemsText(answer.items);
     case "leaseGrant":
       return `lease ${answer.lease}${answer.ttlSeconds === unreported ? "" : `, ${answer.ttlSeconds} s`}`;
     case "leaseKeepAlive":

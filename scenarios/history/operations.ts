@@ -52,11 +52,11 @@ export interface Step {
 /**
  * - "ordered": the header contains the exact revision of the operation's effect. The operation must be linearizable.
  * - "read": a serializable read, which may return old state.
- * - "observation": the header shows only that a revision existed.
+ * - "observation": it has no part in the order of the keys. Its header shows only that a revision existed.
  */
 export type Role = "ordered" | "read" | "observation";
 
-/** One call with its outcome, in the form that the checks read. */
+/** One call with its outcome, in the form that the checks read. A stale compare-and-set counts as failed. */
 export interface Op {
   /** Position in {@link CompactHistory.ops}, which is sorted by call. */
   readonly index: number;
@@ -165,12 +165,17 @@ export interface CompactHistory {
   readonly malformed: string | undefined;
 }
 
+/** Position of the start of the final phase. A write that is acknowledged later may be missing from the final reads. */
+export const finalPositionOf = ({ clusterEvents, events }: CompactHistory): number =>
+  clusterEvents.find(({ event }) => event.type === "phase" && event.phase === "final")?.at ?? events.length;
+
 export const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** Returns true if the answer shows a change of the store. undefined: only the state can tell, as for a revoke. */
 export function answerWrote(answer: OperationAnswer): boolean | undefined {
   switch (answer.op) {
     case "put":
+    case "append":
       return true;
     case "deleteRange":
       return answer.deleted > 0;
@@ -187,13 +192,14 @@ export function answerWrote(answer: OperationAnswer): boolean | undefined {
     case "leaseKeepAlive":
     case "look":
     case "login":
+    case "readAll":
       return false;
     default:
       return unreachable(answer);
   }
 }
 
-/** Returns true if the step can change the store in some state. */
+/** Returns true if the step can change a key in some state. */
 export function mayWrite(step: Step): boolean {
   switch (step.kind) {
     case "put":

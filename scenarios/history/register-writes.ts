@@ -2,7 +2,7 @@
  * The writes of a history without revisions, by key. Each write has a value of its own, so a value names its write. The
  * final reads and the checks of such a history use this to recognise a value that an acknowledged write has replaced.
  */
-import type { CompactHistory, Op } from "./operations.ts";
+import { type CompactHistory, finalPositionOf, type Op } from "./operations.ts";
 
 interface Write {
   readonly op: Op;
@@ -14,13 +14,11 @@ interface Write {
 export class RegisterWrites {
   /** The writes that may have taken effect. */
   readonly #byKey = new Map<string, Write[]>();
-  /** Position of the start of the final phase. A write that is acknowledged later may be missing from the final reads. */
   readonly finalAt: number;
 
-  constructor({ ops, clusterEvents, events }: CompactHistory) {
-    const final = clusterEvents.find(({ event }) => event.type === "phase" && event.phase === "final");
-    this.finalAt = final?.at ?? events.length;
-    for (const op of ops) {
+  constructor(history: CompactHistory) {
+    this.finalAt = finalPositionOf(history);
+    for (const op of history.ops) {
       const { source } = op.step;
       const put = source.op === "txn" ? source.success[0] : source;
       if (put?.op !== "put") continue;

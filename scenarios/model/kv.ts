@@ -71,6 +71,8 @@ export function applyKv(state: KvState, operation: Operation): KvResult {
     case "leaseKeepAlive":
     case "look":
     case "login":
+    case "append":
+    case "readAll":
       throw new Error(`not in this model: ${operation.op}`);
     default:
       return unreachable(operation);

@@ -3,7 +3,7 @@
  */
 
 const standard = ["linearizable", "watch", "leases", "serializable", "replicas", "durable", "progress"] as const;
-const names = [...standard, "locks", "rights", "retention", "corruption"] as const;
+const names = [...standard, "locks", "rights", "retention", "corruption", "lists"] as const;
 
 export type CheckName = (typeof names)[number];
 

@@ -118,7 +118,14 @@ export const operationShapes: Fields = {
   auth: byTag("change", authShapes),
   login: objectOf({ op, user: name, password: name }),
 };
-const operation = byTag("op", operationShapes);
+const operation = byTag("op", {
+  ...operationShapes,
+  append: objectOf({ op, list: name, item: name }),
+  readAll: objectOf(
+    { op, list: name },
+    { order: oneOfTexts(["client", "total"]), stale: trueOrFalse, duplicates: trueOrFalse },
+  ),
+});
 
 // ---- members, clients, the whole -------------------------------------------------------------------------------
 

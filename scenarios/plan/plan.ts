@@ -3,12 +3,13 @@
  * Any part of a plan can be removed and the rest keeps its meaning, which makes shrinking possible.
  */
 
-import type {
-  CompareOperation,
-  DeleteRangeOperation,
-  Operation,
-  PutOperation,
-  RangeOperation,
+import {
+  type CompareOperation,
+  type DeleteRangeOperation,
+  isOfList,
+  type Operation,
+  type PutOperation,
+  type RangeOperation,
 } from "../history/history.ts";
 import type { PlannedExercises } from "./exercises.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
@@ -207,6 +208,12 @@ export interface Plan {
   /** The situations that a drill must meet. Absent: none. */
   readonly meets?: readonly Situation[];
 }
+
+/** Only the target of a store file can run such a plan. */
+export const hasLists = ({ clients }: Plan): boolean =>
+  clients.some(({ calls }) => calls.some(({ operation }) => isOfList(operation)));
+
+export const withoutLists = "the plan has calls of lists; give --target a store file with append and readAll";
 
 export interface LeftOut {
   readonly kind: "fault" | "check";

@@ -10,13 +10,19 @@ import {
   leaseIdOf,
   type Refusal,
   type Reply,
-  type Request,
   refusals,
   unreachable,
 } from "../../core/index.ts";
 import { connectionLost, connectionRefused, statusErrorOf } from "../history/call-errors.ts";
-import type { Operation, OperationAnswer, ReturnEvent } from "../history/history.ts";
-import { answerOf, refusalOfStatus, requestOf } from "./convert.ts";
+import {
+  isOfList,
+  type ListOperation,
+  type Operation,
+  type OperationAnswer,
+  type ReturnEvent,
+} from "../history/history.ts";
+import { unreported } from "../history/operations.ts";
+import { answerOf, refusalOfStatus, type UnaryOperation } from "./convert.ts";
 import type { HistoryKeyValues } from "./history-key-values.ts";
 
 export type ClientInput =
@@ -24,6 +30,8 @@ export type ClientInput =
   | { readonly type: "wake"; readonly nowMs: number }
   /** The member's reply, successful or refused. */
   | { readonly type: "reply"; readonly nowMs: number; readonly callId: number; readonly reply: Reply | KeepAliveReply }
+  /** The answer of a store that lacks etcd's API. */
+  | { readonly type: "answer"; readonly nowMs: number; readonly callId: number; readonly answer: OperationAnswer }
   /** An error status of a real server: the name of the gRPC code (`UNAVAILABLE`) and the complete message. */
   | {
       readonly type: "status";
@@ -46,7 +54,7 @@ export type ClientOutput =
       readonly type: "call";
       readonly callId: number;
       readonly member: number;
-      readonly request: Request;
+      readonly operation: UnaryOperation | ListOperation;
       readonly credential: Credential | undefined;
     }
   /** Open a keep-alive stream, send this request, pass its first reply to the session and close the stream. */
@@ -80,7 +88,7 @@ export function callOutputOf(call: {
   const { callId, member, operation, credential } = call;
   return operation.op === "leaseKeepAlive"
     ? { type: "keepAlive", callId, member, leaseId: leaseIdOf(BigInt(operation.lease)), credential }
-    : { type: "call", callId, member, request: requestOf(operation), credential };
+    : { type: "call", callId, member, operation, credential };
 }
 
 /** Returns the certificate of a user, or undefined if there is no user. */
@@ -91,6 +99,8 @@ export function outcomeOf(operation: Operation, result: CallResult, keyValues: H
   switch (result.type) {
     case "reply":
       return outcomeOfReply(operation, result.reply, keyValues);
+    case "answer":
+      return { kind: "ok", revision: unreported, raftTerm: 0, answer: result.answer };
     case "status": {
       const refusal = refusalOfStatus(result.code, result.text);
       if (refusal !== undefined) return outcomeOfRefusal(refusal);
@@ -114,7 +124,7 @@ function outcomeOfReply(operation: Operation, reply: Reply | KeepAliveReply, key
     return { kind: "ok", revision: header.revision, raftTerm: header.raftTerm, answer };
   }
   if (!reply.ok) return outcomeOfRefusal(refusals[reply.refusal]);
-  if (operation.op === "leaseKeepAlive") return misfit;
+  if (operation.op === "leaseKeepAlive" || isOfList(operation)) return misfit;
   const answer = answerOf(operation, reply.answer, keyValues);
   if (answer === undefined) return misfit;
   return { kind: "ok", revision: reply.header.revision, raftTerm: reply.header.raftTerm, answer };

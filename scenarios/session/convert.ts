@@ -30,9 +30,9 @@ import {
 import type {
   AuthOperation,
   CompareOperation,
+  EtcdOperation,
   HistoryWatchEvent,
   KvOperation,
-  Operation,
   OperationAnswer,
   PutOperation,
   RangeOperation,
@@ -44,7 +44,7 @@ import { bytesOfValue } from "../history/large-values.ts";
 import type { HistoryKeyValues } from "./history-key-values.ts";
 
 /** All operations except a keep-alive, which is a request on a stream. */
-export type UnaryOperation = Exclude<Operation, { op: "leaseKeepAlive" }>;
+export type UnaryOperation = Exclude<EtcdOperation, { op: "leaseKeepAlive" }>;
 type KvRequest = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest;
 type KvAnswer = RangeAnswer | PutAnswer | DeleteRangeAnswer | TxnAnswer;
 

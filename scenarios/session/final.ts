@@ -5,15 +5,17 @@
  * Refused and failed requests are repeated until a time limit. If the revision for the hashes was compacted in the
  * meantime, all steps start again.
  *
- * A store without ranges gets one read of each written key through each member or through its leader, and has no
- * hashes.
+ * A store without ranges gets one read of each written key and list through each member or through its leader, and has
+ * no hashes.
  */
 
 import { refusals } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import { connectionLost, connectionRefused } from "../history/call-errors.ts";
 import { compileHistory } from "../history/compile-history.ts";
-import type { OperationAnswer, RangeOperation } from "../history/history.ts";
+import type { ListPromises, Operation, OperationAnswer, RangeOperation } from "../history/history.ts";
+import { acknowledgedWithout, type ListCalls, listCallsOf } from "../history/list-calls.ts";
+import { never, type Op } from "../history/operations.ts";
 import { RegisterWrites } from "../history/register-writes.ts";
 import {
   type ClientInput,
@@ -24,7 +26,6 @@ import {
   outcomeOf,
   returnEventOf,
 } from "./call.ts";
-import type { UnaryOperation } from "./convert.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";
 
@@ -39,6 +40,8 @@ export interface FinalReads {
   readonly keyByKey?: "linearizable" | "catching-up" | "stale" | "none" | undefined;
   /** With `keyByKey`: only its leader answers, so each key is read once. After an error the next member is asked. */
   readonly atLeader?: boolean | undefined;
+  /** With `keyByKey`: it has lists. `catchesUp`: a read is repeated until it has all acknowledged items. */
+  readonly lists?: { readonly promises: ListPromises; readonly catchesUp: boolean } | undefined;
 }
 
 export type FinalOutput =
@@ -78,10 +81,12 @@ interface Step {
   readonly member: number;
   /** Absent: all keys. */
   readonly key?: string;
+  /** Set if `key` names a list. */
+  readonly list?: ListCalls;
 }
 interface Attempt {
   readonly callId: number;
-  readonly operation: UnaryOperation;
+  readonly operation: Operation;
   readonly deadlineMs: number;
   /** The newest revision that any client had seen before the attempt. */
   readonly seenRevision: number;
@@ -98,6 +103,7 @@ export class FinalSession {
   /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
   readonly #fallenBack = new Set<number>();
   readonly #keyByKey: FinalReads["keyByKey"];
+  readonly #lists: FinalReads["lists"];
   readonly #writes: RegisterWrites | undefined;
   readonly #boundMs: number;
   /** Members that have failed the read of one key. They are not asked for the others. */
@@ -143,11 +149,16 @@ export class FinalSession {
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
     const { keyByKey, withoutHashes, recorder } = options;
     this.#keyByKey = keyByKey;
-    this.#writes = keyByKey && new RegisterWrites(compileHistory(recorder.history));
+    this.#lists = options.lists;
+    const history = keyByKey && compileHistory(recorder.history);
+    this.#writes = history && new RegisterWrites(history);
     this.#boundMs = options.boundMs ?? stepBoundMs;
-    const keys = keyByKey === "none" ? [] : this.#writes?.keys;
+    const subjects = history && [
+      ...(keyByKey === "none" ? [] : (this.#writes?.keys ?? [])).map((key) => ({ key })),
+      ...[...listCallsOf(history)].map(([key, list]) => ({ key, list })),
+    ];
     this.#steps =
-      keys?.flatMap((key) => reads.map((read) => ({ ...read, key }))) ??
+      subjects?.flatMap((subject) => reads.map((read) => ({ ...read, ...subject }))) ??
       (withoutHashes === true ? reads : [...reads, ...hashes]);
   }
 
@@ -188,9 +199,10 @@ export class FinalSession {
     outputs.push(callOutputOf({ callId, member: step.member, operation, credential: certificateOf(this.#user) }));
   }
 
-  #operationOf({ kind, key }: Step): UnaryOperation {
+  #operationOf({ kind, key, list }: Step): Operation {
     if (kind === "hash") return { op: "hashKv", revision: this.#revision };
     if (key === undefined) return everyKey;
+    if (list !== undefined) return { op: "readAll", list: key, ...this.#lists?.promises };
     return this.#keyByKey === "linearizable" ? { op: "range", key } : { op: "range", key, serializable: true };
   }
 
@@ -238,8 +250,7 @@ export class FinalSession {
 
   /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
   #handleValue(step: Step, key: string, answer: OperationAnswer, nowMs: number): void {
-    const value = answer.op === "range" ? answer.kvs[0]?.value : undefined;
-    const missed = this.#keyByKey === "catching-up" ? this.#writes?.replacing(key, value) : undefined;
+    const missed = this.#awaitedWrite(step, key, answer);
     this.#advance();
     if (missed === undefined) return;
     this.#catchUpEndsMs ??= nowMs + this.#boundMs;
@@ -249,6 +260,15 @@ export class FinalSession {
     } else if (!this.#missing.some(({ member }) => member === this.#nameOf(step))) {
       this.#noteMissing(step, `the acknowledged call ${missed.id} is still missing after ${this.#boundMs} ms`);
     }
+  }
+
+  /** An acknowledged write that a stale read has yet to show. */
+  #awaitedWrite({ list }: Step, key: string, answer: OperationAnswer): Op | undefined {
+    if (list !== undefined && answer.op === "readAll") {
+      return this.#lists?.catchesUp ? acknowledgedWithout(list, answer.items, never)[0] : undefined;
+    }
+    const value = answer.op === "range" ? answer.kvs[0]?.value : undefined;
+    return this.#keyByKey === "catching-up" ? this.#writes?.replacing(key, value) : undefined;
   }
 
   /** A member that lacks the revision for long is read again. The read waits for it, or shows that it has diverged. */

@@ -5,9 +5,11 @@
 import { unreachable } from "../../core/index.ts";
 import {
   type CompareOperation,
+  type EtcdOperation,
   type HistoryKeyValue,
   isKv,
   type KvOperation,
+  type ListOperation,
   type Operation,
   type OperationAnswer,
 } from "../history/history.ts";
@@ -32,6 +34,8 @@ export class ObservedState {
   // ---- filling in ----------------------------------------------------------------------------------------------
 
   /** Returns the operation with its placeholders filled in. Revisions are at least 1. */
+  resolve(planned: Exclude<PlannedOperation, ListOperation>): EtcdOperation;
+  resolve(planned: PlannedOperation): Operation;
   resolve(planned: PlannedOperation): Operation {
     if (planned.op !== "compact") return isKv(planned) ? this.#resolveKv(planned) : planned;
     const revision = this.#back(planned.revisionBack);

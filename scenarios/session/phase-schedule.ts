@@ -185,13 +185,16 @@ export class PhaseSchedule {
 }
 
 function mayWrite(operation: Operation): boolean {
-  return operation.op === "put" || operation.op === "deleteRange" || operation.op === "txn";
+  return (
+    operation.op === "put" || operation.op === "deleteRange" || operation.op === "txn" || operation.op === "append"
+  );
 }
 
-/** Returns true if the operation changed a key. Only that proves that a quorum works. */
+/** Returns true if the operation changed the store. Only that proves that a quorum works. */
 function wrote(answer: OperationAnswer): boolean {
   switch (answer.op) {
     case "put":
+    case "append":
       return true;
     case "deleteRange":
       return answer.deleted > 0;

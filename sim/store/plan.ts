@@ -2,6 +2,7 @@
  * The setup and the steps of a run. plan-shape.ts validates them.
  */
 import type { MemberConfig } from "../../core/index.ts";
+import type { ListOperation } from "../../scenarios/history/history.ts";
 import type { PlannedOperation } from "../../scenarios/plan/plan.ts";
 import type {
   AlarmChange,
@@ -67,7 +68,7 @@ export interface Fill {
 }
 
 export type StepOperation =
-  | PlannedOperation
+  | Exclude<PlannedOperation, ListOperation>
   | OperationOf<"compact">
   | Fill
   | FilteredRange

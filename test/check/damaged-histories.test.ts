@@ -8,17 +8,19 @@ import { checksByNames } from "../../scenarios/check/all.ts";
 import { checksOfPlan } from "../../scenarios/check/of-plan.ts";
 import type { Check } from "../../scenarios/check/verdict.ts";
 import { type CheckName, checkNames } from "../../scenarios/plan/checks.ts";
-import { storePromises } from "../../scenarios/server/store/store.ts";
+import { listPromisesOf } from "../../scenarios/server/store/facts.ts";
+import { keyPromises, listPromises, storePromises } from "../../scenarios/server/store/store.ts";
 import * as cluster from "./damage/cluster-damages.ts";
 import { coreRuns } from "./damage/core-runs.ts";
 import * as keys from "./damage/key-damages.ts";
 import { leases, locks } from "./damage/lease-damages.ts";
+import * as lists from "./damage/list-runs.ts";
 import * as store from "./damage/store-damages.ts";
 import { storeRun } from "./damage/store-runs.ts";
 import { type Damage, type Subject, stalls } from "./damage/subject.ts";
 import { watch } from "./damage/watch-damages.ts";
 
-const coreDamages: { readonly [Name in CheckName]: readonly Damage[] } = {
+const coreDamages: { readonly [Name in Exclude<CheckName, "lists">]: readonly Damage[] } = {
   linearizable: keys.linearizable,
   watch,
   leases,
@@ -35,16 +37,27 @@ const coreDamages: { readonly [Name in CheckName]: readonly Damage[] } = {
 type StorePromise = (typeof storePromises)[number];
 
 /** A row applies to a store that makes its `promise`, and does not make the one in `without`. */
-const storeDamages: readonly {
+interface StoreRow {
   readonly promise?: StorePromise;
   readonly without?: StorePromise;
   readonly check: CheckName;
   readonly damages: readonly Damage[];
-}[] = [
+}
+
+const keyDamages: readonly StoreRow[] = [
   { promise: "linearizable-writes", check: "linearizable", damages: store.writes },
   { promise: "linearizable-reads", check: "linearizable", damages: store.reads },
   { without: "linearizable-reads", check: "serializable", damages: store.staleReads },
   { promise: "durable", check: "durable", damages: store.durable },
+  { check: "progress", damages: stalls },
+];
+
+const listDamages: readonly StoreRow[] = [
+  { check: "lists", damages: lists.items },
+  { promise: "client-order", check: "lists", damages: lists.clientOrder },
+  { promise: "total-order", check: "lists", damages: lists.totalOrder },
+  { promise: "fresh-lists", check: "lists", damages: lists.fresh },
+  { promise: "durable", check: "durable", damages: lists.durable },
   { check: "progress", damages: stalls },
 ];
 
@@ -70,9 +83,9 @@ function expectNoticed({ places }: Damage, histories: readonly Checked[]): void 
 
 test("every check and every promise of a store has a damage", () => {
   const damaged = Object.entries(coreDamages).filter(([, damages]) => damages.length > 0);
-  expect(damaged.map(([name]) => name)).toEqual(checkNames);
-  const promises = storeDamages.flatMap(({ promise, damages }) => (damages.length > 0 && promise) || []);
-  expect(promises).toEqual(storePromises);
+  const rows = [...keyDamages, ...listDamages].filter(({ damages }) => damages.length > 0);
+  expect(new Set([...damaged.map(([name]) => name), ...rows.map(({ check }) => check)])).toEqual(new Set(checkNames));
+  expect(new Set(rows.flatMap(({ promise }) => promise ?? []))).toEqual(new Set(storePromises));
 });
 
 describe("in a run of the core", () => {
@@ -88,15 +101,26 @@ describe("in a run of the core", () => {
   });
 });
 
-const promiseSets = storePromises
-  .reduce<StorePromise[][]>((sets, promise) => sets.flatMap((set) => [set, [...set, promise]]), [[]])
-  .filter((set) => set.includes("linearizable-writes") || !set.includes("linearizable-reads"));
+const subsetsOf = (promises: readonly StorePromise[]): StorePromise[][] =>
+  promises.reduce<StorePromise[][]>((sets, promise) => sets.flatMap((set) => [set, [...set, promise]]), [[]]);
 
-describe.each(promiseSets.map((promises) => [promises]))("in a run of a store that promises %j", (promises) => {
-  const subjects = [1, 2, 3].map((seed) =>
-    storeRun(seed + 10 * promises.length, !promises.includes("linearizable-reads")),
-  );
-  const rows = storeDamages.filter(
+const stores = [
+  ...subsetsOf([...keyPromises, "durable"])
+    .filter((set) => set.includes("linearizable-writes") || !set.includes("linearizable-reads"))
+    .map((promises) => {
+      const run = (seed: number) => storeRun(seed, !promises.includes("linearizable-reads"));
+      return { kind: "keys", promises, all: keyDamages, run };
+    }),
+  ...subsetsOf(listPromises).map((own) => {
+    const promises: StorePromise[] = [...own, "durable"];
+    const run = (seed: number) => lists.listRun(seed, listPromisesOf({ promises }));
+    return { kind: "lists", promises, all: listDamages, run };
+  }),
+];
+
+describe.each(stores)("in a run of a store whose $kind promise $promises", ({ promises, all, run }) => {
+  const subjects = [1, 2, 3].map((seed) => run(seed + 10 * promises.length));
+  const rows = all.filter(
     ({ promise, without }) => (!promise || promises.includes(promise)) && !(without && promises.includes(without)),
   );
 

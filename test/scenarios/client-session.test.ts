@@ -4,6 +4,7 @@ import { bytesOfText, clusterIdOf, leaseIdOf, memberIdOf, refusals, revisionOf, 
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../../scenarios/plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../../scenarios/session/client.ts";
+import { requestOf } from "../../scenarios/session/convert.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 
 const members = ["n1", "n2", "n3"];
@@ -76,12 +77,12 @@ describe("calling", () => {
   test("each call is made at its time, to its home member, and recorded before it is sent", () => {
     const talk = new Conversation(callsOf(put, get), { home: 1 });
     const sent = talk.wake(0);
-    expect(sent).toMatchObject([{ type: "call", callId: 1, member: 1, request: { type: "put" } }]);
+    expect(sent).toMatchObject([{ type: "call", callId: 1, member: 1, operation: { op: "put" } }]);
     expect(talk.recorder.history).toEqual([{ type: "call", id: 1, client: 4, atMs: 0, member: "n2", operation: put }]);
     expect(talk.feed({ type: "reply", nowMs: 7, callId: 1, reply: putDone(2) })).toEqual([]);
     expect(talk.wakeAt).toBe(100);
     expect(talk.wake(99.5)).toEqual([]);
-    expect(talk.wake(100)).toMatchObject([{ type: "call", callId: 2, member: 1, request: { type: "range" } }]);
+    expect(talk.wake(100)).toMatchObject([{ type: "call", callId: 2, member: 1, operation: { op: "range" } }]);
     expect(talk.returns()).toEqual([
       { type: "return", id: 1, client: 4, atMs: 7, outcome: "ok", revision: 2, raftTerm: 3, answer: { op: "put" } },
     ]);
@@ -334,8 +335,10 @@ describe("requests and history", () => {
       callsOf({ op: "put", key: bytes, value: bytes, lease: "9223372036854775807", prevKv: true }),
     );
     const [sent] = talk.wake(0);
-    expect(sent).toMatchObject({
-      request: { key: Uint8Array.from({ length: 256 }, (_, byte) => byte), lease: 9223372036854775807n, prevKv: true },
+    expect(sent?.type === "call" && sent.operation.op === "put" && requestOf(sent.operation)).toMatchObject({
+      key: Uint8Array.from({ length: 256 }, (_, byte) => byte),
+      lease: 9223372036854775807n,
+      prevKv: true,
     });
     const prevKv = { ...pair(bytes, bytes, 3), lease: leaseIdOf(9223372036854775807n) };
     talk.feed({ type: "reply", nowMs: 1, callId: 1, reply: ok({ type: "put", prevKv }, 4) });

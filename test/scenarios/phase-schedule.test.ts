@@ -185,13 +185,13 @@ describe("final reads", () => {
 
   test("the final phase reads all keys through each member, then the hash of each member at the highest revision", () => {
     const talk = new Final();
-    expect(talk.call).toMatchObject({ member: 0, request: { type: "range", serializable: false, revision: 0 } });
+    expect(talk.call).toMatchObject({ member: 0, operation: { op: "range", key: "\0", rangeEnd: "\0" } });
     talk.answer(1, readAt(9));
-    expect(talk.call).toMatchObject({ member: 1, request: { type: "range" } });
+    expect(talk.call).toMatchObject({ member: 1, operation: { op: "range" } });
     talk.answer(2, readAt(8));
-    expect(talk.call).toMatchObject({ member: 0, request: { type: "hashKv", revision: 9 } });
+    expect(talk.call).toMatchObject({ member: 0, operation: { op: "hashKv", revision: 9 } });
     talk.answer(3, hashOf(77));
-    expect(talk.call).toMatchObject({ member: 1, request: { type: "hashKv", revision: 9 } });
+    expect(talk.call).toMatchObject({ member: 1, operation: { op: "hashKv", revision: 9 } });
     talk.answer(4, hashOf(78));
     expect(talk.outputs).toEqual([{ type: "finished", missing: [] }]);
     expect(talk.recorder.history.map((event) => event.type)).toEqual([
@@ -232,7 +232,7 @@ describe("final reads", () => {
     for (let nowMs = 0; missing === undefined && nowMs < 60_000; nowMs += 200) {
       const { call } = talk;
       if (call === undefined) talk.outputs = talk.session.step({ type: "wake", nowMs });
-      else if (call.member !== 0) talk.answer(nowMs, call.request.type === "hashKv" ? hashOf(1) : readAt(9));
+      else if (call.member !== 0) talk.answer(nowMs, call.operation.op === "hashKv" ? hashOf(1) : readAt(9));
       else talk.outputs = talk.session.step({ type: "connectionRefused", nowMs, callId: call.callId });
       missing = talk.outputs.find((output) => output.type === "finished")?.missing.map(({ text }) => text);
     }
@@ -247,7 +247,7 @@ describe("final reads", () => {
     for (let nowMs = 0; hashes < 2 && nowMs < 60_000; nowMs += 200) {
       const { call } = talk;
       if (call === undefined) talk.outputs = talk.session.step({ type: "wake", nowMs });
-      else if (call.request.type === "hashKv") talk.answer(nowMs, { ok: true, header: header(++hashes), answer });
+      else if (call.operation.op === "hashKv") talk.answer(nowMs, { ok: true, header: header(++hashes), answer });
       else talk.outputs = talk.session.step({ type: "connectionRefused", nowMs, callId: call.callId });
     }
     expect(hashes).toBe(2);
@@ -261,9 +261,9 @@ describe("final reads", () => {
     const answer = (nowMs: number): void => {
       const { call } = talk;
       if (call === undefined) talk.outputs = talk.session.step({ type: "wake", nowMs });
-      else if (call.request.type !== "hashKv") talk.answer(nowMs, readAt(9 + hashes));
+      else if (call.operation.op !== "hashKv") talk.answer(nowMs, readAt(9 + hashes));
       else {
-        expect(call.request).toMatchObject({ revision: 9 + hashes });
+        expect(call.operation).toMatchObject({ revision: 9 + hashes });
         hashes += 1;
         talk.answer(nowMs, hashes < 3 ? { ok: false, refusal: "compacted" } : hashOf(1));
       }
@@ -280,7 +280,7 @@ describe("final reads", () => {
     for (let nowMs = 0; missing === undefined && nowMs < 200_000; nowMs += 200) {
       const { call } = never;
       if (call === undefined) never.outputs = never.session.step({ type: "wake", nowMs });
-      else never.answer(nowMs, call.request.type === "hashKv" ? { ok: false, refusal: "compacted" } : readAt(9));
+      else never.answer(nowMs, call.operation.op === "hashKv" ? { ok: false, refusal: "compacted" } : readAt(9));
       missing = never.outputs.find((output) => output.type === "finished")?.missing.map(({ text }) => text);
     }
     expect(missing).toHaveLength(2);
@@ -291,9 +291,9 @@ describe("final reads", () => {
     talk.answer(1, { ok: false, refusal: "noLeader" });
     talk.gone.add(0);
     talk.outputs = talk.session.step({ type: "wake", nowMs: 201 });
-    expect(talk.call).toMatchObject({ member: 1, request: { type: "range" } });
+    expect(talk.call).toMatchObject({ member: 1, operation: { op: "range" } });
     talk.answer(202, readAt(9));
-    expect(talk.call).toMatchObject({ member: 1, request: { type: "hashKv" } });
+    expect(talk.call).toMatchObject({ member: 1, operation: { op: "hashKv" } });
     talk.answer(203, hashOf(77));
     expect(talk.outputs).toEqual([{ type: "finished", missing: [] }]);
 
@@ -303,6 +303,6 @@ describe("final reads", () => {
     grown.gone.delete(1);
     grown.outputs = grown.session.step({ type: "wake", nowMs: 201 });
     grown.answer(202, readAt(9));
-    expect(grown.call).toMatchObject({ member: 1, request: { type: "range" } });
+    expect(grown.call).toMatchObject({ member: 1, operation: { op: "range" } });
   });
 });

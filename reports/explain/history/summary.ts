@@ -38,7 +38,7 @@ export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
 const writes = (operation: Operation): boolean =>
   operation.op === "txn"
     ? [...operation.success, ...operation.failure].some(writes)
-    : operation.op === "put" || operation.op === "deleteRange";
+    : operation.op === "put" || operation.op === "deleteRange" || operation.op === "append";
 
 /** The time of the latest event. */
 export const endMsOf = (history: readonly (HistoryEvent | ShownEvent)[]): number =>

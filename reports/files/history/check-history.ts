@@ -14,7 +14,7 @@ import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
 import { type CheckResult, hasEvidence, unknownResult, type VerdictWord } from "../../../scenarios/check/verdict.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
-import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { type HistoryEvent, isOfList } from "../../../scenarios/history/history.ts";
 import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
@@ -127,7 +127,9 @@ function resultsOf({ name, contents, format, plan }: History, options: CheckOpti
     );
   }
   if (plan !== undefined) return checkRun(contents.events, plan, budget);
-  const names = format === "faultline" ? checkNames : ["linearizable", "watch"];
+  const hasLists = contents.events.some((event) => event.type === "call" && isOfList(event.operation));
+  const own = checkNames.filter((check) => check !== "lists" || hasLists);
+  const names = format === "faultline" ? own : ["linearizable", "watch"];
   return withLostWritesFirst((checksByNames(names) ?? []).map((one) => one.check(contents.events, budget)));
 }
 

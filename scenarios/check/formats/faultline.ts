@@ -9,7 +9,15 @@ import { FormatError } from "../../history/text/records.ts";
 import { upgradedEvent } from "../../history/upgrade.ts";
 import { describeValue, isRecord } from "../../shape.ts";
 
-type Kind = "number" | "whole number" | "string" | "decimal string" | "boolean" | "array" | "object";
+type Kind =
+  | "number"
+  | "whole number"
+  | "string"
+  | "decimal string"
+  | "boolean"
+  | "array"
+  | "list of strings"
+  | "object";
 /** The name of an optional field ends with "?". */
 type Shape = { readonly [field: string]: Kind };
 
@@ -56,12 +64,14 @@ const operationShapes: { readonly [Op in Operation["op"]]: Shape } = {
   look: { at: "string" },
   auth: { change: "string" },
   login: { user: "string" },
+  append: { list: "string", item: "string" },
+  readAll: { list: "string", "order?": "string", "stale?": "boolean", "duplicates?": "boolean" },
 };
 const answerShapes: { readonly [Op in OperationAnswer["op"]]: Shape } = {
   range: { kvs: "array", count: "number", more: "boolean" },
   put: {},
   deleteRange: { deleted: "number" },
-  txn: { succeeded: "boolean", responses: "array" },
+  txn: { succeeded: "boolean", responses: "array", "isStale?": "boolean" },
   compact: {},
   leaseGrant: { lease: "decimal string", ttlSeconds: "number" },
   leaseRevoke: {},
@@ -71,6 +81,8 @@ const answerShapes: { readonly [Op in OperationAnswer["op"]]: Shape } = {
   look: {},
   auth: {},
   login: { token: "string" },
+  append: { connection: "whole number" },
+  readAll: { items: "list of strings" },
 };
 
 interface Field {
@@ -112,6 +124,7 @@ const operations = taggedOf("op", "an operation", operationShapes);
 const answers = taggedOf("op", "an answer", answerShapes);
 const watchEvents = taggedOf("type", "a watch event", { put: {}, delete: {} });
 const compareResults = taggedOf("result", "a compare", { equal: {}, greater: {}, less: {}, notEqual: {} });
+const orders = taggedOf("order", "a readAll", { client: {}, total: {} });
 const compares = taggedOf("target", "a compare", {
   version: keys,
   create: keys,
@@ -164,6 +177,7 @@ class ShapeCheck {
 
   operation(value: unknown): void {
     this.tagged(value, operations);
+    if (value["op"] === "readAll" && value["order"] !== undefined) this.tagged(value, orders);
     if (value["op"] !== "txn") return;
     for (const inner of list(value["success"])) this.operation(inner);
     for (const inner of list(value["failure"])) this.operation(inner);
@@ -217,6 +231,8 @@ function isOfKind(value: unknown, kind: Kind): boolean {
       return typeof value === "boolean";
     case "array":
       return Array.isArray(value);
+    case "list of strings":
+      return Array.isArray(value) && value.every((item) => typeof item === "string");
     case "object":
       return isRecord(value);
     default:

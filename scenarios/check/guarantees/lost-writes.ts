@@ -20,15 +20,23 @@ export function textWithLosses({ text, losses }: Violation): string {
   return `${lostWritesText(losses.total)}; ${losses.isFirst ? "the first" : "a later one"}: ${text}`;
 }
 
+/** What the final reads show of the acknowledged writes. */
+export interface FinalWrites {
+  /** A write can occur several times, once for each answer that lacks it. */
+  readonly found: readonly LostWrite[];
+  /** Acknowledged writes that were not lost, in the order of their calls. */
+  readonly kept: readonly Op[];
+}
+
 /**
- * @param found a write can occur several times, once for each answer that lacks it
- * @param kept acknowledged writes that were not lost, in the order of their calls
- * @param judged the number of keys whose last write was compared with a final read
+ * @param keys the number of keys whose last write was compared with a final read
+ * @param items the number of items of lists that were
  */
 export function resultOfLostWrites(
   history: CompactHistory,
-  { found, kept }: { readonly found: readonly LostWrite[]; readonly kept: readonly Op[] },
-  judged: number,
+  { found, kept }: FinalWrites,
+  keys: number,
+  items = 0,
 ): CheckResult {
   const byWrite = new Map(found.toReversed().map((it) => [it.write, it]));
   const lost = [...byWrite.values()].sort((a, b) => a.write.ret - b.write.ret);
@@ -40,12 +48,11 @@ export function resultOfLostWrites(
   });
   const others = lost.filter((it) => episodes.every(({ first }) => first !== it)).map(({ violation }) => violation);
   const violations = [...firsts, ...others.slice(0, Math.max(0, violationsMax - firsts.length))];
-  const result = resultOf(
-    "durable",
-    violations,
-    judged,
-    `the last acknowledged writes of ${judged} keys are in the final reads`,
-  );
+  const subjects = [
+    ...(keys > 0 || items === 0 ? [`the last acknowledged writes of ${keys} keys`] : []),
+    ...(items > 0 ? [`${items} acknowledged items`] : []),
+  ];
+  const result = resultOf("durable", violations, keys + items, `${subjects.join(" and ")} are in the final reads`);
   return firsts[0] === undefined ? result : { ...result, detail: textWithLosses(firsts[0]), violations };
 }
 

@@ -6,6 +6,7 @@ import { opText, quoteBytes } from "../../history/operation-text.ts";
 import type { CompactHistory, Op } from "../../history/operations.ts";
 import { RegisterWrites } from "../../history/register-writes.ts";
 import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+import { finalItemsOf } from "./lost-items.ts";
 import { type LostWrite, resultOfLostWrites } from "./lost-writes.ts";
 
 interface Read {
@@ -44,7 +45,9 @@ export function checkDurableValues(history: CompactHistory): CheckResult {
     const text = `${opText(lost)} was acknowledged by ${lost.member} and is lost: the final ${opText(read.op)} shows ${shown}`;
     return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id], watches: [] } }];
   });
-  return resultOfLostWrites(history, { found, kept: kept.sort((a, b) => a.call - b.call) }, judged.length);
+  const items = finalItemsOf(history);
+  const all = { found: [...found, ...items.found], kept: [...kept, ...items.kept].sort((a, b) => a.call - b.call) };
+  return resultOfLostWrites(history, all, judged.length, items.found.length + items.kept.length);
 }
 
 /** A stale read must still return a value that a client has tried to write before, in a call that did not fail. */

@@ -152,6 +152,8 @@ function changesOf(op: Op): readonly KeyChange[] {
     case "leaseKeepAlive":
     case "look":
     case "login":
+    case "append":
+    case "readAll":
       return [];
     default:
       return unreachable(source);

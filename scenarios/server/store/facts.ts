@@ -2,6 +2,7 @@
  * Validates the default export of a store file, and derives the plain data that plans and checks need of it.
  */
 
+import type { ListPromises } from "../../history/history.ts";
 import type { FinalReads } from "../../session/final.ts";
 import {
   aFunction,
@@ -13,14 +14,15 @@ import {
   objectOf,
   oneOfTexts,
   type Shape,
+  trueOrFalse,
   wholeNumber,
 } from "../../shape.ts";
 import type { Settings } from "./settings.ts";
-import { type Store, storeFaults, storePromises } from "./store.ts";
+import { keyPromises, listPromises, type Store, storeFaults, storePromises } from "./store.ts";
 
 const storeFunctions = [
   ...(["prepare", "start", "close", "setUp", "isReady", "isLeader"] as const),
-  ...(["read", "write", "compareAndSet", "remove", "isNotDone"] as const),
+  ...(["read", "write", "compareAndSet", "append", "readAll", "remove", "isNotDone"] as const),
 ];
 
 /** The data of a store, and the names of its optional functions. */
@@ -57,6 +59,7 @@ const storeShape = objectOf(
     connect: aFunction,
   },
   {
+    atLeastOnce: trueOrFalse,
     readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(storeFaults)),
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
@@ -83,13 +86,22 @@ export function validStore(exported: { readonly default?: Store }, settings: Set
   return described;
 }
 
-function problemOf({ go, start, ports, promises, read, write, compareAndSet }: Store): string | undefined {
+function problemOf(described: Store): string | undefined {
+  const { go, start, ports, promises, read, write, compareAndSet, append } = described;
   if (go !== undefined && start === undefined) return "store.go: no command uses it; add start";
   if (ports.length === 0 || new Set(ports).size < ports.length) {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }
-  if (write === undefined && compareAndSet === undefined) return "store: it cannot write; add write or compareAndSet";
-  const unread = promises.find((promise) => promise !== "linearizable-writes" && read === undefined);
+  const ofLists = listProblemOf(described);
+  if (ofLists !== undefined) return ofLists;
+  if (write === undefined && compareAndSet === undefined) {
+    if (append === undefined) return "store: it cannot write; add write or compareAndSet, or append for a list";
+    if (read !== undefined) return "store.read: no call writes a key; add write or compareAndSet, or remove read";
+    const ofKeys = keyPromises.find((promise) => promises.includes(promise));
+    return ofKeys && `store.promises: "${ofKeys}" is about keys; for lists, use ${listPromises.join(", ")} or durable`;
+  }
+  const needRead = ["linearizable-reads", ...(append === undefined ? ["durable"] : [])];
+  const unread = promises.find((promise) => needRead.includes(promise) && read === undefined);
   if (unread !== undefined) return `store.promises: "${unread}" cannot be checked without read; add read`;
   if (read === undefined && compareAndSet === undefined) {
     return "store: no call shows whether a write took effect, so no check could fail; add read or compareAndSet";
@@ -99,6 +111,14 @@ function problemOf({ go, start, ports, promises, read, write, compareAndSet }: S
     : undefined;
 }
 
+function listProblemOf({ promises, atLeastOnce, append, readAll }: Store): string | undefined {
+  if (append !== undefined) return readAll ? undefined : "store.append: no call shows its items; add readAll";
+  if (readAll !== undefined) return "store.readAll: no call adds an item; add append";
+  if (atLeastOnce) return "store.atLeastOnce: it is about lists; add append and readAll, or remove it";
+  const promise = listPromises.find((each) => promises.includes(each));
+  return promise && `store.promises: "${promise}" is about lists; add append and readAll, or remove it`;
+}
+
 export function factsOf(described: Store): StoreFacts {
   const data = Object.entries(described).filter(([, value]) => typeof value !== "function");
   const { nodes, ports, promises } = described;
@@ -106,10 +126,29 @@ export function factsOf(described: Store): StoreFacts {
   return { ...Object.fromEntries(data), nodes, ports, promises, has };
 }
 
-export function finalReadsOf({ has, promises, readsAt }: StoreFacts): FinalReads {
-  if (!has.includes("read")) return { keyByKey: "none" };
-  const weak = promises.includes("durable") ? "catching-up" : "stale";
-  return { keyByKey: promises.includes("linearizable-reads") ? "linearizable" : weak, atLeader: readsAt === "leader" };
+export const hasKeys = ({ has }: Pick<StoreFacts, "has">): boolean =>
+  has.includes("write") || has.includes("compareAndSet");
+
+/** A total order includes that of each client. */
+export function listPromisesOf({ promises, atLeastOnce }: Pick<StoreFacts, "promises" | "atLeastOnce">): ListPromises {
+  const order = (["total", "client"] as const).find((each) => promises.includes(`${each}-order`));
+  return {
+    ...(order && { order }),
+    ...(!promises.includes("fresh-lists") && { stale: true }),
+    ...(atLeastOnce && { duplicates: true }),
+  };
+}
+
+export function finalReadsOf(store: StoreFacts): FinalReads {
+  const { has, promises, readsAt } = store;
+  const isDurable = promises.includes("durable");
+  const reads = promises.includes("linearizable-reads") ? "linearizable" : isDurable ? "catching-up" : "stale";
+  const lists = { promises: listPromisesOf(store), catchesUp: isDurable && !promises.includes("fresh-lists") };
+  return {
+    keyByKey: has.includes("read") ? reads : "none",
+    atLeader: readsAt === "leader",
+    ...(has.includes("append") && { lists }),
+  };
 }
 
 /** No plan uses this key. */

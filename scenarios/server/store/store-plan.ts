@@ -6,13 +6,15 @@
 
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
 import { memberNames } from "../../generate/generate-plan.ts";
+import { isOfList } from "../../history/history.ts";
 import { firstDifference } from "../../model/first-difference.ts";
 import { type Fault, type FaultName, isRepair } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../../plan/moments.ts";
-import type { Plan, PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
+import { hasLists, type Plan, type PlannedCall, type PlannedClient, type PlannedOperation, withoutLists } from "../../plan/plan.ts";
 import { type Pace, profiles } from "../../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
+import { listOperationOf } from "./list-plan.ts";
 import type { StoreFault } from "./store.ts";
 import { callsPerSecond, compareAndSet, storeLoad } from "./store-load.ts";
 import { canHave, recoveryMsOf, survives } from "./store-scenario.ts";
@@ -54,6 +56,7 @@ export function planOnStore(
       problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or is in the store's exceptFaults`,
     };
   }
+  if (!store.has.includes("append") && hasLists(plan)) return { problem: withoutLists };
   const { format, version, scenario, seed, link, syncMs, phases, features, builds } = plan;
   const { safetyMs, awaitsRestarts } = phases;
   const { promises } = store;
@@ -61,6 +64,7 @@ export function planOnStore(
     ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
     ...(store.has.includes("read") && !promises.includes("linearizable-reads") ? ["serializable"] : []),
     ...(promises.includes("durable") ? ["durable"] : []),
+    ...(store.has.includes("append") ? ["lists"] : []),
     "progress",
   ];
   return {
@@ -72,7 +76,9 @@ export function planOnStore(
       ...client,
       home: client.home % names.length,
       calls: client.calls.flatMap((call) =>
-        operationOn(call, store, safetyMs).map((operation) => ({ ...call, operation })),
+        [listOperationOf(call, plan, store) ?? operationOn(call, store, safetyMs)]
+          .flat()
+          .map((operation) => ({ ...call, operation })),
       ),
     })),
     phases: {
@@ -136,6 +142,7 @@ function clientsOf(plan: Plan, store: StoreFacts, randomOf: RandomOf, pace: Pace
 }
 
 function isStoreCall(operation: PlannedOperation): boolean {
+  if (isOfList(operation)) return true;
   const hasOnly = (...fields: string[]) =>
     Object.keys(operation).every((field) => ["op", "key", ...fields].includes(field));
   if (operation.op === "range") return hasOnly("serializable");

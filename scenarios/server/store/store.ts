@@ -19,7 +19,9 @@ export interface StoreNode<Port extends string = string> {
 /** All nodes of a run, in the order of their ids. */
 export type StoreNodes<Port extends string = string> = readonly [StoreNode<Port>, ...StoreNode<Port>[]];
 
-export const storePromises = ["linearizable-writes", "linearizable-reads", "durable"] as const;
+export const keyPromises = ["linearizable-writes", "linearizable-reads"] as const;
+export const listPromises = ["client-order", "total-order", "fresh-lists"] as const;
+export const storePromises = [...keyPromises, "durable", ...listPromises] as const;
 type StorePromise = (typeof storePromises)[number];
 
 export const storeFaults = [
@@ -46,6 +48,8 @@ export interface Store<Port extends string = string, Client = unknown> {
   readonly ports: readonly [Port, ...Port[]];
   /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
   readonly promises: readonly StorePromise[];
+  /** True: `readAll` may return an item several times, for example because `append` retries. */
+  readonly atLeastOnce?: boolean;
   /** "leader": only one node at a time answers reads. Default: each node must answer them. */
   readonly readsAt?: "each" | "leader";
   /** The faults that the store does not promise to survive. The drill leaves them out. */
@@ -85,9 +89,21 @@ export interface Store<Port extends string = string, Client = unknown> {
   read?(client: Client, key: string): Awaitable<string | undefined | null>;
   /** Creates or replaces the key. The result false counts as an error. */
   write?(client: Client, key: string, value: string): Awaitable<unknown>;
-  /** Writes the key if it has the expected value; undefined: if it does not exist. False: it had another value. */
-  compareAndSet?(client: Client, key: string, expected: string | undefined, value: string): Awaitable<boolean>;
-  /** Deletes the key. The drill calls it only on your own nodes, after a run. */
+  /**
+   * Writes the key if it has the expected value; undefined: if it does not exist. False: it had another value. "stale":
+   * nothing was written, but the compared value may have been an old one.
+   */
+  compareAndSet?(
+    client: Client,
+    key: string,
+    expected: string | undefined,
+    value: string,
+  ): Awaitable<boolean | "stale">;
+  /** Adds the item to a log, a queue or a set, which may not exist yet. The result false counts as an error. */
+  append?(client: Client, list: string, item: string): Awaitable<unknown>;
+  /** Returns all items, the oldest first, and removes none. A list that does not exist has no items. */
+  readAll?(client: Client, list: string): Awaitable<readonly string[]>;
+  /** Deletes the key or the list. The drill calls it only on your own nodes, after a run. */
   remove?(client: Client, key: string): Awaitable<unknown>;
   /** Whether a call with this error certainly had no effect. Every other error is an unknown outcome. */
   isNotDone?(error: Error & { readonly code?: unknown }): boolean;

@@ -74,12 +74,14 @@ export class Subject {
 /** No workload writes this value. */
 export const inventedValue = "0 invented";
 
+const isRead = ({ step: { source } }: Op): boolean => source.op === "range" || source.op === "readAll";
+
 /** No write is acknowledged after the healing, although the run goes on for a minute. */
 export const stalls = (["failed", "unknown"] as const).map((outcome) =>
   damage(`every write after the healing ends as ${outcome}`, (subject) => {
     const [position, last] = [subject.events.length - 1, subject.events.at(-1)];
     const healedAt = subject.positionOf("liveness");
-    const late = subject.ops.filter((op) => op.outcome === "ok" && op.ret > healedAt && op.step.kind !== "range");
+    const late = subject.ops.filter((op) => op.outcome === "ok" && op.ret > healedAt && !isRead(op));
     if (last === undefined || last.type === "meta" || late.length === 0) return [];
     const end: HistoryEvent = { type: "role", atMs: last.atMs + 60_000, member: "n1", role: "follower", term: 2 };
     return [[[position, last, end], ...late.map((op) => subject.refuse(op, "no leader", outcome))]];

@@ -4,17 +4,19 @@
  * concurrency and faults do to the other calls.
  */
 import type { WatchEvent } from "../../../../core/index.ts";
-import type { HistoryKeyValue, Operation, OperationAnswer } from "../../../../scenarios/history/history.ts";
+import type { EtcdOperation, HistoryKeyValue, OperationAnswer } from "../../../../scenarios/history/history.ts";
 import { type Feature, guardedWrite } from "./features.ts";
 
 export class Unsupported extends Error {}
 
-export type Answered<Of extends Operation> = Extract<OperationAnswer, { op: Of["op"] }> & { readonly revision: number };
+export type Answered<Of extends EtcdOperation> = Extract<OperationAnswer, { op: Of["op"] }> & {
+  readonly revision: number;
+};
 
 /** A server, and a key that no other test uses. Each method throws Unsupported with the server's refusal. */
 export interface Trial {
   readonly key: string;
-  ask<Of extends Operation>(operation: Of): Promise<Answered<Of>>;
+  ask<Of extends EtcdOperation>(operation: Of): Promise<Answered<Of>>;
   /** Writes in any way that the server supports. @returns the revision */
   write(key: string, value: string | undefined): Promise<number>;
   /** Returns the first events of the key from a revision on. */

@@ -1,9 +1,10 @@
 /*
  * Runs the tests of the features through a client of a server that has just started.
  */
-import { noLease, type WatchEvent, watchIdOf } from "../../../../core/index.ts";
-import type { Operation } from "../../../../scenarios/history/history.ts";
-import { callOutputOf, outcomeOf } from "../../../../scenarios/session/call.ts";
+import { leaseIdOf, type WatchEvent, watchIdOf } from "../../../../core/index.ts";
+import type { EtcdOperation } from "../../../../scenarios/history/history.ts";
+import { outcomeOf } from "../../../../scenarios/session/call.ts";
+import { requestOf } from "../../../../scenarios/session/convert.ts";
 import { HistoryKeyValues } from "../../../../scenarios/session/history-key-values.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import { ClusterError } from "../../../cluster/cluster-error.ts";
@@ -52,12 +53,12 @@ function trialOf(client: EtcdClient, api: ServerApi, key: string): Trial {
   };
 }
 
-async function ask<Of extends Operation>(client: EtcdClient, operation: Of) {
-  const call = callOutputOf({ callId: 0, member: 0, operation });
+async function ask<Of extends EtcdOperation>(client: EtcdClient, operation: Of) {
+  const sent: EtcdOperation = operation;
   const pending =
-    call.type === "call"
-      ? client.call(call.request, { timeoutMs })
-      : client.keepAlive(call.type === "keepAlive" ? call.leaseId : noLease, { timeoutMs });
+    sent.op === "leaseKeepAlive"
+      ? client.keepAlive(leaseIdOf(BigInt(sent.lease)), { timeoutMs })
+      : client.call(requestOf(sent), { timeoutMs });
   const result = await pending.result;
   if (result.type === "status" && result.code === "DEADLINE_EXCEEDED") {
     throw new ClusterError(`the server did not answer ${operation.op} within ${timeoutMs} ms, without load or faults`);

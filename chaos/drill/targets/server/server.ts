@@ -71,7 +71,8 @@ function apiLines(api: ServerApi): string[] {
     const why = api.lacking[feature];
     return [title, why === undefined ? "yes" : `no   ${why}`];
   });
-  const [left, lost] = [true, false].map((can) => checkNames.filter((check) => canCheck(api, check) === can));
+  const ofEtcd = checkNames.filter((check) => check !== "lists");
+  const [left, lost] = [true, false].map((can) => ofEtcd.filter((check) => canCheck(api, check) === can));
   return [
     "calls that the server answers as etcd does; drills leave out the others, and the settings of scenarios:",
     ...tableLines(rows).map((line) => `  ${line}`),

@@ -1,0 +1,143 @@
+/*
+ * Checks the lists of a store: logs, queues and sets. Each read says what the store promises for it, so a history needs
+ * no plan. Each rule takes one pass over the items that were read.
+ */
+import { type ListCalls, type ListRead, listCallsOf } from "../../history/list-calls.ts";
+import { opText, quoteBytes } from "../../history/operation-text.ts";
+import type { CompactHistory, Op } from "../../history/operations.ts";
+import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+
+/** A read with the first occurrence of each item that a client may have appended. The other items break rules of their own. */
+interface Read extends ListRead {
+  readonly appends: readonly Op[];
+}
+
+/** Reports each rule once for each subject, because all later reads repeat a wrong item. */
+type Report = (rule: string, subject: Op | string, text: string, earlier: readonly Op[], read: Op) => void;
+
+export function checkLists(history: CompactHistory): CheckResult {
+  const found: { readonly read: Op; readonly violation: Violation }[] = [];
+  let judged = 0;
+  for (const list of listCallsOf(history).values()) {
+    const reported = new Set<string>();
+    const report: Report = (rule, subject, text, earlier, read) => {
+      const key = `${rule} ${typeof subject === "string" ? subject : subject.id}`;
+      if (reported.has(key)) return;
+      reported.add(key);
+      found.push({ read, violation: { rule, text, calls: [...earlier, read].map(({ id }) => id), watches: [] } });
+    };
+    const reads = list.reads.map((read) => checkItems(read, list, report));
+    const lastReads = new Map<Op, Op>();
+    for (const { op, appends } of reads) for (const append of appends) lastReads.set(append, op);
+    const isGone = (append: Op, { op }: Read): boolean => (lastReads.get(append)?.ret ?? -1) < op.ret;
+    checkFreshness(reads, list, { report, isGone });
+    checkPrefixes(reads, { report, isGone });
+    for (const read of reads) {
+      if (read.asked.order === "total") checkRealTime(read, report);
+      if (read.asked.order === "client") checkClientOrder(read, report);
+    }
+    judged += reads.filter(({ asked, appends }) => appends.length >= (asked.order === undefined ? 1 : 2)).length;
+  }
+  const violations = found.sort((a, b) => a.read.ret - b.read.ret).map(({ violation }) => violation);
+  return resultOf("lists", violations, judged, `${judged} reads return only appended items, as the store promises`);
+}
+
+const readText = (op: Op): string => `${opText(op)} at ${op.member}`;
+const itemText = ({ step: { source } }: Op): string => quoteBytes(source.op === "append" ? source.item : "");
+
+function checkItems(read: ListRead, { appends }: ListCalls, report: Report): Read {
+  const { op, items, asked } = read;
+  const seen = new Set<Op>();
+  for (const item of items) {
+    const append = appends.get(item);
+    const wrong = (rule: string, remark: string, ...earlier: Op[]): void =>
+      report(rule, item, `${readText(op)} returns ${quoteBytes(item)}${remark}`, earlier, op);
+    if (append === undefined || append.call > op.ret) {
+      wrong("invented-item", ", which no earlier call has appended to that list");
+    } else if (append.outcome === "failed") {
+      wrong("refused-item", `, although ${opText(append)} was refused: ${append.error}`, append);
+    } else if (!seen.has(append)) seen.add(append);
+    else if (asked.duplicates !== true) {
+      wrong("duplicate-item", ` more than once, although only call ${append.id} has appended it`, append);
+    }
+  }
+  return { ...read, appends: [...seen] };
+}
+
+interface Comparison {
+  readonly report: Report;
+  /** True if neither this read nor a later one has the item of that append. */
+  readonly isGone: (append: Op, read: Read) => boolean;
+}
+
+/** A read that may not be stale has each item that an append or a read had confirmed before its call. */
+function checkFreshness(reads: readonly Read[], { appends }: ListCalls, { report, isGone }: Comparison): void {
+  const proofs = new Map([...appends.values()].flatMap((op) => (op.outcome === "ok" ? [[op, op] as const] : [])));
+  for (const { op, appends: shown } of reads) {
+    for (const append of shown) if (op.ret < (proofs.get(append)?.ret ?? op.ret + 1)) proofs.set(append, op);
+  }
+  const waiting = [...proofs].sort(([, a], [, b]) => b.ret - a.ret);
+  const known = new Map<Op, Op>();
+  for (const read of reads.filter(({ asked }) => asked.stale !== true).sort((a, b) => a.op.call - b.op.call)) {
+    for (let next = waiting.at(-1); next !== undefined && next[1].ret < read.op.call; next = waiting.at(-1)) {
+      known.set(...next);
+      waiting.pop();
+    }
+    const present = new Set(read.appends);
+    for (const [append, proof] of known) {
+      if (present.has(append)) continue;
+      // Each item is missed once, so a store that loses everything costs no more time than a correct one.
+      known.delete(append);
+      const confirmed = proof === append ? `${opText(proof)} was acknowledged` : `${readText(proof)} had returned it`;
+      const text = `${readText(read.op)} lacks ${itemText(append)}, although ${confirmed} before`;
+      if (isGone(append, read)) report("vanished-item", read.op, `${text}; no later read has it`, [proof], read.op);
+      else report("stale-list", read.op, text, [proof], read.op);
+    }
+  }
+}
+
+/** In a total order, one of any two reads is the beginning of the other. So each is compared only with the longest. */
+function checkPrefixes(reads: readonly Read[], { report, isGone }: Comparison): void {
+  let longest: Read | undefined;
+  /** For each position of `longest`, the first read that showed its item there. */
+  const firsts: Op[] = [];
+  for (const read of reads.filter(({ asked }) => asked.order === "total")) {
+    const known = longest?.appends ?? [];
+    const position = read.appends.findIndex((append, at) => append !== (known[at] ?? append));
+    const [before, now, first] = [known[position], read.appends[position], firsts[position]];
+    if (before !== undefined && now !== undefined && first !== undefined) {
+      const text = `item ${position + 1} is ${itemText(before)} in ${readText(first)}, but ${itemText(now)} in ${readText(read.op)}`;
+      if (!isGone(before, read)) report("diverged-lists", before, text, [first], read.op);
+      else report("vanished-item", read.op, `${text}; no later read has ${itemText(before)}`, [first], read.op);
+      firsts.length = position;
+    } else if (read.appends.length <= known.length) continue;
+    longest = read;
+    while (firsts.length < read.appends.length) firsts.push(read.op);
+  }
+}
+
+function checkRealTime({ op, appends }: Read, report: Report): void {
+  let latest: Op | undefined;
+  for (const append of appends) {
+    if (latest !== undefined && append.ret < latest.call) {
+      const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although ${opText(append)} was acknowledged before ${opText(latest)} began`;
+      report("item-order", append, text, [append, latest], op);
+    }
+    if (append.call > (latest?.call ?? -1)) latest = append;
+  }
+}
+
+/** Only an answer names its connection. An append without one may take effect at any later time. */
+function checkClientOrder({ op, appends }: Read, report: Report): void {
+  const latests = new Map<string, Op>();
+  for (const append of appends) {
+    if (append.answer?.op !== "append") continue;
+    const client = `${append.member} ${append.answer.connection}`;
+    const latest = latests.get(client);
+    if (latest === undefined || latest.call < append.call) latests.set(client, append);
+    else {
+      const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although one client of ${append.member} made ${opText(append)} and then ${opText(latest)}`;
+      report("client-order", append, text, [append, latest], op);
+    }
+  }
+}
