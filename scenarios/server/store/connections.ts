@@ -8,6 +8,8 @@ const idleMax = 8;
 export interface Connection {
   /** What `connect` has returned; it may be undefined. */
   readonly client: unknown;
+  /** Counts the clients of a run. */
+  readonly number: number;
 }
 
 export class Connections {

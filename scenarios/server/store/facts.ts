@@ -153,3 +153,5 @@ export function finalReadsOf(store: StoreFacts): FinalReads {
 
 /** No plan uses this key. */
 export const probeKey = "probe";
+/** Many stores have one space of names for keys and lists. */
+export const probeListOf = (key: string): string => `${key}-list`;

@@ -4,7 +4,7 @@
 
 import type { Cancel } from "../../drive/member-client.ts";
 import type { Later } from "../../later.ts";
-import { probeKey, type StoreFacts } from "./facts.ts";
+import { probeKey, probeListOf, type StoreFacts } from "./facts.ts";
 import type { StoreCall, StoreResult } from "./store-calls.ts";
 import { errorText, plainError, type StoreSource } from "./store-error.ts";
 import type { ArgsOf, StoreMethod } from "./store-functions.ts";
@@ -125,7 +125,8 @@ function conditionsOf({ store, names, key = probeKey }: Wait): Condition[] {
     args,
   });
   const atEach = (condition: Condition): Condition[] => all.map((node) => ({ ...condition, nodes: [node] }));
-  const read = atOne("read", key);
+  const list = probeListOf(key);
+  const reads = [atOne("read", key), atOne("readAll", list)];
   const hint = 'another node answers reads; if only the leader does, add readsAt: "leader" to the file';
   const written = store.has.includes("write") ? "2" : "3";
   const conditions = [
@@ -133,12 +134,13 @@ function conditionsOf({ store, names, key = probeKey }: Wait): Condition[] {
     // It may take long, and an abandoned attempt would go on beside the next one.
     { ...atOne("setUp"), nodes: [0], limitMs: startMsOf(store) },
     ...atEach({ ...atOne("isReady"), ifFalse: "isReady returns false" }),
-    read,
-    ...(store.readsAt === "leader" || all.length === 1 ? [] : atEach({ ...read, hint })),
+    ...reads,
+    ...(store.readsAt === "leader" || all.length === 1 ? [] : reads.flatMap((read) => atEach({ ...read, hint }))),
     // Each call must also work with a key that exists. In a run its errors are unknown outcomes, which break no check.
     ...[atOne("write", key, "1"), atOne("write", key, "2")],
     ...[atOne("compareAndSet", key, undefined, "3"), atOne("compareAndSet", key, written, "4")],
-    read,
+    ...[atOne("append", list, "1"), atOne("append", list, "2")],
+    ...reads,
     { ...atOne("isLeader"), ifFalse: "isLeader returns false for each node" },
   ];
   return conditions.filter(({ method }) => method === "connect" || store.has.includes(method));

@@ -37,6 +37,7 @@ export class StoreCalls {
   readonly #nodes: StoreNodes;
   readonly #world: CallWorld;
   readonly #connections: readonly Connections[];
+  #connected = 0;
 
   constructor(store: Store, nodes: StoreNodes, world: CallWorld) {
     this.#store = store;
@@ -62,7 +63,7 @@ export class StoreCalls {
       settle(
         () => invoke({ store, node, nodes, client: connection?.client }, ...args),
         (returned) => {
-          const outcome = checkedOutcome(returned, checked);
+          const outcome = checkedOutcome(returned, (result) => checked(result, connection?.number ?? 0));
           if (busy !== undefined) connections["value" in outcome ? "keep" : "closeFailed"](busy);
           busy = undefined;
           if ("thrown" in outcome) fail(errorOf(method, outcome.thrown, store));
@@ -72,8 +73,8 @@ export class StoreCalls {
     };
     const connected = (outcome: Outcome): void => {
       if ("thrown" in outcome) fail({ ...errorOf("connect", outcome.thrown), isNotDone: true });
-      else if (isAbandoned) connections.keep({ client: outcome.value });
-      else run({ client: outcome.value });
+      else if (isAbandoned) connections.keep(this.#numbered(outcome.value));
+      else run(this.#numbered(outcome.value));
     };
     const idle = needsClient ? connections.take() : undefined;
     if (needsClient && idle === undefined) settle(() => store.connect(node, nodes), connected);
@@ -84,6 +85,8 @@ export class StoreCalls {
       busy = undefined;
     };
   };
+
+  #numbered = (client: unknown): Connection => ({ client, number: ++this.#connected });
 
   #close({ client }: Connection): void {
     this.#world.settle(

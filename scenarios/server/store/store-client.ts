@@ -2,80 +2,58 @@
  * Carries the calls of a plan to one node of a store: a range of one key becomes `read`, a put `write`, and a
  * transaction `compareAndSet`. The answers have no revisions, so the checks compare only values.
  */
-import {
-  type Answer,
-  bytesOfText,
-  clusterIdOf,
-  memberIdOf,
-  noLease,
-  revisionOf,
-  termOf,
-  textOfBytes,
-} from "../../../core/index.ts";
-import type { CallResult, MemberClient } from "../../drive/member-client.ts";
-import { unreported } from "../../history/operations.ts";
+import { compareAndSetAnswer, foundAnswer } from "../../check/formats/foreign.ts";
+import type { MemberClient, OperationResult } from "../../drive/member-client.ts";
+import type { OperationAnswer } from "../../history/history.ts";
 import type { StoreCall, StoreResult } from "./store-calls.ts";
+import type { ArgsOf, StoreMethod, ValueOf } from "./store-functions.ts";
 
-const revision = revisionOf(unreported);
-const header = { clusterId: clusterIdOf(0n), memberId: memberIdOf(0n), revision, raftTerm: termOf(0) };
-const putAnswer = { type: "put", prevKv: undefined } as const;
 /** Stands for the empty value of a client that has seen none, which many stores would take for a missing key. */
 const neverWritten = "none";
+const staleAnswer: OperationAnswer = { op: "txn", succeeded: false, isStale: true, responses: [] };
 
-/** @param keyOf returns the store's key for a key of the plan */
+/** @param keyOf returns the store's name for a key or a list of the plan */
 export function storeClient(call: StoreCall, node: number, keyOf = (key: string) => key): MemberClient {
   return {
-    call(request, _metadata, done) {
-      const answering =
-        <Value>(answerOf: (value: Value) => Answer) =>
-        (result: StoreResult<Value>) =>
-          done(resultOf(result, answerOf));
-      if (request.type === "range") {
-        const key = keyOf(textOfBytes(request.key));
-        return call(
-          "read",
-          node,
-          [key],
-          answering((value) => rangeAnswer(request.key, value)),
-        );
+    perform(operation, done) {
+      const ask = <Name extends StoreMethod>(
+        method: Name,
+        args: ArgsOf<Name>,
+        answerOf: (value: ValueOf<Name>) => OperationAnswer,
+      ) => call(method, node, args, (result) => done(resultOf(result, answerOf)));
+      switch (operation.op) {
+        case "range":
+          return ask("read", [keyOf(operation.key)], (value) => foundAnswer(operation.key, value));
+        case "put":
+          return ask("write", [keyOf(operation.key), operation.value], () => ({ op: "put" }));
+        case "txn": {
+          const [[compare], [put]] = [operation.compares, operation.success];
+          if (put?.op !== "put") return unsupported();
+          const expected = compare?.target === "value" ? String(compare.operand) || neverWritten : undefined;
+          return ask("compareAndSet", [keyOf(put.key), expected, put.value], (result) =>
+            result === "stale" ? staleAnswer : compareAndSetAnswer(result),
+          );
+        }
+        case "append":
+          return ask("append", [keyOf(operation.list), operation.item], (connection) => ({ op: "append", connection }));
+        case "readAll":
+          return ask("readAll", [keyOf(operation.list)], (items) => ({ op: "readAll", items }));
+        default:
+          return unsupported();
       }
-      const put = request.type === "txn" ? request.success[0] : request;
-      if (put?.type !== "put") return unsupported();
-      const [key, value] = [keyOf(textOfBytes(put.key)), textOfBytes(put.value)];
-      if (request.type !== "txn")
-        return call(
-          "write",
-          node,
-          [key, value],
-          answering(() => putAnswer),
-        );
-      const operand = request.compares[0]?.operand;
-      const expected = operand?.target === "value" ? textOfBytes(operand.value) || neverWritten : undefined;
-      return call("compareAndSet", node, [key, expected, value], answering(txnAnswer));
     },
+    call: unsupported,
     keepAlive: unsupported,
     watch: unsupported,
   };
 }
 
 function unsupported(): never {
-  throw new Error("a plan for a store has only reads, writes and compare-and-sets");
+  throw new Error("a plan for a store has only the calls of its file");
 }
 
-function resultOf<Value>(result: StoreResult<Value>, answerOf: (value: Value) => Answer): CallResult {
-  if ("value" in result) return { type: "reply", reply: { ok: true, header, answer: answerOf(result.value) } };
+function resultOf<Value>(result: StoreResult<Value>, answerOf: (value: Value) => OperationAnswer): OperationResult {
+  if ("value" in result) return { type: "answer", answer: answerOf(result.value) };
   const { in: code, message: text, isNotDone } = result.error;
   return { type: "status", code, text, ...(isNotDone && { isNotDone }) };
-}
-
-const txnAnswer = (succeeded: boolean): Answer => ({
-  type: "txn",
-  succeeded,
-  responses: succeeded ? [{ revision, answer: putAnswer }] : [],
-});
-
-function rangeAnswer(key: Uint8Array, value: string | undefined): Answer {
-  const unknown = { createRevision: revision, modRevision: revision, version: unreported, lease: noLease };
-  const keyValues = value === undefined ? [] : [{ key, value: bytesOfText(value), ...unknown }];
-  return { type: "range", keyValues, count: keyValues.length, more: false };
 }

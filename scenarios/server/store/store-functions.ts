@@ -16,13 +16,16 @@ interface Context {
 export interface StoreFunction<Args extends readonly unknown[], Value> {
   readonly needsClient: boolean;
   readonly invoke: (context: Context, ...args: Args) => unknown;
-  /** @throws TypeError if the result is a mistake of the file; another error if the call has failed */
-  readonly checked: (result: unknown) => Value;
+  /**
+   * @param connection the number of the client
+   * @throws TypeError if the result is a mistake of the file; another error if the call has failed
+   */
+  readonly checked: (result: unknown, connection: number) => Value;
 }
 
 const withClient = <Args extends readonly unknown[], Value>(
   invoke: (context: Context, ...args: Args) => unknown,
-  checked: (result: unknown) => Value,
+  checked: (result: unknown, connection: number) => Value,
 ): StoreFunction<Args, Value> => ({ needsClient: true, invoke, checked });
 
 const ignored = (): undefined => undefined;
@@ -39,8 +42,13 @@ const rows = {
   compareAndSet: withClient(
     ({ store, client }, key: string, expected: string | undefined, value: string) =>
       store.compareAndSet?.(client, key, expected, value),
-    trueOrFalse,
+    wroteOrNot,
   ),
+  append: withClient(
+    ({ store, client }, list: string, item: string) => store.append?.(client, list, item),
+    (result, connection) => notFalse(result) ?? connection,
+  ),
+  readAll: withClient(({ store, client }, list: string) => store.readAll?.(client, list), itemsOf),
   remove: withClient(({ store, client }, key: string) => store.remove?.(client, key), ignored),
 };
 
@@ -63,6 +71,21 @@ function commandsOf(result: unknown): string[][] {
 function trueOrFalse(result: unknown): boolean {
   if (typeof result === "boolean") return result;
   throw new TypeError(`it returned ${describeValue(result)}; return true or false`);
+}
+
+function wroteOrNot(result: unknown): boolean | "stale" {
+  if (typeof result === "boolean" || result === "stale") return result;
+  throw new TypeError(`it returned ${describeValue(result)}; return true or false, or "stale"`);
+}
+
+/** Returns a copy, because the file may change its array later. */
+function itemsOf(result: unknown): string[] {
+  const remedy = "return an array of strings, which is empty for a missing list";
+  if (!Array.isArray(result)) throw new TypeError(`it returned ${describeValue(result)}; ${remedy}`);
+  return Array.from(result, (item: unknown) => {
+    if (typeof item === "string") return item;
+    throw new TypeError(`it returned the item ${describeValue(item)}; ${remedy}`);
+  });
 }
 
 function textOrMissing(result: unknown): string | undefined {
