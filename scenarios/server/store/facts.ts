@@ -155,3 +155,9 @@ export function finalReadsOf(store: StoreFacts): FinalReads {
 export const probeKey = "probe";
 /** Many stores have one space of names for keys and lists. */
 export const probeListOf = (key: string): string => `${key}-list`;
+
+/** The call that shows whether a node answers reads, with its key or list. Undefined if the store has none. */
+export function probeReadOf({ has }: Pick<StoreFacts, "has">, key = probeKey) {
+  if (has.includes("read")) return ["read", key] as const;
+  return has.includes("readAll") ? (["readAll", probeListOf(key)] as const) : undefined;
+}

@@ -11,7 +11,14 @@ import { firstDifference } from "../../model/first-difference.ts";
 import { type Fault, type FaultName, isRepair } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../../plan/moments.ts";
-import { hasLists, type Plan, type PlannedCall, type PlannedClient, type PlannedOperation, withoutLists } from "../../plan/plan.ts";
+import {
+  hasLists,
+  type Plan,
+  type PlannedCall,
+  type PlannedClient,
+  type PlannedOperation,
+  withoutLists,
+} from "../../plan/plan.ts";
 import { type Pace, profiles } from "../../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
 import { listOperationOf } from "./list-plan.ts";

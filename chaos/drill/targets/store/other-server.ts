@@ -3,6 +3,7 @@
  * calls each node: an answer over the network then comes from another server, for example at a client's default port.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import { probeReadOf } from "../../../../scenarios/server/store/facts.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import type { LoadedStore } from "./store-cluster.ts";
@@ -30,10 +31,12 @@ export async function callBeforeStart(
     await host.load(nodes);
     await host.ask(onThisMachine(1_000), "recordDials");
     // A read may fail only because `setUp` has not run yet.
-    const reads = has.includes("read") && !has.includes("setUp");
+    const read = has.includes("setUp") ? undefined : probeReadOf({ has }, key);
     const timeoutMs = onThisMachine(1_000);
     const results = await Promise.all(
-      nodes.map((_, node) => (reads ? host.ask(timeoutMs, "read", node, key) : host.ask(timeoutMs, "connect", node))),
+      nodes.map((_, node) =>
+        read ? host.ask(timeoutMs, read[0], node, read[1]) : host.ask(timeoutMs, "connect", node),
+      ),
     );
     const recorded = await host.ask(timeoutMs, "dials");
     const dials = "value" in recorded ? recorded.value : [];

@@ -4,7 +4,7 @@
 import { memberIdOf } from "../../../../core/index.ts";
 import { messageOf } from "../../../../core/text.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
-import { probeKey, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import { probeKey, probeListOf, probeReadOf, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
 import { attemptMs, type NotReady, untilReady } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
@@ -53,6 +53,7 @@ export class StoreCluster extends Cluster {
     this.#store = store;
     this.#nodes = place.nodes;
     this.#prefix = place.prefix ?? "";
+    if (store.has.includes("append")) this.usedKeys.add(probeListOf(this.#prefix + probeKey));
     this.#signal = options.signal;
     this.#beforeCalls = place.beforeCalls;
     this.#clientLog = options.logFileOf("client");
@@ -91,9 +92,8 @@ export class StoreCluster extends Cluster {
 
   override async serves(node: number, timeoutMs: number): Promise<boolean> {
     const { host } = this;
-    const asked = this.#store.has.includes("read")
-      ? host.ask(timeoutMs, "read", node, this.#keyOf(probeKey))
-      : host.ask(timeoutMs, "connect", node);
+    const read = probeReadOf(this.#store, this.#prefix + probeKey);
+    const asked = read ? host.ask(timeoutMs, read[0], node, read[1]) : host.ask(timeoutMs, "connect", node);
     return "value" in (await asked);
   }
 
