@@ -3,7 +3,7 @@
  * in a variable. Both miss the time limits of a run, but only the second recovers in a new process.
  */
 import type { Later } from "../../later.ts";
-import { probeKey, type StoreFacts } from "./facts.ts";
+import { probeKey, probeListOf, type StoreFacts } from "./facts.ts";
 import { withTimeLimit } from "./readiness.ts";
 import type { StoreCall, StoreResult } from "./store-calls.ts";
 
@@ -23,7 +23,7 @@ export interface Comparison {
 
 /** A function that must work at one of these nodes. */
 interface Probe {
-  readonly name: "read" | "write" | "compareAndSet";
+  readonly name: "read" | "readAll" | "write" | "compareAndSet" | "append";
   readonly at: readonly number[];
 }
 
@@ -32,7 +32,8 @@ export function findStuckCall(comparison: Comparison, done: (name: string | unde
   const { store, nodes, key = probeKey, timeoutMs, later, used } = comparison;
   const readers = store.readsAt === "leader" ? [nodes] : nodes.map((node) => [node]);
   const probes: readonly Probe[] = [
-    ...readers.map((at) => ({ name: "read", at }) as const),
+    ...readers.flatMap((at) => (["read", "readAll"] as const).map((name) => ({ name, at }))),
+    { name: "append", at: nodes } as const,
     { name: store.has.includes("write") ? "write" : "compareAndSet", at: nodes } as const,
   ].filter(({ name, at }) => store.has.includes(name) && at.length > 0);
   const works = (call: StoreCall, { name, at: [node, ...others] }: Probe, answer: (works: boolean) => void): void => {
@@ -41,6 +42,8 @@ export function findStuckCall(comparison: Comparison, done: (name: string | unde
       "value" in result ? answer(true) : works(call, { name, at: others }, answer);
     const limited = withTimeLimit(call, later, timeoutMs);
     if (name === "read") limited(name, node, [key], ended);
+    else if (name === "readAll") limited(name, node, [probeListOf(key)], ended);
+    else if (name === "append") limited(name, node, [probeListOf(key), "5"], ended);
     else if (name === "write") limited(name, node, [key, "5"], ended);
     else limited(name, node, [key, undefined, "5"], ended);
   };

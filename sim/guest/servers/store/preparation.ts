@@ -45,7 +45,7 @@ export async function prepareNodes(store: Store): Promise<readonly PreparedNode[
     method = "start";
     const prepared: PreparedNode[] = [];
     for (const node of nodes) {
-      const commands = storeFunctions.start.checked(await store.start?.(node, nodes));
+      const commands = storeFunctions.start.checked(await store.start?.(node, nodes), 0);
       prepared.push({
         commands: commands.map((words) => words.map(simulated)),
         files: filesIn(node.directory, simulated),

@@ -4,7 +4,7 @@
 import type { MemberClient } from "../../../../scenarios/drive/member-client.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { finalReadsOf, probeKey } from "../../../../scenarios/server/store/facts.ts";
+import { finalReadsOf, probeReadOf } from "../../../../scenarios/server/store/facts.ts";
 import { untilReady, withTimeLimit } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
 import { storeClient } from "../../../../scenarios/server/store/store-client.ts";
@@ -94,9 +94,10 @@ export class StoreServer implements Server {
   }
 
   allServe(answer: (isServing: boolean) => void): void {
-    const { has, readsAt } = this.#parts.facts;
+    const { facts } = this.#parts;
+    const read = probeReadOf(facts);
     const running = this.runningPositions;
-    const needed = readsAt === "leader" ? Math.min(1, running.length) : running.length;
+    const needed = facts.readsAt === "leader" ? Math.min(1, running.length) : running.length;
     let [open, served] = [running.length, 0];
     const note = (result: object): void => {
       if ("value" in result) served += 1;
@@ -104,7 +105,7 @@ export class StoreServer implements Server {
     };
     if (open === 0) answer(true);
     for (const position of running) {
-      if (has.includes("read")) this.#ask("read", position, [probeKey], note);
+      if (read) this.#ask(read[0], position, [read[1]], note);
       else this.#ask("connect", position, [], note);
     }
   }
