@@ -47,8 +47,12 @@ const callsOf: { readonly [Call in Selection["call"]]: CallPattern["calls"] } = 
   any: ["write", "resize", "sync", "directorySync", "create", "rename", "remove"],
 };
 
-/** The calls that a fault of a plan selects. */
-export const patternOf = ({ call, file }: Selection): CallPattern => ({ calls: callsOf[call], file });
+/** The rule that a fault of a plan adds. */
+export function ruleOf(fault: FaultOf<"slowDisk" | "slowFile" | "failSync" | "failFile">): CallRule {
+  const pattern = "call" in fault ? { calls: callsOf[fault.call], file: fault.file } : allSyncs;
+  if ("byMs" in fault) return { ...pattern, delayMs: fault.byMs };
+  return { ...pattern, error: "error" in fault ? fault.error : "EIO", once: !fault.persistent };
+}
 
 /** What `pass` does with a call. It calls `end` once, at once if the call does not wait. */
 export interface CallSteps {

@@ -3,6 +3,7 @@
  */
 import { type FaultTarget, isRole } from "../plan/fault-fields.ts";
 import { type FaultResult, skipped } from "./fault-effect.ts";
+import { after, type Soon } from "./soon.ts";
 
 export interface Candidates {
   readonly names: readonly string[];
@@ -37,3 +38,36 @@ export function withoutMember(target: FaultTarget): FaultResult {
   if (target === "leader") return skipped("no member knows a leader now");
   return skipped(target === "follower" ? "no follower is running now" : `no member is called ${target}`);
 }
+
+/** Only a role makes the world ask its members. */
+export interface Roster {
+  readonly names: readonly string[];
+  candidates(): Soon<Candidates>;
+}
+
+/** The member that has the role or the name now. */
+export function memberNow(target: FaultTarget, roster: Roster): Soon<string | undefined> {
+  if (!isRole(target)) return roster.names.find((name) => name === target);
+  return after(roster.candidates(), (candidates) => memberOfTarget(target, candidates));
+}
+
+/** Calls `make` with the member that has the role or the name now, or skips the fault. */
+export const withMember = <Result>(
+  target: FaultTarget,
+  roster: Roster,
+  make: (name: string) => Soon<Result>,
+): Soon<Result | FaultResult> =>
+  after<string | undefined, Result | FaultResult>(memberNow(target, roster), (name) =>
+    name === undefined ? withoutMember(target) : make(name),
+  );
+
+/** As `withMember`, for a target that may be "all". */
+export const withMembers = <Result>(
+  target: FaultTarget,
+  roster: Roster,
+  make: (names: readonly string[]) => Soon<Result>,
+): Soon<Result | FaultResult> =>
+  target === "all" ? make(roster.names) : withMember(target, roster, (name) => make([name]));
+
+/** The end of a detail: the role that the fault named. */
+export const roleNote = (target: FaultTarget): string => (isRole(target) ? ` to the ${target}` : "");

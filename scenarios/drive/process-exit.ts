@@ -19,6 +19,10 @@ export interface EndedProcess {
   readonly failedAtMs: number | undefined;
   /** No fault makes calls of its disk fail any more. */
   readonly isDiskRepaired: boolean;
+  /** It began on files that a fault had damaged or deleted. */
+  readonly isDamaged?: boolean;
+  /** Its exit code is 0. */
+  readonly reportsSuccess?: boolean;
   /** Its exit code says that it has met a bug. Only Faultline's member tells that from a failed disk. */
   readonly reportsBug?: boolean;
   readonly isRemoved?: boolean;
@@ -33,7 +37,7 @@ export interface EndedProcess {
  * "prematureJoin": the world starts the member again, up to a limit. "slowExit" is a crash, although a failed call
  * would explain it if the machine was too busy.
  */
-export type ExitReason = "removal" | "failpoint" | "disk" | "prematureJoin" | "slowExit" | "crash";
+export type ExitReason = "removal" | "failpoint" | "disk" | "damage" | "prematureJoin" | "slowExit" | "crash";
 
 /** Time in which a program may stop because of a failed call, while its disk is still broken. */
 export const stopsWithinMs = 5_000;
@@ -45,6 +49,8 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
   if (ended.hasFailpoints === true && hasFailpointPanic(ended.log)) return "failpoint";
   const ranMs = ended.reportsBug === true ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
   if (ranMs <= (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs)) return "disk";
+  // A server may find the damage at its start, or whenever it first reads that place. No repair ends this fault.
+  if (ended.isDamaged === true && ended.reportsSuccess !== true) return "damage";
   if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(ended.log) ?? "")) return "prematureJoin";
   return ranMs <= stopsWithinMs ? "slowExit" : "crash";
 }
@@ -68,6 +74,7 @@ export class ProcessTimes {
   #pauses: Pause[] = [];
   #pausedAtMs = 0;
   isDiskRepaired = true;
+  isDamaged = false;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -87,8 +94,14 @@ export class ProcessTimes {
   }
 
   /** The times of a process that ends now. */
-  ended(): Pick<EndedProcess, "startedAtMs" | "endedAtMs" | "pauses" | "isDiskRepaired"> {
-    const { isDiskRepaired } = this;
-    return { startedAtMs: this.#startedAtMs, endedAtMs: this.#nowMs(), pauses: this.#pauses, isDiskRepaired };
+  ended(): Pick<EndedProcess, "startedAtMs" | "endedAtMs" | "pauses" | "isDiskRepaired" | "isDamaged"> {
+    const { isDiskRepaired, isDamaged } = this;
+    return {
+      startedAtMs: this.#startedAtMs,
+      endedAtMs: this.#nowMs(),
+      pauses: this.#pauses,
+      isDiskRepaired,
+      isDamaged,
+    };
   }
 }

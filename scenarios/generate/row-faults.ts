@@ -50,6 +50,8 @@ const specialRows: { readonly [Name in FaultName]?: FaultClass | string } = {
   rollBackDisk: ofStateLoss,
   wipeDisk: ofStateLoss,
   damageLog: ofStateLoss,
+  damageDisk: "a store file names the kinds of damage; see disk-damage.ts",
+  operation: "a store file names its operations",
   changeRelease: ofReleases,
   enableDowngrade: ofReleases,
 };

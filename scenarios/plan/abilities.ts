@@ -5,9 +5,9 @@
 
 /**
  * The members on which a drill has an ability, if its machine allows it. "any": Faultline's and etcd's. "own": only
- * Faultline's. "etcd": only etcd's. "none": only the simulator has it.
+ * Faultline's. "etcd": only etcd's. "store": only those of a store file. "none": only the simulator has it.
  */
-export type DrilledTargets = "any" | "own" | "etcd" | "none";
+export type DrilledTargets = "any" | "own" | "etcd" | "store" | "none";
 
 type AbilityRow = { readonly title: string } & (
   | { readonly on: "any" }
@@ -52,6 +52,8 @@ const rows = {
   manyChanges: { title: "joint change", on: "own", because: "etcd changes one member at a time" },
   otherRelease: { title: "upgrade", on: "etcd", because: "Faultline's own member has no other release to change to" },
   failpoints: { title: "failpoints", on: "etcd", because: "only etcd can be built with failpoints" },
+  diskDamage: { title: "disk damage", on: "store", because: "only a store file can promise to survive damaged files" },
+  operations: { title: "operations", on: "store", because: "only a store file defines operations" },
   innerMoments: {
     title: "at a message",
     on: "none",
@@ -66,5 +68,7 @@ export type Ability = keyof typeof rows;
 export const abilities: { readonly [Name in Ability]: AbilityRow } = rows;
 export const abilityNames = Object.keys(rows) as readonly Ability[];
 
-/** The abilities that some target has, and that a drill must therefore test on its machine. */
-export type DrilledAbility = { [Name in Ability]: (typeof rows)[Name]["on"] extends "none" ? never : Name }[Ability];
+/** The abilities that a drill must test on its machine. A store file declares its own. */
+export type DrilledAbility = {
+  [Name in Ability]: (typeof rows)[Name]["on"] extends "none" | "store" ? never : Name;
+}[Ability];

@@ -71,6 +71,10 @@ export const interruptKinds = [
   "defragment",
 ] as const;
 
+/** What can happen to the files of a store. */
+export const damageKinds = ["flippedBit", "cutFile", "emptyDisk"] as const;
+export type DamageKind = (typeof damageKinds)[number];
+
 /** A member's write-ahead log, its database, and the snapshots and copies of that database. */
 const fileKinds = ["log", "backend", "snapshot"] as const;
 export type FileKind = (typeof fileKinds)[number];

@@ -17,6 +17,7 @@ import {
 import { type Ability, abilities, type DrilledTargets } from "./abilities.ts";
 import {
   bytesPerSecond,
+  damageKinds,
   driftPpm,
   type FaultField,
   failpointName,
@@ -69,6 +70,8 @@ const moment = oneOfTexts(momentNames);
 const interruptKind = oneOfTexts(interruptKinds);
 const diskError = oneOfTexts(["EIO", "ENOSPC"]);
 const failpointAction = oneOfTexts(["panic", "sleep"]);
+const damageKind = oneOfTexts(damageKinds);
+const seed = wholeNumber({ min: 0, max: 2 ** 32 - 1 });
 const target = naming("target");
 const member = naming("member");
 const joiner = naming("joiner");
@@ -455,6 +458,23 @@ const rows = {
     phrase: ({ members, detail }) => `${members} gets a failpoint (${detail})`,
     needs: "failpoints",
     mayStop: true,
+  }),
+  /**
+   * Kills the member, which stays down. It is skipped if the damaged members of the run would be no minority. `seed`
+   * chooses the file and the place.
+   */
+  damageDisk: row({
+    meaning: "A bit of a node's files flips, a file is cut off, or its disk is emptied, while the node is down.",
+    fields: { target, how: damageKind, seed },
+    phrase: ({ members, detail }) => `${members} is killed, and ${detail || "its files are damaged"}`,
+    needs: "diskDamage",
+  }),
+  /** Operations wait for each other. Other faults do not wait for them. */
+  operation: row({
+    meaning: "An operator runs an operation that the store file defines, such as a snapshot.",
+    fields: { target, name },
+    phrase: ({ members, name }) => `an operator runs ${name ?? "an operation"} at ${members}`,
+    needs: "operations",
   }),
   /**
    * The named members run and work again, and so do the links among them. All other members stay down, paused, isolated

@@ -69,6 +69,8 @@ const beyondSimulatedCore: readonly Ability[] = [
   "failpoints",
   "oneWayDelay",
   "goroutines",
+  "diskDamage",
+  "operations",
 ];
 
 /** The simulator, and a drill with what every program offers. A search replaces the latter by what its target offers. */

@@ -88,6 +88,9 @@ function methodsAt(atMs: number) {
     /** By default the member panics at a random failpoint, and restarts after one second. */
     failpoint: (target: FaultTarget, how: Options<"failpoint"> = {}) =>
       planned({ fault: "failpoint", target, point: "*", action: "panic", forMs: 1_000, ...how }),
+    damageDisk: (target: FaultTarget, { how, seed = 0 }: Options<"damageDisk", "how">) =>
+      planned({ fault: "damageDisk", target, how, seed }),
+    operation: (target: FaultTarget, name: string) => planned({ fault: "operation", target, name }),
     healAll: () => planned({ fault: "healAll" }),
   };
 }

@@ -53,6 +53,8 @@ export const unsimulatedFaults = {
   silenceConnections: "only a drill can make this fault",
   delayLink: "only simulated etcd members have this fault",
   stall: "only simulated etcd members have this fault",
+  damageDisk: "only the nodes of a store file have this fault",
+  operation: "only a store file defines operations",
 } as const;
 
 /** Half of all kills happen within a step, after 0 to 5 of its outputs. */
@@ -122,6 +124,8 @@ export class Faults {
       case "silenceConnections":
       case "delayLink":
       case "stall":
+      case "damageDisk":
+      case "operation":
         return skipped(unsimulatedFaults[fault.fault]);
       case "killAll":
         for (const host of hosts) host.kill(fault, "killed");

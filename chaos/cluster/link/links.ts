@@ -3,15 +3,7 @@
  */
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
 
-export interface Link {
-  readonly from: string;
-  readonly to: string;
-}
-
-/** All links, in both directions, for which the condition holds. */
-export function linksBetween(names: readonly string[], isChosen = (_from: string, _to: string) => true): Link[] {
-  return names.flatMap((from) => names.filter((to) => to !== from && isChosen(from, to)).map((to) => ({ from, to })));
-}
+export { type Link, linksBetween } from "../../../scenarios/drive/machines.ts";
 
 /** Addresses as `host:port`. */
 export interface MemberEndpoints {

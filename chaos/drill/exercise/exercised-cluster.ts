@@ -3,9 +3,9 @@
  */
 
 import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
+import { shutdownResultOf } from "../../../scenarios/drive/faults.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import type { MemberAddresses } from "../../cluster/member-flags.ts";
-import { shutDown } from "../faults/shutdowns.ts";
 import type { OpenTarget, Target } from "../targets/target.ts";
 
 export interface ExercisedCluster {
@@ -58,7 +58,8 @@ export function exercisedClusterOf(
     },
     stopDisarming: () => cluster.stopDisarming(),
     kill: (name) => processes.kill(name),
-    shutDown: (name, withinMs) => shutDown(name, { fault: "shutDown", target: name, withinMs }, processes),
+    shutDown: async (name, withinMs) =>
+      shutdownResultOf(name, await processes.shutDown(name, withinMs), { target: name, withinMs }),
     start: (name, flags) => processes.startMember(name, undefined, flags),
     replaceDisk: async (name, create) => {
       await processes.wipeDisk(name);

@@ -7,11 +7,10 @@ import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { messageOf } from "../../../core/text.ts";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { withoutMember } from "../../../scenarios/drive/fault-targets.ts";
 import { hasFailpointPanic } from "../../../scenarios/drive/process-exit.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import { hasWaited } from "../load/timers.ts";
-import { type FaultContext, nameOf } from "./fault-targets.ts";
+import type { FaultContext } from "./fault-context.ts";
 
 type Failpoint = FaultOf<"failpoint">;
 
@@ -19,10 +18,12 @@ const answerWithinMs = 2_000;
 const askEveryMs = 25;
 
 /** Returns undefined if the failpoint is set. Its result is recorded when it is reached, or cancelled. */
-export async function setFailpoint(fault: Failpoint, context: FaultContext): Promise<FaultResult | undefined> {
-  const { cluster, processes, interrupts } = context;
-  const name = await nameOf(fault.target, cluster);
-  if (name === undefined) return withoutMember(fault.target);
+export async function setFailpoint(
+  name: string,
+  fault: Failpoint,
+  context: FaultContext,
+): Promise<FaultResult | undefined> {
+  const { processes, background, record, makeFault } = context;
   if (processes.stateOf(name) !== "running") return skipped("it is down or paused", [name]);
   const listing = await request(processes.failpointUrlOf(name), "GET");
   if (typeof listing !== "string") return skipped(`it does not list its failpoints: ${listing.problem}`, [name]);
@@ -34,7 +35,7 @@ export async function setFailpoint(fault: Failpoint, context: FaultContext): Pro
   const ended = processes.ended(name);
   const set = await request(url, "PUT", fault.action === "panic" ? "panic" : `1*sleep(${fault.forMs})`);
   if (typeof set !== "string" && fault.action === "sleep") return skipped(`${point}: ${set.problem}`, [name]);
-  interrupts.inBackground(async ({ signal, record, makeFault }) => {
+  void background.run(async (signal) => {
     const isReached =
       fault.action === "panic"
         ? await untilPanic({ url, name, ended, signal }, context)

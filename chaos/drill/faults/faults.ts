@@ -1,36 +1,36 @@
 /*
- * Passes the faults of a plan to the target, and records their results. A fault that this machine or these members do
- * not support, or that would change nothing, is recorded as skipped, with the reason.
+ * The faults of one drill. Members that the drill has started get them from the table in scenarios/drive/faults.ts.
+ * Other targets make a few themselves.
  */
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import {
-  concludeFaults,
-  type FaultResult,
-  faultEventOf,
-  type Outcome,
-  skipped,
-} from "../../../scenarios/drive/fault-effect.ts";
-import { type ObservedRun, type Signs, signsAreTaken } from "../../../scenarios/drive/observed-effect.ts";
+import { type FaultResult, faultEventOf, type Outcome, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
+import { Faults } from "../../../scenarios/drive/faults.ts";
+import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
+import type { ObservedRun } from "../../../scenarios/drive/observed-effect.ts";
+import { isCrash } from "../../../scenarios/drive/process-exit.ts";
+import type { Soon } from "../../../scenarios/drive/soon.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
+import { hasWaited, Timers } from "../load/timers.ts";
 import { type Capabilities, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
-import { nameOf, skippedFault } from "./fault-targets.ts";
-import { Interrupts } from "./interrupts.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
+import { Background } from "./background.ts";
+import { localMachines } from "./local-machines.ts";
 
-/** A target's part in faults. */
+/** A target's part in faults. Without either field, it gets none. */
 export interface FaultMaker {
-  /** Returns undefined for a fault that waits for its moment, and records its result through `interrupts`. */
-  make(fault: Fault, interrupts: Interrupts, capabilities: Capabilities): Promise<FaultResult | undefined>;
-  /** Absent: the drill sees neither the disks nor the links. @throws ClusterError if its own parts have failed */
-  signs?(): Promise<Signs>;
-  /** Whether a fault explains that a member has ended by itself. The target may then start it again. */
-  explains?(end: ProcessEnd, interrupts: Interrupts): boolean;
+  readonly cluster: Cluster;
+  /** Absent: the drill has not started the members, and sees neither their ends, nor their disks and links. */
+  readonly processes?: MemberProcesses;
+  /** Makes the faults of members that the drill has not started. */
+  make?(fault: Fault, soon: Background["soon"]): Soon<FaultResult>;
 }
 
 export interface FaultOptions {
-  readonly target: FaultMaker & { readonly cluster: Cluster };
+  readonly target: FaultMaker;
   readonly capabilities: Capabilities;
   readonly nowMs: () => number;
   readonly record: (event: HistoryEvent) => void;
@@ -38,55 +38,76 @@ export interface FaultOptions {
   readonly makeLater: (fault: Fault) => Promise<void>;
 }
 
-type Recorded = Outcome & { signs?: Signs | undefined };
-
-export class Faults {
+export class DrillFaults {
+  readonly log: FaultLog;
   readonly #options: FaultOptions;
-  readonly #interrupts: Interrupts;
-  readonly #outcomes: Recorded[] = [];
+  readonly #table: Faults | undefined;
+  readonly #background = new Background();
+  readonly #timers = new Timers();
+  readonly #joinAttempts = new Map<string, number>();
 
   constructor(options: FaultOptions) {
+    const { target, capabilities, nowMs, record, makeLater } = options;
+    const { cluster, processes } = target;
+    const background = this.#background;
+    const log = new FaultLog({ nowMs, record, signs: () => processes && background.soon(processes.signs()) });
+    this.log = log;
     this.#options = options;
-    this.#interrupts = new Interrupts({
-      nowMs: options.nowMs,
-      nameOf: (target) => nameOf(target, options.target.cluster),
-      makeFault: options.makeLater,
-      record: (fault, result) => this.#record(fault, result),
+    if (processes === undefined) return;
+    const machines = localMachines(capabilities, {
+      ...{ cluster, processes, background, record: log.record, makeFault: makeLater },
+      notice: (moment, member) => this.#table?.notice(moment, { member }),
+    });
+    this.#table = new Faults(machines, log, {
+      nowMs,
+      later: this.#timers.later,
+      makeFault: (fault, done) => void background.run(() => makeLater(fault).finally(done)),
     });
   }
 
-  /** The faults of a plan come one after the other. Those of interrupts come at any time. */
   async make(planned: Fault): Promise<void> {
     const { target, capabilities, nowMs, record } = this.#options;
+    const background = this.#background;
     // Without the ability, a power loss is still a kill.
     const noLoss = "powerLoss" in planned && planned.powerLoss ? whyNot(capabilities.powerLoss) : undefined;
     const fault = "powerLoss" in planned && noLoss !== undefined ? { ...planned, powerLoss: false } : planned;
-    const [beganMs, when] = [nowMs(), signsAreTaken(fault)];
-    const before = when === "before" ? await target.signs?.() : undefined;
-    const result = await target.make(fault, this.#interrupts, capabilities);
-    if (result === undefined) return;
-    const outcome = this.#record(fault, result, beganMs);
-    if (noLoss !== undefined && result.skipped !== true) {
+    const byTarget = () => target.make?.(fault, background.soon) ?? skipped("the target has no faults");
+    const result = await background.settled(this.#table ? this.#table.make(fault) : this.log.observe(fault, byTarget));
+    if (noLoss !== undefined && result !== undefined && result.skipped !== true) {
       record(faultEventOf("powerLoss", skipped(noLoss, result.members), nowMs()));
     }
-    outcome.signs = when === "after" ? await target.signs?.() : before;
   }
 
-  /** Records a fault that the drill does not try. */
-  skip(fault: Fault, reason: string): void {
-    this.#record(fault, skippedFault(fault, reason));
-  }
-
+  /** Whether a fault explains that a member has ended by itself. It may then be started again. */
   explains(end: ProcessEnd): boolean {
+    const { processes } = this.#options.target;
     // The server that has survived its kill still has the port, so the new process fails. The run is unknown anyway.
     const hasSurvived = ({ fault, result }: Outcome): boolean =>
       result.wasIgnored === true && fault.fault !== "pause" && result.members.includes(end.name);
-    return this.#outcomes.some(hasSurvived) || this.#options.target.explains?.(end, this.#interrupts) === true;
+    if (this.log.outcomes.some(hasSurvived)) return true;
+    if (processes === undefined) return false;
+    const reason = processes.reasonOf(end);
+    this.#table?.noticeEnd(end.name, reason);
+    return reason === "prematureJoin" ? this.#repeatJoin(end.name, processes) : !isCrash(reason);
   }
 
-  /** Ends all waits for a moment. @throws the error of a fault that waited */
+  refusesDamage = (name: string): boolean => this.#table?.refusesDamage(name) === true;
+
+  #repeatJoin(target: string, processes: MemberProcesses): boolean {
+    const attempts = (this.#joinAttempts.get(target) ?? 0) + 1;
+    if (attempts > joinAttemptsMax) return false;
+    this.#joinAttempts.set(target, attempts);
+    processes.renewJoin(target);
+    void this.#background.run(async (signal) => {
+      if (await hasWaited(joinPauseMs, signal)) await this.#options.makeLater({ fault: "restart", target });
+    });
+    return true;
+  }
+
+  /** Ends all waits for a moment, and drops the repairs of their faults. @throws the error of any fault */
   close(): Promise<void> {
-    return this.#interrupts.close();
+    this.#timers.close();
+    return this.#background.settled(this.#table?.cancel());
   }
 
   /**
@@ -95,16 +116,6 @@ export class Faults {
    * @throws ClusterError if the drill's own disks or links have failed, because no result of the run is valid then
    */
   async conclude(run: Omit<ObservedRun, "signs">): Promise<readonly CheckResult[]> {
-    const { target, record } = this.#options;
-    const { events, checks } = concludeFaults(this.#outcomes, { ...run, signs: await target.signs?.() });
-    for (const event of events) record(event);
-    return checks;
-  }
-
-  #record(fault: Fault, result: FaultResult, beganMs = this.#options.nowMs()): Recorded {
-    const outcome = { fault, result, beganMs, atMs: this.#options.nowMs() };
-    this.#outcomes.push(outcome);
-    this.#options.record(faultEventOf(fault.fault, result, outcome.atMs));
-    return outcome;
+    return this.log.conclude({ ...run, signs: await this.#options.target.processes?.signs() });
   }
 }

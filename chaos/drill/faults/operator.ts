@@ -1,25 +1,24 @@
 /*
- * Membership changes in a drill. The operator session decides what to request (scenarios/session/operator.ts); this file
- * carries it out through etcd's API, as a user of etcdctl would, and starts the processes of new members. A removed
+ * The faults of a drill that need etcd's API. The operator session decides what a membership change requests
+ * (scenarios/session/operator.ts). This file carries that out, and starts the processes of new members. A removed
  * member's process ends by itself, or keeps running and is never started again.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { memberOfTarget, withoutMember } from "../../../scenarios/drive/fault-targets.ts";
-import type { FaultTarget } from "../../../scenarios/plan/faults.ts";
+import type { Operator } from "../../../scenarios/drive/machines.ts";
+import { defragmentResultOf } from "../../../scenarios/drive/operator-results.ts";
 import {
   joiningOf,
   type MemberChange,
-  type MembershipFault,
-  memberChangeOf,
   namesOf,
   type OperatorOutput,
   OperatorSession,
   objectionTo,
 } from "../../../scenarios/session/operator.ts";
 import { driveOperator } from "../members/operator-driver.ts";
-import type { FaultContext } from "./fault-targets.ts";
+import type { FaultContext } from "./fault-context.ts";
+import { changeRelease, enableDowngrade } from "./releases.ts";
 
 type Finished = Pick<Extract<OperatorOutput, { type: "finished" }>, "detail" | "problem">;
 
@@ -28,16 +27,29 @@ const leftWithinMs = 3_000;
 const answerMs = 3_000;
 const majorityAnswersMs = 1_000;
 
-export async function makeMembershipFault(fault: MembershipFault, context: FaultContext): Promise<FaultResult> {
-  const { cluster, processes } = context;
-  const leader = await cluster.leader();
-  const follower = memberOfTarget("follower", cluster.candidates(leader));
-  const nameOf = (target: FaultTarget): string | undefined =>
-    target === "leader" ? leader : target === "follower" ? follower : target;
-  const change = memberChangeOf(fault, nameOf);
-  if (change === undefined) return withoutMember(leader === undefined ? "leader" : "follower");
-  const unknown = namesOf(change).find((name) => !processes.names.includes(name));
-  if (unknown !== undefined) return withoutMember(unknown);
+export function operatorOf(context: FaultContext): Operator {
+  const { cluster, background } = context;
+  return {
+    delaysFaults: true,
+    change: (change) => background.soon(changeMembers(change, context)),
+    disarm: () => cluster.disarm(),
+    defragment: (name) => background.soon(defragment(name, context)),
+    enableDowngrade: (name, version) => background.soon(enableDowngrade(name, version, cluster)),
+    changeRelease: (name, version) => background.soon(changeRelease(name, version, context)),
+  };
+}
+
+async function defragment(name: string, { cluster, notice }: FaultContext): Promise<FaultResult> {
+  const client = cluster.clients[cluster.names.indexOf(name)];
+  const call = client?.callBytes("/etcdserverpb.Maintenance/Defragment", new Uint8Array(), { timeoutMs: answerMs });
+  notice("defragmentStarted", name);
+  const answer = await call?.result;
+  if (answer?.type === "bytes") notice("defragmentFinished", name);
+  return defragmentResultOf(name, answer);
+}
+
+async function changeMembers(change: MemberChange, context: FaultContext): Promise<FaultResult> {
+  const { processes } = context;
   const objection = objectionTo(change, (name) => processes.membershipOf(name));
   if (objection !== undefined) return skipped(`${objection.member} ${objection.text}`, [objection.member]);
   const { detail, problem } = await carryOut(change, context);
@@ -45,10 +57,34 @@ export async function makeMembershipFault(fault: MembershipFault, context: Fault
 }
 
 /**
+ * Replaces those of the started members that refuse their empty disks, and returns a remark on each. Only a healing
+ * waits for a majority, because the next fault of the plan would be late.
+ */
+export async function replaceWiped(
+  started: readonly string[],
+  context: FaultContext,
+  { isHealing }: { readonly isHealing: boolean },
+): Promise<readonly string[]> {
+  const { processes } = context;
+  const refused: string[] = [];
+  for (const name of started.filter((each) => processes.isWiped(each))) {
+    if (await processes.servesAfterWipe(name)) continue;
+    if (!isHealing && !(await hasMajority(context))) {
+      refused.push(`${name} refused to start on an empty disk; without a majority it cannot be replaced yet`);
+      continue;
+    }
+    const replaced = await replaceMember(name, context);
+    const came = replaced.problem ? `could not be replaced (${replaced.detail})` : "was removed and added again";
+    refused.push(`${name} refused to start on an empty disk and ${came}`);
+  }
+  return refused;
+}
+
+/**
  * Removes a member that lost its disk, adds it again under the same address and starts its process, as the etcd operations
  * guide describes. After a failure it can be called again: a removal that succeeded is not repeated.
  */
-export async function replaceMember(name: string, context: FaultContext): Promise<Finished> {
+async function replaceMember(name: string, context: FaultContext): Promise<Finished> {
   const none = { add: [], addLearners: [], remove: [], promote: [], demote: [], transferTo: [] };
   const removed = await request({ ...none, fault: "removeMember", remove: [name] }, context);
   if (removed.problem) return removed;
@@ -56,7 +92,7 @@ export async function replaceMember(name: string, context: FaultContext): Promis
 }
 
 /** Whether members could be changed now, because some member reaches a majority. */
-export async function hasMajority({ cluster, processes }: FaultContext): Promise<boolean> {
+async function hasMajority({ cluster, processes }: FaultContext): Promise<boolean> {
   // A read of a key, because members up to etcd 3.4 answer the member list from their local state.
   const answers = cluster.names.map(
     (name, member) => canAnswer(name, processes) && cluster.serves(member, majorityAnswersMs),

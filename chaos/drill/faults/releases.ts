@@ -7,7 +7,7 @@ import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios
 import { allowedWithinMs, minorOf, objectionToRelease, versionsIn } from "../../../scenarios/drive/release-rules.ts";
 import { Transport } from "../../client/transport.ts";
 import type { Cluster } from "../members/cluster.ts";
-import type { FaultContext } from "./fault-targets.ts";
+import type { FaultContext } from "./fault-context.ts";
 
 /** Shuts the member down and starts it with the binary of that version, or else of the same minor version. */
 export async function changeRelease(name: string, version: string, context: FaultContext): Promise<FaultResult> {

@@ -7,6 +7,7 @@ import { availableParallelism, loadavg } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
+import type { Operations } from "../../../scenarios/drive/machines.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
 import type { EtcdClient } from "../../client/client.ts";
@@ -54,6 +55,8 @@ export class Cluster {
   readonly names: readonly string[];
   readonly clients: readonly EtcdClient[];
   readonly logFileOf: KnownMembers["logFileOf"];
+  /** Only a store file defines them. */
+  readonly operations: Operations | undefined;
   readonly #members: KnownMembers;
   readonly #connections: Connections;
   readonly #options: ClusterOptions;

@@ -10,6 +10,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
+import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
+import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
+import type { Shutdown } from "../../../scenarios/drive/machines.ts";
 import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/member-log.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
 import {
@@ -32,6 +35,7 @@ import { disguiseAsOriginal } from "../../member/bootstrap/original-mark.ts";
 import { exitCodes } from "../../member/exit-codes.ts";
 import type { Disks } from "../disk/disks.ts";
 import { FaultPointFiles } from "../disk/fault-point-files.ts";
+import { copyFiles, memberFilesOf } from "../disk/member-files.ts";
 import { openDisks } from "../disk/open-disks.ts";
 import { ServedDisks } from "../disk/served-disks.ts";
 import { NamespaceLinks } from "../link/namespace-links.ts";
@@ -206,6 +210,7 @@ export class MemberProcesses extends LocalMembers {
       ...this.#timesOf(name).ended(),
       log,
       failedAtMs: this.disks.failedAtMs(name, log),
+      reportsSuccess: exitCode === 0,
       reportsBug: this.setup.hasFaultPoints === true && !mayBeDisk,
       hasFailpoints: this.#failpointAddresses.has(name),
       hasJoined: this.#joinedAmong.has(name),
@@ -286,6 +291,9 @@ export class MemberProcesses extends LocalMembers {
     if (!existsSync(member.dataDir)) {
       await this.disks.access(name, async () => mkdirSync(member.dataDir, { recursive: true, mode: 0o700 }));
     }
+    if (this.#options.machine?.needs.has("diskDamage") && !existsSync(this.#originalOf(name))) {
+      await this.disks.access(name, async () => copyFiles({ from: member.dataDir, to: this.#originalOf(name) }));
+    }
     const among = this.#joinedAmong.get(name);
     const initial = this.#options.planned.flatMap((other) => (other.joins === true ? [] : other.name));
     const cluster = among === undefined ? this.clusterOf(initial, "new") : this.clusterOf(among, "existing");
@@ -317,6 +325,14 @@ export class MemberProcesses extends LocalMembers {
     await Promise.all([super.kill(name), this.#disks?.afterKill(name)]);
   }
 
+  /** The member must be running or paused. Returns undefined if it had to be killed after that time. */
+  async shutDown(name: string, withinMs: number): Promise<Shutdown | undefined> {
+    const isInTime = await this.stop(name, withinMs);
+    const end = await this.ended(name);
+    if (!isInTime) return undefined;
+    return { how: end.how, status: end.exitCode ?? end.signal, reason: this.reasonOf(end), log: this.lastLog(name) };
+  }
+
   /**
    * Kills the members at the same moment, while syncs are in progress, and removes what no sync had covered.
    *
@@ -328,7 +344,7 @@ export class MemberProcesses extends LocalMembers {
       await Promise.all(names.map((name) => this.disks.holdSyncs(name)));
       await pause(random.below(lastSyncMsMax + 1));
       await Promise.all(names.map((name) => this.#kill(name)));
-      return Promise.all(names.map(async (name) => `${name}: ${await this.disks.losePower(name, random.fork(name))}`));
+      return Promise.all(names.map((name) => this.disks.losePower(name, random.fork(name))));
     });
   }
 
@@ -343,6 +359,18 @@ export class MemberProcesses extends LocalMembers {
       return this.disks.access(name, async () => change(this.addressOf(name).dataDir));
     });
   }
+
+  /** Kills the member, and lets `damage` work on its files. */
+  damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): Promise<FaultResult> {
+    return this.changeFiles(name, { kills: true }, (directory) => {
+      const result = damage(memberFilesOf({ directory, original: this.#originalOf(name) }), this.#options.random);
+      this.#timesOf(name).isDamaged ||= result.skipped !== true;
+      return result;
+    });
+  }
+
+  /** The copy of the member's directory from before its first start. Only a plan that damages files has one. */
+  #originalOf = (name: string): string => join(this.directory, "originals", name);
 
   /**
    * Copies the member's disk. A running process is stopped while its files are copied, so that the copy is consistent.

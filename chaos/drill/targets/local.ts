@@ -8,7 +8,6 @@ import { retryTakenPorts } from "../../cluster/link/free-ports.ts";
 import { lastLogLines } from "../../cluster/process/crash-reason.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import { fileBehindEnd, type UnsupportedFile, unsupportedFileText } from "../disk/unsupported-files.ts";
-import { localFaults } from "../faults/local-faults.ts";
 import { LoadClient } from "../load/load-client.ts";
 import { Cluster, type Connections } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
@@ -78,7 +77,7 @@ async function start(setup: LocalSetup, options: ClusterOptions, create: Create)
       if (file === undefined) return {};
       throw refusal(`member ${file.member} has ended; see ${processes.logFileOf(file.member)}`, file);
     };
-    return { ...localFaults(cluster, processes), cluster, pids, processes, close: closeRun };
+    return { cluster, pids, processes, close: closeRun };
   } catch (error) {
     await close();
     const file = options.signal.aborted ? undefined : unsupported.at(-1);

@@ -4,11 +4,11 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { StatusResponseSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { skippedFault } from "../../../scenarios/drive/fault-log.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { needsToken } from "../../cluster/admin-client.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
-import { skippedFault } from "../faults/fault-targets.ts";
 import { capabilitiesFrom } from "../machine/abilities.ts";
 import { Cluster, emptyRead } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
@@ -36,7 +36,7 @@ async function open(names: readonly string[], options: ClusterOptions): Promise<
     if (late !== undefined) throw new ClusterError(late.problem);
     return {
       cluster,
-      make: async (fault) => skippedFault(fault, whyNot),
+      make: (fault) => skippedFault(fault, whyNot),
       close: () => cluster.close().then(() => ({})),
     };
   } catch (error) {

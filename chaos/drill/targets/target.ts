@@ -13,9 +13,7 @@ import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { FaultMaker } from "../faults/faults.ts";
 import type { Ability, Capabilities, Machine, NetworkKind } from "../machine/abilities.ts";
-import type { Cluster } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
-import type { MemberProcesses } from "../members/member-processes.ts";
 
 /** The text names the error and the remedy. */
 export interface Problem {
@@ -63,14 +61,10 @@ export interface Target {
 
 /** The target during one run. */
 export interface OpenTarget extends FaultMaker {
-  /** Its clients. */
-  readonly cluster: Cluster;
   /** Absent: as for etcd. */
   readonly finalReads?: FinalReads;
   /** The processes that do the members' work. Absent: they may be elsewhere, for example in containers. */
   readonly pids?: (() => readonly number[]) | undefined;
-  /** Absent: the drill has not started the members, and does not see them end. */
-  readonly processes?: MemberProcesses;
   /** Removes all that the run has created, and repairs what it has broken. @throws ClusterError */
   readonly close: () => Promise<Aftermath>;
 }

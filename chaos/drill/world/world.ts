@@ -26,7 +26,7 @@ import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import { beginExercises, type ExerciseRun } from "../exercise/exercise-run.ts";
 import { exercisedClusterOf } from "../exercise/exercised-cluster.ts";
-import { Faults } from "../faults/faults.ts";
+import { DrillFaults } from "../faults/faults.ts";
 import { withoutUnpromised } from "../faults/unpromised.ts";
 import { Contenders } from "../load/contenders.ts";
 import { type PlanOutcome, runPlan } from "../load/plan-runner.ts";
@@ -91,7 +91,7 @@ class DrillRun {
   #logs: MemberLogs | undefined;
   /** The checks that need the running cluster. */
   readonly #liveChecks: CheckResult[] = [];
-  #faults: Faults | undefined;
+  #faults: DrillFaults | undefined;
   #faultChecks: readonly CheckResult[] = [];
   /** Aborts when so many members have crashed after healing that waiting for progress is pointless. */
   readonly #quorumLost = new AbortController();
@@ -230,7 +230,7 @@ class DrillRun {
     if (this.#plan.checks.includes("corruption")) void observeAlarms(observed, this.#closing.signal);
     const makeFault = (fault: Fault) => this.#makeFault(fault, target);
     const { capabilities } = this.#options;
-    this.#faults = new Faults({ target, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
+    this.#faults = new DrillFaults({ target, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
     const rest = await this.#options.prologue?.({ cluster, recorder: this.#recorder, nowMs: this.#nowMs, makeFault });
     const contending = new AbortController();
     const world = { clients: cluster.clients, random: this.#options.random, nowMs: this.#nowMs };
@@ -249,11 +249,11 @@ class DrillRun {
       allServe: () => cluster.allServe(),
       clientsOf: (user) => cluster.clientsOf(user),
       // The end of a member is a violation already, and its final reads would only delay the verdict.
-      servesClients: (member) => cluster.servesClients(member) && !this.#hasCrashed(cluster.names[member] ?? ""),
+      servesClients: (member) => cluster.servesClients(member) && !this.#isGone(cluster.names[member] ?? ""),
       ...target.finalReads,
       nowMs: this.#nowMs,
       makeFault,
-      skipFault: (fault, reason) => this.#faults?.skip(fault, reason),
+      skipFault: (fault, reason) => this.#faults?.log.skip(fault, reason),
       signal: AbortSignal.any([this.#options.signal, this.#quorumLost.signal]),
     }).finally(() => contending.abort());
     if (contended !== undefined) this.#liveChecks.push(await contended);
@@ -270,6 +270,10 @@ class DrillRun {
     const { history } = this.#recorder;
     this.#faultChecks = await this.#faults.conclude({ history, isDurable: this.#plan.checks.includes("durable") });
     return outcome;
+  }
+
+  #isGone(name: string): boolean {
+    return this.#hasCrashed(name) || this.#faults?.refusesDamage(name) === true;
   }
 
   #hasCrashed(name: string): boolean {

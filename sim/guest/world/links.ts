@@ -23,12 +23,12 @@ export const settingsOf = ({
   bytesPerSecond: 0,
 });
 
-type Selection = (from: GuestNode, to: GuestNode) => boolean;
+type Selection = (from: string, to: string) => boolean;
 export const everyLink: Selection = () => true;
 export const linksOf =
-  (members: readonly GuestNode[]): Selection =>
+  (names: readonly string[]): Selection =>
   (from, to) =>
-    members.includes(from) || members.includes(to);
+    names.includes(from) || names.includes(to);
 
 export class Links {
   readonly #stage: Stage;
@@ -48,11 +48,8 @@ export class Links {
     return this.#all.reduce((sum, { link }) => sum + link.stoppedPackets, 0);
   }
 
-  /** Returns false if it selects no link. */
-  block(selection: Selection, how: Blockage = "cut"): boolean {
-    const links = this.#select(selection);
-    for (const link of links) link.block(how);
-    return links.length > 0;
+  block(selection: Selection, how: Blockage = "cut"): void {
+    for (const link of this.#select(selection)) link.block(how);
   }
 
   set(selection: Selection, settings: Partial<LinkSettings>): void {
@@ -72,6 +69,6 @@ export class Links {
   }
 
   #select(selection: Selection): readonly Link[] {
-    return this.#all.filter(({ from, to }) => selection(from, to)).map(({ link }) => link);
+    return this.#all.filter(({ from, to }) => selection(from.name, to.name)).map(({ link }) => link);
   }
 }

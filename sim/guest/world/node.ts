@@ -2,6 +2,7 @@
  * One node: a machine, and the Go process on it. A server adds how that process starts, and what its log means.
  */
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
+import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { type ExitReason, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
@@ -10,6 +11,7 @@ import { Disk } from "../host/disk.ts";
 import type { Machine } from "../host/guest.ts";
 import { type GuestProcess, type ProcessOptions, sigterm } from "../host/process.ts";
 import { Stalls } from "../host/stalls.ts";
+import { nodeFilesOf } from "./node-files.ts";
 import type { Exit, Stage } from "./stage.ts";
 
 /** The options of a process that are the same for every server. */
@@ -38,6 +40,8 @@ export abstract class GuestNode {
   protected readonly stage: Stage;
   protected readonly planned: PlannedMember;
   #lines: string[] = [];
+  /** Knows the files from before the first start. */
+  #files: DataFiles | undefined;
   #starts = 0;
   #powerLosses = 0;
   /** Set when it is asked to shut down. It runs when the process has ended. */
@@ -71,6 +75,10 @@ export abstract class GuestNode {
     return this.#lines;
   }
 
+  get files(): DataFiles {
+    return this.#files ?? nodeFilesOf(this.machine.disk.tree);
+  }
+
   get isRunning(): boolean {
     return this.process?.isPaused === false;
   }
@@ -82,6 +90,7 @@ export abstract class GuestNode {
   /** It must be down. */
   start(): void {
     const { name, stage } = this;
+    this.#files = this.files;
     this.times.started();
     this.#lines = [];
     this.process = this.launch({
@@ -97,7 +106,7 @@ export abstract class GuestNode {
         stage.assertions.note(name, assertion, { atMs: stage.nowMs(), hasDiskFailed });
       },
       onExit: (code) => {
-        const reason = this.#reasonOfExit();
+        const reason = this.#reasonOfExit(code);
         const exit: Exit = { code, reason, wasAsked: this.#afterEnd !== undefined, lines: this.#lines };
         this.#ended(`exit code ${code}`, exit);
         stage.exited(name, exit);
@@ -155,10 +164,11 @@ export abstract class GuestNode {
     return true;
   }
 
-  #reasonOfExit(): ExitReason {
+  #reasonOfExit(code: number): ExitReason {
     const { failedAtMs } = this.stage.diskUses.of(this.name);
     const hasJoined = this.planned.joins === true;
-    return reasonOfExit({ ...this.times.ended(), failedAtMs, hasJoined, isRemoved: this.isRemoved, log: this.#lines });
+    const facts = { failedAtMs, hasJoined, isRemoved: this.isRemoved, reportsSuccess: code === 0 };
+    return reasonOfExit({ ...this.times.ended(), ...facts, log: this.#lines });
   }
 
   #ended(detail: string, exit?: Exit): void {

@@ -10,8 +10,6 @@ import { Assertions } from "../../../scenarios/drive/assertions.ts";
 import { crashReasonIn, crashViolation } from "../../../scenarios/drive/member-log.ts";
 import { type PlanOutcome, PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
-import { isRole } from "../../../scenarios/plan/fault-fields.ts";
-import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
@@ -19,9 +17,9 @@ import { SimRandom } from "../../random.ts";
 import { Network } from "../host/network.ts";
 import type { Address } from "../host/socket.ts";
 import { Timeline } from "../host/timeline.ts";
-import { Faults } from "./faults.ts";
 import { limitOf } from "./limits.ts";
 import { settingsOf } from "./links.ts";
+import { GuestFaults } from "./machines.ts";
 import type { GuestNode } from "./node.ts";
 import type { Server, ServerKind } from "./server.ts";
 import type { Exit, LogLine, Stage } from "./stage.ts";
@@ -44,7 +42,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   readonly timeline = new Timeline();
   readonly recorder: Recorder;
   readonly server: Described;
-  readonly faults: Faults;
+  readonly faults: GuestFaults;
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
   /** The places in the server's code that have logged a line, as feedback for the search. */
@@ -75,7 +73,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     const diskUses = new DiskUses();
     const diskFaults = new CallFaults(
       timeline.later,
-      (id, member) => this.faults.noticeTrap(id, member),
+      (id, member) => this.faults.machines.noticeTrap(id, member),
       (member, what) => diskUses.note(member, what, timeline.nowMs),
     );
     const stage: Stage = {
@@ -86,7 +84,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
       },
     };
     this.server = kind.create(stage);
-    this.faults = new Faults(stage, this.server.nodes, this.server.operator);
+    this.faults = new GuestFaults(stage, this.server);
   }
 
   /** The time of the history. It is 0 while the cluster starts. */
@@ -127,8 +125,8 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
         const node = nodes[position];
         return node?.membership === "now" && !node.isLearner && !this.#isGone(node);
       },
-      makeFault: this.#makeFault,
-      skipFault: faults.skip,
+      makeFault: faults.make,
+      skipFault: faults.log.skip,
       allServe: (answer) => server.allServe(answer),
       ended: (outcome) => {
         this.outcome = outcome;
@@ -172,18 +170,12 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     server.begin();
   }
 
-  readonly #makeFault = (fault: Fault, done: () => void): void => {
-    const make = (): void => this.faults.make(fault, done);
-    if (this.server.learnRoles === undefined || !namesRole(fault)) make();
-    else this.server.learnRoles(make);
-  };
-
   readonly #handleExit = (name: string, exit: Exit): void => {
     const { code, reason, wasAsked, lines } = exit;
     const node = this.#nodeNamed(name);
     const limit = limitOf(name, exit);
     if (limit !== undefined) this.obstacle = limit;
-    else if (reason === "disk") this.faults.noticeLateEnd(node);
+    else if (reason === "disk" || reason === "damage") this.faults.table.noticeEnd(name, reason);
     // The fault that has asked it to end checks how it ends.
     else if (this.server.handlesExit?.(node, exit) === true || wasAsked) return;
     else if (this.#zeroMs === undefined) {
@@ -192,6 +184,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   };
 
   #isGone({ name, process, isRemoved }: GuestNode): boolean {
+    if (this.faults.table.refusesDamage(name)) return true;
     return process === undefined && (isRemoved || this.#crashes.some(({ member }) => member === name));
   }
 
@@ -203,7 +196,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
 
   readonly #notice = (name: string, moment: CriticalMoment): void => {
     if (moment === "snapshotInstalled") this.installedSnapshots += 1;
-    this.faults.notice(this.#nodeNamed(name), moment);
+    this.faults.notice(name, moment);
   };
 
   readonly #log = (lane: string, { text, place, describe }: LogLine): void => {
@@ -224,6 +217,3 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     return decode && this.trace?.tapsOf({ client: nameOf(client), server: nameOf(server), decode });
   };
 }
-
-const namesRole = (fault: Fault): boolean =>
-  Object.values(fault).some((field) => typeof field === "string" && isRole(field));

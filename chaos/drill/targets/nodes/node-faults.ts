@@ -2,10 +2,13 @@
  * Makes the faults of a plan on an operator's nodes. Disks, clocks, alarms and the member list are never changed.
  */
 import { type FaultResult, skipped } from "../../../../scenarios/drive/fault-effect.ts";
+import { skippedFault } from "../../../../scenarios/drive/fault-log.ts";
+import { type Roster, roleNote, withMember, withMembers } from "../../../../scenarios/drive/fault-targets.ts";
+import { makeCut } from "../../../../scenarios/drive/faults.ts";
+import { after, type Soon } from "../../../../scenarios/drive/soon.ts";
 import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Link } from "../../../cluster/link/links.ts";
-import { roleNote, skippedFault, withMember, withMembers } from "../../faults/fault-targets.ts";
-import { makeCut } from "../../faults/link-faults.ts";
+import type { Background } from "../../faults/background.ts";
 import { whyNot } from "../../machine/abilities.ts";
 import type { Cluster } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
@@ -27,33 +30,38 @@ export interface Nodes {
   readonly faultsWithoutEffect: string[];
 }
 
-export async function makeNodeFault(fault: Fault, nodes: Nodes): Promise<FaultResult> {
+export function makeNodeFault(fault: Fault, nodes: Nodes, soon: Background["soon"]): Soon<FaultResult> {
   const { cluster } = nodes;
+  const roster: Roster = {
+    names: cluster.names,
+    candidates: () => soon(cluster.leader().then((leader) => cluster.candidates(leader))),
+  };
   switch (fault.fault) {
     case "kill":
     case "pause":
-      return withMember(fault.target, cluster, (name) => stop(nodes, fault.fault, [name], roleNote(fault.target)));
+      return withMember(fault.target, roster, (name) => soon(stop(nodes, fault.fault, [name], roleNote(fault.target))));
     case "killAll":
-      return stop(nodes, "kill", cluster.names);
+      return soon(stop(nodes, "kill", cluster.names));
     case "restart":
     case "resume": {
       const damage = fault.fault === "restart" ? "kill" : "pause";
-      return withMembers(fault.target, cluster, (names) => repair(nodes, damage, names));
+      return withMembers(fault.target, roster, (names) => soon(repair(nodes, damage, names)));
     }
     case "isolate":
     case "cutOneWay":
-    case "partition": {
-      const made = unsupported(nodes, "cut") ?? (await makeCut(fault, cluster, { cut: (links) => cut(nodes, links) }));
-      return made.skipped === true ? made : withEffectOfCut(nodes, made);
-    }
+    case "partition":
+      return after(
+        unsupported(nodes, "cut") ?? makeCut(fault, { ...roster, cut: (links) => soon(cut(nodes, links)) }),
+        (made) => (made.skipped === true ? made : soon(withEffectOfCut(nodes, made))),
+      );
     case "healNetwork":
-      return repair(nodes, "cut", cluster.names);
+      return soon(repair(nodes, "cut", cluster.names));
     // The core of the plan may be no majority of these nodes, so all of them are repaired.
     case "healCore":
-    case "healAll": {
-      const members = await nodes.control.repair();
-      return { members, detail: `repaired ${members.join(", ") || "no node"}` };
-    }
+    case "healAll":
+      return soon(
+        nodes.control.repair().then((members) => ({ members, detail: `repaired ${members.join(", ") || "no node"}` })),
+      );
     default:
       // A new kind of fault must be allowed here before it reaches an operator's nodes.
       return skippedFault(fault, notOnNodes);

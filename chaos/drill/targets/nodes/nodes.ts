@@ -56,7 +56,11 @@ async function open(file: NodesFile, options: ClusterOptions): Promise<OpenTarge
       hasMajority: (node, timeoutMs) => cluster.serves(node, timeoutMs),
     };
     const nodes: Nodes = { file, control, cluster, signs, onEnd: options.onEnd, faultsWithoutEffect: [] };
-    return { cluster, make: (fault) => makeNodeFault(fault, nodes), close: () => close(nodes, admin, scope) };
+    return {
+      cluster,
+      make: (fault, soon) => makeNodeFault(fault, nodes, soon),
+      close: () => close(nodes, admin, scope),
+    };
   } catch (error) {
     admin.close();
     if (!(error instanceof CallError)) throw error;

@@ -6,6 +6,7 @@
 import { type FaultResult, skipped, terminateWithinMs } from "../../../../scenarios/drive/fault-effect.ts";
 import type { GrpcClient } from "../../../../scenarios/drive/grpc-client.ts";
 import { joinAttemptsMax, joinPauseMs } from "../../../../scenarios/drive/join-rules.ts";
+import type { Operator } from "../../../../scenarios/drive/machines.ts";
 import type { BytesResult, CallResult, Cancel } from "../../../../scenarios/drive/member-client.ts";
 import { driveOperator, type OperatorWorld } from "../../../../scenarios/drive/operator-driver.ts";
 import { defragmentResultOf } from "../../../../scenarios/drive/operator-results.ts";
@@ -16,18 +17,17 @@ import {
   type Versions,
   versionsIn,
 } from "../../../../scenarios/drive/release-rules.ts";
-import type { FaultOf } from "../../../../scenarios/plan/faults.ts";
-import type { RequestMoment } from "../../../../scenarios/plan/moments.ts";
+import type { Soon } from "../../../../scenarios/drive/soon.ts";
 import { AlarmDisarmer } from "../../../../scenarios/session/alarm-disarmer.ts";
 import {
   joiningOf,
   type MemberChange,
   namesOf,
+  needsOperator,
   OperatorSession,
   objectionTo,
 } from "../../../../scenarios/session/operator.ts";
 import type { GuestNode } from "../../world/node.ts";
-import type { Done, Operator } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { dialOf } from "./dial.ts";
 import { type EtcdProgram, programOf } from "./etcd-program.ts";
@@ -37,14 +37,15 @@ const answerMs = 3_000;
 const transferMs = 500;
 const askAgainMs = 200;
 
+type Done = (result: FaultResult) => void;
+
 export class EtcdOperator implements Operator {
+  readonly delaysFaults = false;
   readonly #stage: Stage;
   readonly #members: readonly EtcdMember[];
   readonly #clients: readonly GrpcClient[];
   readonly #alarms: AlarmDisarmer;
   readonly #joinAttempts = new Map<GuestNode, number>();
-  /** The first one is in progress. */
-  readonly #jobs: ((done: () => void) => void)[] = [];
   #isDisarming = false;
 
   /** @param clients one for each member */
@@ -55,20 +56,12 @@ export class EtcdOperator implements Operator {
     this.#alarms = new AlarmDisarmer({ members: members.length, canAnswer: this.#canAnswer });
   }
 
-  /**
-   * Runs the work after all earlier work of this kind. A membership change can take many seconds, and may need a repair
-   * that follows it in the plan. So such changes wait for each other, and no other fault waits for them.
-   */
-  inTurn(work: (done: () => void) => void): void {
-    const next = (): void =>
-      this.#jobs[0]?.(() => {
-        this.#jobs.shift();
-        next();
-      });
-    if (this.#jobs.push(work) === 1) next();
+  change(change: MemberChange, leader: string | undefined): Soon<FaultResult> {
+    const [[from], [to]] = [this.#named([leader ?? ""]), this.#named(change.transferTo)];
+    return (done) => (from && to ? this.#transfer({ from, to }, done) : this.#change(change, done));
   }
 
-  change(change: MemberChange, done: Done): void {
+  #change(change: MemberChange, done: Done): void {
     const objection = objectionTo(change, (name) => this.#named([name])[0]?.membership ?? "later");
     if (objection !== undefined) {
       done(skipped(`${objection.member} ${objection.text}`, [objection.member]));
@@ -86,7 +79,7 @@ export class EtcdOperator implements Operator {
   }
 
   /** Asks the leader at once. A session would need several turns to find it, and later faults may rely on the transfer. */
-  transfer({ from, to }: { readonly from: GuestNode; readonly to: GuestNode }, done: Done): void {
+  #transfer({ from, to }: { readonly from: GuestNode; readonly to: GuestNode }, done: Done): void {
     const [members, targetId] = [[to.name], this.#memberOf(to).loggedId];
     if (targetId === undefined) done(skipped("it has not started yet", members));
     else {
@@ -111,9 +104,9 @@ export class EtcdOperator implements Operator {
     return true;
   }
 
-  /** Disarms NOSPACE alarms for some seconds. */
-  disarm(): void {
-    const { nowMs } = this.#stage;
+  disarm({ isHealing }: { readonly isHealing: boolean }): void {
+    const { nowMs, plan } = this.#stage;
+    if (isHealing && !needsOperator(plan)) return;
     this.#alarms.begin(nowMs());
     if (this.#isDisarming) return;
     this.#isDisarming = true;
@@ -122,40 +115,42 @@ export class EtcdOperator implements Operator {
     });
   }
 
-  /** Ends when the member has finished, so that the next fault of the plan follows directly. */
-  defragment(member: GuestNode, notice: (moment: RequestMoment) => void, done: Done): void {
-    const path = "/etcdserverpb.Maintenance/Defragment";
-    this.#withTimeLimit<BytesResult>(
-      (answer) => this.#clientOf(member).callBytes(path, new Uint8Array(), {}, answer),
-      (answer) => {
-        if (answer?.type === "bytes") notice("defragmentFinished");
-        done(defragmentResultOf(member.name, answer));
-      },
-    );
-    notice("defragmentStarted");
+  defragment(name: string): Soon<FaultResult> {
+    const [path, { notice }] = ["/etcdserverpb.Maintenance/Defragment", this.#stage];
+    return (done) => {
+      this.#withTimeLimit<BytesResult>(
+        (answer) => this.#clientOf({ name }).callBytes(path, new Uint8Array(), {}, answer),
+        (answer) => {
+          if (answer?.type === "bytes") notice(name, "defragmentFinished");
+          done(defragmentResultOf(name, answer));
+        },
+      );
+      notice(name, "defragmentStarted");
+    };
   }
 
-  enableDowngrade(member: GuestNode, version: string, done: Done): void {
-    const members = [member.name];
-    this.#withTimeLimit<FaultResult>(
-      (answer) =>
-        this.#clientOf(member).call({ type: "downgrade", action: "enable", version }, {}, (result) => {
-          if (result.type === "reply") answer({ members, detail: `a downgrade to ${version} is enabled` });
-          else answer(skipped(`it refused: ${result.type === "status" ? result.text : result.type}`, members));
-        }),
-      (result) => done(result ?? skipped("it did not answer", members)),
-    );
+  enableDowngrade(name: string, version: string): Soon<FaultResult> {
+    const members = [name];
+    return (done) =>
+      this.#withTimeLimit<FaultResult>(
+        (answer) =>
+          this.#clientOf({ name }).call({ type: "downgrade", action: "enable", version }, {}, (result) => {
+            if (result.type === "reply") answer({ members, detail: `a downgrade to ${version} is enabled` });
+            else answer(skipped(`it refused: ${result.type === "status" ? result.text : result.type}`, members));
+          }),
+        (result) => done(result ?? skipped("it did not answer", members)),
+      );
   }
 
   /** Waits until etcd's rules allow the release, then shuts the member down and starts it with that program. */
-  changeRelease(node: GuestNode, { version }: FaultOf<"changeRelease">, done: Done): void {
-    const [member, members, { builds = [] }] = [this.#memberOf(node), [node.name], this.#stage.plan];
+  changeRelease(name: string, version: string): Soon<FaultResult> {
+    const [member, { builds = [] }] = [this.#memberOf({ name }), this.#stage.plan];
     const build =
       builds.find((each) => each.version === version) ??
       builds.find((each) => minorOf(each.version) === minorOf(version));
-    if (build === undefined) done(skipped(`the plan has no build of ${version}; add it to --target`, members));
-    else if (programOf(build) === member.program) done(skipped(`it runs ${build.version} already`, members));
-    else this.#startWhenAllowed(member, programOf(build), done);
+    if (build === undefined) return skipped(`the plan has no build of ${version}; add it to --target`, [name]);
+    if (programOf(build) === member.program) return skipped(`it runs ${build.version} already`, [name]);
+    return (done) => this.#startWhenAllowed(member, programOf(build), done);
   }
 
   #startWhenAllowed(member: EtcdMember, program: EtcdProgram, done: Done): void {
@@ -230,13 +225,13 @@ export class EtcdOperator implements Operator {
     return { clients: this.#clients, nowMs: this.#stage.nowMs, later: this.#stage.timeline.later };
   }
 
-  #clientOf(member: GuestNode): GrpcClient {
+  #clientOf(member: Pick<GuestNode, "name">): GrpcClient {
     const client = this.#clients[this.#members.indexOf(this.#memberOf(member))];
     if (client === undefined) throw new Error(`${member.name} has no client`);
     return client;
   }
 
-  #memberOf({ name }: GuestNode): EtcdMember {
+  #memberOf({ name }: Pick<GuestNode, "name">): EtcdMember {
     const [member] = this.#named([name]);
     if (member === undefined) throw new Error(`${name} is no member of the plan`);
     return member;

@@ -1,0 +1,20 @@
+/*
+ * What the faults of members act on that the drill has started.
+ */
+import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
+import type { RequestMoment } from "../../../scenarios/plan/moments.ts";
+import type { Cluster } from "../members/cluster.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
+import type { Background } from "./background.ts";
+
+export interface FaultContext {
+  readonly cluster: Cluster;
+  readonly processes: MemberProcesses;
+  readonly background: Background;
+  /** Records a result that comes after the fault's turn. */
+  readonly record: (fault: Fault, result: FaultResult) => void;
+  readonly makeFault: (fault: Fault) => Promise<void>;
+  /** Reports a moment of a request that the drill makes itself. */
+  readonly notice: (moment: RequestMoment, member: string) => void;
+}

@@ -1,0 +1,134 @@
+/*
+ * The members that the drill has started, as the table of faults changes them.
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { ruleOf } from "../../../scenarios/disk/call-faults.ts";
+import { skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts";
+import type { Machines } from "../../../scenarios/drive/machines.ts";
+import type { Interrupt } from "../../../scenarios/plan/faults.ts";
+import { isDiskMoment, isLogMoment } from "../../../scenarios/plan/moments.ts";
+import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";
+import type { Cluster } from "../members/cluster.ts";
+import { etcdDiskFaults } from "./disk-faults.ts";
+import { setFailpoint } from "./failpoints.ts";
+import type { FaultContext } from "./fault-context.ts";
+import { followLog } from "./log-moments.ts";
+import { operatorOf, replaceWiped } from "./operator.ts";
+
+export function localMachines(capabilities: Capabilities, context: FaultContext): Machines {
+  const { cluster, processes, background } = context;
+  const { names, links, disks, points } = processes;
+  const { soon } = background;
+  /** Each ends the wait for a moment, and lets a held call go on. Bounded by the faults of the plan. */
+  const releases: (() => Promise<void>)[] = [];
+  const silence = async (name: string) => {
+    const count = await links.silence(name);
+    const detail = `${count} connections drop all further data`;
+    return count === 0 ? skipped("it has no open connection", [name]) : { members: [name], detail };
+  };
+  return {
+    names,
+    shutdownMsPerPeer: processes.setup.shutdownMsPerPeer ?? 0,
+    // Only disks that the drill serves still know that data.
+    keepsUnsyncedData: processes.hasServedDisks,
+    whyNot: (fault) => whyNotPossible(fault, capabilities),
+    // A healing waits for an interrupt that asks for its target.
+    candidates: () => soon(background.run(async () => cluster.candidates(await cluster.leader()))),
+    stateOf: cluster.stateOf,
+    isMember: cluster.isMember,
+
+    kill: (killed) => soon(Promise.all(killed.map((name) => processes.kill(name))).then(() => undefined)),
+    losePower: (hit) => soon(processes.losePower(hit)),
+    shutDown: (name, withinMs) => soon(processes.shutDown(name, withinMs)),
+    start: (down, how) =>
+      soon(Promise.all(down.map((name) => processes.startMember(name))).then(() => replaceWiped(down, context, how))),
+    pause: (name) => processes.pause(name),
+    resume: (name) => processes.resume(name),
+    stillAnswering: (stopped) => soon(stillAnswering(stopped, cluster)),
+
+    cut: (cut) => soon(links.cut(cut)),
+    clog: (name) => soon(links.clog(name)),
+    slowLinks: (slow, { delayMs, bytesPerSecond }) => soon(links.slow(slow, { delayMs, bytesPerSecond })),
+    setLinks: (parameters) => soon(links.setParameters(parameters)),
+    healLinks: (among) => soon(among.length === names.length ? links.heal() : links.healAmong(among)),
+
+    slowDisk: (name, fault) =>
+      soon("call" in fault ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.slowSyncs(name, fault.byMs)),
+    failDisk(name, fault) {
+      processes.expectDiskFailure(name);
+      return soon("call" in fault ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.failSyncs(name, fault));
+    },
+    fillDisk(name) {
+      processes.expectDiskFailure(name);
+      return soon(disks.fill(name));
+    },
+    freeDisk: (name) => soon(disks.free(name)),
+    repairDisk: (name) => soon(processes.repairDisk(name)),
+    damageFiles: (name, damage) => soon(processes.damageFiles(name, damage)),
+
+    jumpClock: (name, byMs) => processes.clocks.jump(name, byMs),
+    driftClock: (name, ppm) => points.set(name, "clock-drift", ppm),
+    restorePace: (name) => points.clear(name, ["clock-drift"]),
+
+    watch: (interrupt, begin) => soon(watch(interrupt, begin, context).then((release) => void releases.push(release))),
+    endWaits: () =>
+      soon(Promise.all([background.cancel(), ...releases.splice(0).map((release) => release())]).then(() => undefined)),
+
+    operator: cluster.clients.length === 0 ? undefined : operatorOf(context),
+    operations: cluster.operations,
+    own: {
+      ...etcdDiskFaults(context),
+      failpoint: (name, fault) => soon(setFailpoint(name, fault, context)),
+      silenceConnections: (name) => soon(silence(name)),
+    },
+  };
+}
+
+/** A running member answers within a few milliseconds. A paused one delays the next fault by this time. */
+const silentForMs = 100;
+/** A signal takes a moment to reach all threads, and longer on a busy machine. So early answers prove nothing. */
+const answersForMs = 1_000;
+
+async function stillAnswering(names: readonly string[], cluster: Cluster): Promise<readonly string[]> {
+  const keepsAnswering = async (name: string): Promise<boolean> => {
+    for (const untilMs = performance.now() + answersForMs; performance.now() < untilMs; await pause(10)) {
+      const status = await cluster.status(cluster.names.indexOf(name), silentForMs);
+      // An interrupt may have repaired it meanwhile.
+      if (status === undefined || cluster.stateOf(name) === "running") return false;
+    }
+    return true;
+  };
+  const answering = await Promise.all(names.map(keepsAnswering));
+  return names.filter((_, position) => answering[position]);
+}
+
+/**
+ * Waits for a moment in the logs or at the disks. A disk holds the member in its call until a fault without delay has
+ * been made.
+ *
+ * @returns the function that ends the wait
+ */
+async function watch(
+  { after, count }: Interrupt,
+  begin: (occasion: Occasion) => void,
+  { processes, background }: FaultContext,
+): Promise<() => Promise<void>> {
+  if (isDiskMoment(after)) {
+    const trap = processes.servedDisks.setTrap({ ...diskTraps[after], count }, (member) =>
+      begin({ member, release: () => void background.run(async () => (await trap)()) }),
+    );
+    return trap;
+  }
+  let momentsLeft = count;
+  const see = (member: string): void => {
+    if (--momentsLeft === 0) begin({ member, release: stop });
+  };
+  const stops = isLogMoment(after)
+    ? processes.names.map((name) => followLog(processes.logFileOf(name), after, () => see(name)))
+    : [];
+  const stop = (): void => {
+    for (const each of stops.splice(0)) each();
+  };
+  return async () => stop();
+}

@@ -1,0 +1,440 @@
+/*
+ * The one table that makes faults on real programs, in the simulator and in drills. A row finds the members, skips a
+ * fault that would change nothing, calls one method of the world's `Machines`, and describes the result.
+ */
+import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
+import type { CriticalMoment } from "../plan/moments.ts";
+import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
+import { damage } from "./disk-damage.ts";
+import { type FaultResult, phaseEnded, skipped, terminateWithinMs } from "./fault-effect.ts";
+import { type FaultLog, skippedFault } from "./fault-log.ts";
+import { memberNow, memberOfTarget, roleNote, withMember, withMembers, withoutMember } from "./fault-targets.ts";
+import { Interrupts, type InterruptWorld, type Occasion } from "./interrupts.ts";
+import { type Link, linksBetween, type Machines, type Operator, type Shutdown } from "./machines.ts";
+import { crashReasonIn } from "./member-log.ts";
+import { type ExitReason, isCrash } from "./process-exit.ts";
+import { after, inOrder, type Soon, when } from "./soon.ts";
+
+/** `makeFault` makes the faults that the table begins itself. It must lead to `Faults.make`. */
+export type TableWorld = Pick<InterruptWorld, "nowMs" | "later" | "makeFault">;
+
+/** The state of the faults of one run. */
+interface Run {
+  readonly machines: Machines;
+  readonly log: FaultLog;
+  readonly interrupts: Interrupts;
+  /** The members that have had no failing disk since a healing. */
+  readonly healed: Set<string>;
+  readonly damaged: Set<string>;
+  /** Membership changes and operations. The first one is in progress. */
+  readonly turns: ((next: () => void) => void)[];
+}
+
+export class Faults {
+  readonly #world: TableWorld;
+  readonly #run: Run;
+  readonly #refusing = new Set<string>();
+
+  constructor(machines: Machines, log: FaultLog, world: TableWorld) {
+    const interrupts = new Interrupts({
+      ...world,
+      nameOf: (target, answer) => when(memberNow(target, machines), answer),
+      record: (interrupt, { member, ...result }) => log.record(interrupt, { members: [member], ...result }),
+    });
+    this.#world = world;
+    this.#run = { machines, log, interrupts, healed: new Set(), damaged: new Set(), turns: [] };
+  }
+
+  /** The faults of a plan come one after the other. Those of interrupts come at any time. */
+  make(fault: Fault): Soon<FaultResult | undefined> {
+    const run = this.#run;
+    const reason = run.machines.whyNot(fault);
+    const made = run.log.observe(fault, () =>
+      reason === undefined ? makeRow(fault.fault, fault, run) : skippedFault(fault, reason),
+    );
+    if (fault.fault !== "healAll") return made;
+    // The final reads must know the members.
+    const turn: Soon<void> = (done) =>
+      inTurn(run, (next) => {
+        next();
+        done();
+      });
+    return after(made, (result) => after(turn, () => after(run.machines.operations?.afterHealing(), () => result)));
+  }
+
+  /** A member has reached a moment that the world does not watch for one interrupt. */
+  notice(moment: CriticalMoment, occasion: Occasion): void {
+    const { interrupts } = this.#run;
+    const due = interrupts.isWaiting ? interrupts.count(moment) : undefined;
+    if (due !== undefined) interrupts.begin(due, occasion);
+  }
+
+  /** A member has ended without a kill. One that got a disk error just before its healing is started again. */
+  noticeEnd(name: string, reason: ExitReason): void {
+    if (reason === "damage") this.#refusing.add(name);
+    if (reason === "disk") this.restartIfHealed(name);
+  }
+
+  restartIfHealed(target: string): void {
+    const { later, makeFault } = this.#world;
+    if (this.#run.healed.has(target)) later(0, () => makeFault({ fault: "restart", target }, () => undefined));
+  }
+
+  /** Whether the member is down because it refuses its damaged files. The final reads leave it out. */
+  refusesDamage(name: string): boolean {
+    return this.#refusing.has(name) && this.#run.machines.stateOf(name) === "down";
+  }
+
+  /** Drops the faults that wait for a moment, and their repairs. */
+  cancel(): Soon<void> {
+    return cancel(this.#run);
+  }
+}
+
+/** Returns undefined if the result is recorded later. */
+type Row<Of> = (fault: Of, run: Run) => Soon<FaultResult | undefined>;
+
+const makeRow = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, run: Run) => rows[name](fault, run);
+
+/** For a fault that hits one member. `make` returns the result, or only its detail, to which the role is then added. */
+const onMember =
+  <Of extends { readonly target: FaultTarget }>(
+    make: (name: string, fault: Of, run: Run) => Soon<FaultResult | string | undefined>,
+  ): Row<Of> =>
+  (fault, run) =>
+    withMember(fault.target, run.machines, (name) =>
+      after(make(name, fault, run), (made) =>
+        typeof made === "string" ? { members: [name], detail: made + roleNote(fault.target) } : made,
+      ),
+    );
+
+const ifLinked =
+  <Of>(make: Row<Of>): Row<Of> =>
+  (fault, run) =>
+    run.machines.names.length === 1 ? skipped("a sole member has no links") : make(fault, run);
+
+const withOperator = <Result>({ machines: { operator } }: Run, make: (operator: Operator) => Soon<Result>) =>
+  operator === undefined ? skipped("it needs the API of etcd") : make(operator);
+
+const lacking = skipped("this world does not have the fault");
+
+const cut = ifLinked<Cut>((fault, { machines }) => makeCut(fault, machines));
+
+const shutDown = onMember<FaultOf<"terminate" | "shutDown">>((name, fault, { machines }) => {
+  if (machines.stateOf(name) === "down") return skipped("it is down already", [name]);
+  // Another fault may have cut the links of the member.
+  const peersMs = machines.shutdownMsPerPeer * (machines.names.length - 1);
+  const withinMs = fault.fault === "shutDown" ? fault.withinMs + peersMs : terminateWithinMs;
+  return after(machines.shutDown(name, withinMs), (end) =>
+    ifSilent(shutdownResultOf(name, end, { withinMs, target: fault.target }), machines),
+  );
+});
+
+const slowDisk = onMember<FaultOf<"slowDisk" | "slowFile">>((name, fault, { machines }) =>
+  after(machines.slowDisk(name, fault), () => `each ${callText(fault)} takes ${fault.byMs} ms longer`),
+);
+
+const failDisk = onMember<FaultOf<"failSync" | "failFile">>((name, fault, { machines, healed }) => {
+  healed.delete(name);
+  const error = "error" in fault ? ` with ${fault.error}` : "";
+  const detail = `${fault.persistent ? "each" : "the next"} ${callText(fault)} fails${error}`;
+  return after(machines.failDisk(name, fault), () => detail);
+});
+
+const restoreDisk: Row<FaultOf<"restoreDisk" | "rollBackDisk">> = (fault, { machines }) =>
+  machines.own.restoreDisk?.(fault) ?? lacking;
+
+const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
+  kill: onMember((name, fault, { machines }) => kill([name], machines, fault, roleNote(fault.target))),
+  killAll: (fault, { machines }) => kill(machines.names, machines, fault, " to all"),
+  terminate: shutDown,
+  shutDown,
+  restart: ({ target }, { machines }) =>
+    withMembers(target, machines, (names) => startDown(names, machines, { isHealing: false })),
+  pause: onMember((name, { target }, { machines }) =>
+    machines.pause(name)
+      ? ifSilent({ members: [name], detail: `SIGSTOP${roleNote(target)}` }, machines)
+      : skipped("it is down or paused already", [name]),
+  ),
+  resume: ({ target }, { machines }) =>
+    withMembers(target, machines, (names) => resumed(names.filter((name) => machines.resume(name)))),
+
+  isolate: cut,
+  cutOneWay: cut,
+  partition: cut,
+  clogLinks: ifLinked(
+    onMember((name, _, { machines }) => after(machines.clog(name), () => "links from and to it hold all data back")),
+  ),
+  linkLaw: ifLinked(({ law }, { machines }) => after(machines.setLinks(law), (detail) => ({ members: [], detail }))),
+  slowLinks: ifLinked((fault, { machines }) => {
+    const { target, delayMs, bytesPerSecond } = fault;
+    const limit = bytesPerSecond === 0 ? "" : ` and carry ${bytesPerSecond} bytes a second`;
+    const detail = `links from and to it have a delay of ${delayMs} ms${limit}${roleNote(target)}`;
+    return withMembers(target, machines, (members) =>
+      after(machines.slowLinks(members, fault), () => ({ members, detail })),
+    );
+  }),
+  delayLink: ifLinked((fault, { machines }) =>
+    withLink(fault, machines, ({ from, to }) => {
+      if (machines.own.delayLink === undefined) return lacking;
+      machines.own.delayLink({ from, to }, fault.delayMs);
+      return { members: [from, to], detail: `${from} → ${to} has a delay of ${fault.delayMs} ms` };
+    }),
+  ),
+  silenceConnections: ifLinked(onMember((name, _, { machines }) => machines.own.silenceConnections?.(name) ?? lacking)),
+  healNetwork: (_, { machines }) =>
+    after(machines.healLinks(machines.names), () => ({ members: [], detail: "every link works" })),
+
+  slowDisk,
+  slowFile: slowDisk,
+  failSync: failDisk,
+  failFile: failDisk,
+  fillDisk: onMember((name, _, { machines, healed }) => {
+    healed.delete(name);
+    return machines.fillDisk(name);
+  }),
+  mendDisk: onMember((name, _, { machines }) => after(machines.repairDisk(name), () => "its disk works again")),
+  damageDisk: onMember(damageDisk),
+  copyDisk: onMember((name, fault, { machines }) => machines.own.copyDisk?.(name, fault) ?? lacking),
+  restoreDisk,
+  rollBackDisk: restoreDisk,
+  wipeDisk: onMember((name, _, { machines }) => machines.own.wipeDisk?.(name) ?? lacking),
+  damageLog: onMember((name, _, { machines }) => machines.own.damageLog?.(name) ?? lacking),
+  flipValue: onMember((name, _, { machines }) => machines.own.flipValue?.(name) ?? lacking),
+
+  clockJump: onMember((name, { byMs }, { machines }) => {
+    machines.jumpClock(name, byMs);
+    return `its wall clock jumps by ${byMs} ms`;
+  }),
+  clockDrift: onMember((name, { ppm }, { machines }) => {
+    machines.driftClock(name, ppm);
+    return `its clock runs ${ppm} ppm faster`;
+  }),
+
+  stall: (fault, { machines }) =>
+    withMembers(fault.target, machines, (names) => {
+      for (const name of names) machines.own.stall?.(name, fault);
+      return machines.own.stall === undefined ? lacking : undefined;
+    }),
+  failpoint: onMember((name, fault, { machines }) => machines.own.failpoint?.(name, fault) ?? lacking),
+  interrupt: (fault, { machines, interrupts }) => after(machines.watch(fault, interrupts.arm(fault)), () => undefined),
+
+  addMember: changeMembers,
+  removeMember: changeMembers,
+  promoteMember: changeMembers,
+  changeMembers,
+  transferLeader: changeMembers,
+  defragment: onMember((member, _, run) =>
+    withOperator(run, (operator) =>
+      run.machines.stateOf(member) === "running"
+        ? operator.defragment(member)
+        : skipped("it is down or paused", [member]),
+    ),
+  ),
+  changeRelease: onMember((name, { version }, run) =>
+    withOperator(run, (operator) =>
+      run.machines.stateOf(name) === "down" ? skipped("it is down", [name]) : operator.changeRelease(name, version),
+    ),
+  ),
+  enableDowngrade: ({ version }, run) =>
+    withOperator(run, (operator) =>
+      withMember("leader", run.machines, (leader) => operator.enableDowngrade(leader, version)),
+    ),
+  disarmAlarms: (_, { machines }) => {
+    machines.operator?.disarm({ isHealing: false });
+    return { members: machines.names, detail: "NOSPACE alarms are disarmed for some seconds" };
+  },
+  operation: (fault, run) => {
+    const { machines } = run;
+    const { operations } = machines;
+    if (operations === undefined) return skipped("only a store file defines operations");
+    return besideOthers(fault, run, () =>
+      withMember(fault.target, machines, (name) =>
+        machines.stateOf(name) === "running"
+          ? operations.run(fault.name, name)
+          : skipped("it is down or paused", [name]),
+      ),
+    );
+  },
+
+  // A damaged member may refuse to start, and a planned quorum with it would be none.
+  healCore: ({ members }, run) =>
+    heal(
+      run.machines.names.filter((name) => members.includes(name) || run.damaged.size > 0),
+      run,
+    ),
+  healAll: (_, run) => heal(run.machines.names, run),
+};
+
+/** A process that has ended leaves its unsynced data behind, which a power loss still destroys. */
+function kill(
+  names: readonly string[],
+  machines: Machines,
+  { powerLoss }: { readonly powerLoss: boolean },
+  note: string,
+): Soon<FaultResult> {
+  const losesData = (name: string): boolean => powerLoss && machines.keepsUnsyncedData && machines.isMember(name);
+  const members = names.filter((name) => machines.stateOf(name) !== "down" || losesData(name));
+  if (members.length === 0) return skipped(names.length === 1 ? "it is down already" : "all are down already", names);
+  if (!powerLoss) return after(machines.kill(members), () => ifSilent({ members, detail: `SIGKILL${note}` }, machines));
+  return after(machines.losePower(members), (losses) => {
+    const detail = `power lost${note}: ${members.map((name, at) => `${name}: ${losses[at]}`).join("; ")}`;
+    return ifSilent({ members, powerLoss, detail }, machines);
+  });
+}
+
+/** A program that starts its server elsewhere, for example in a container, ignores kills and pauses. */
+function ifSilent(result: FaultResult, machines: Machines): Soon<FaultResult> {
+  return after(machines.stillAnswering?.(result.members) ?? [], (members) => {
+    const detail = `it still answers after ${result.detail}; the program must run its server in its own process group`;
+    return members.length === 0 ? result : { members, detail, skipped: true, wasIgnored: true };
+  });
+}
+
+/** A shell reports an end by SIGTERM as 143. SIGKILL comes from another fault. Any other signal is a crash. */
+const orderlyEnds: readonly Shutdown["status"][] = [0, 143, "SIGTERM", "SIGKILL"];
+
+/** A service manager kills a member that hangs in its shutdown, and reports an error as a failure of the service. */
+export function shutdownResultOf(
+  name: string,
+  end: Shutdown | undefined,
+  { withinMs, target }: Pick<FaultOf<"shutDown">, "withinMs" | "target">,
+): FaultResult {
+  const result = (how: string) => ({ members: [name], detail: `SIGTERM${roleNote(target)}; ${how}` });
+  if (end === undefined) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
+  if (orderlyEnds.includes(end.status) || !isCrash(end.reason)) return result(`it ended (${end.how})`);
+  const reason = crashReasonIn(end.log) ?? "its log is empty";
+  return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error" };
+}
+
+function startDown(names: readonly string[], machines: Machines, how: { readonly isHealing: boolean }) {
+  const members = names.filter((name) => machines.stateOf(name) === "down" && machines.isMember(name));
+  const started = members.length === 0 ? "no member was down" : `started ${members.join(", ")}`;
+  return after(machines.start(members, how), (remarks) => ({ members, detail: [started, ...remarks].join("; ") }));
+}
+
+const resumed = (members: readonly string[]): FaultResult => ({
+  members,
+  detail: members.length === 0 ? "no member was paused" : `SIGCONT to ${members.join(", ")}`,
+});
+
+type Cut = FaultOf<"isolate" | "cutOneWay" | "partition">;
+type Cutter = Pick<Machines, "names" | "candidates" | "cut">;
+
+export function makeCut(fault: Cut, machines: Cutter): Soon<FaultResult> {
+  const { names } = machines;
+  const made = (links: readonly Link[], result: FaultResult) => after(machines.cut(links), () => result);
+  if (fault.fault === "cutOneWay") {
+    return withLink(fault, machines, ({ from, to }) =>
+      made([{ from, to }], { members: [from, to], detail: `${from} → ${to} cut` }),
+    );
+  }
+  if (fault.fault === "isolate") {
+    const detail = `links to and from every other member cut${roleNote(fault.target)}`;
+    return withMember(fault.target, machines, (name) =>
+      made(
+        linksBetween(names, (from, to) => from === name || to === name),
+        { members: [name], detail },
+      ),
+    );
+  }
+  // A member that is in no group is cut off from all others.
+  const { groups } = fault;
+  const links = linksBetween(names, (a, b) => !groups.some((group) => group.includes(a) && group.includes(b)));
+  if (links.length === 0) return skipped("all members are in one group", names);
+  return made(links, { members: groups.flat(), detail: groups.map((group) => `{${group.join(", ")}}`).join(" | ") });
+}
+
+function withLink(ends: Link, machines: Cutter, make: (link: Link) => Soon<FaultResult>): Soon<FaultResult> {
+  return withMember(ends.from, machines, (from) =>
+    withMember(ends.to, machines, (to) =>
+      from === to ? skipped("both ends are one member", [from]) : make({ from, to }),
+    ),
+  );
+}
+
+function callText(fault: FaultOf<"slowDisk" | "slowFile" | "failSync" | "failFile">): string {
+  if (!("call" in fault)) return "sync";
+  return `${fault.call === "any" ? "change" : fault.call} of its ${fault.file === "any" ? "files" : fault.file}`;
+}
+
+/** No store can survive the damage of a majority, so the members that a run damages stay a minority. */
+function damageDisk(name: string, fault: FaultOf<"damageDisk">, { machines, damaged }: Run): Soon<FaultResult> {
+  if (2 * new Set([...damaged, name]).size >= machines.names.length) {
+    const others = damaged.size === 0 ? "" : `, and ${[...damaged].join(", ")} had damage before`;
+    return skipped(`only a minority of the members is damaged${others}`, [name]);
+  }
+  return machines.damageFiles(name, (files, random) => {
+    const detail = damage(files, fault.how, random.fork(`damage/${fault.seed}`));
+    if (detail === undefined) return skipped("killed, but it had written no file", [name]);
+    damaged.add(name);
+    return { members: [name], detail };
+  });
+}
+
+function changeMembers(fault: MembershipFault, run: Run): Soon<FaultResult | undefined> {
+  const { machines } = run;
+  return withOperator(run, (operator) => {
+    const make = (): Soon<FaultResult> =>
+      after(machines.candidates(), (candidates) => {
+        const [leader, follower] = [candidates.leader(), memberOfTarget("follower", candidates)];
+        const nameOf = (target: FaultTarget) =>
+          target === "leader" ? leader : target === "follower" ? follower : target;
+        const change = memberChangeOf(fault, nameOf);
+        if (change === undefined) return withoutMember(leader === undefined ? "leader" : "follower");
+        const unknown = namesOf(change).find((name) => !machines.names.includes(name));
+        return unknown === undefined ? operator.change(change, leader) : withoutMember(unknown);
+      });
+    return operator.delaysFaults ? make() : besideOthers(fault, run, make);
+  });
+}
+
+/** Makes the fault after all earlier ones of this sort. Of the other faults, only `healAll` waits for it. */
+function besideOthers(fault: Fault, run: Run, make: () => Soon<FaultResult>): undefined {
+  inTurn(run, (next) =>
+    when(run.healed.size > 0 ? skipped(phaseEnded) : make(), (result) => {
+      run.log.record(fault, result);
+      next();
+    }),
+  );
+  return undefined;
+}
+
+function inTurn({ turns }: Run, work: (next: () => void) => void): void {
+  const next = (): void => {
+    turns.shift();
+    turns[0]?.(next);
+  };
+  if (turns.push(work) === 1) work(next);
+}
+
+function cancel({ machines, interrupts, log }: Run): Soon<void> {
+  for (const { interrupt, detail } of interrupts.cancel()) log.record(interrupt, skipped(detail));
+  return machines.endWaits();
+}
+
+/** Every disk gets space, because one full disk stops the writes of all members. */
+function heal(members: readonly string[], run: Run): Soon<FaultResult> {
+  const { machines } = run;
+  const woken: string[] = [];
+  const repair = (name: string): Soon<void> =>
+    after(machines.repairDisk(name), () => {
+      run.healed.add(name);
+      machines.restorePace(name);
+      if (machines.resume(name)) woken.push(name);
+    });
+  const steps = [
+    () => cancel(run),
+    () => machines.healLinks(members),
+    () => inOrder(machines.names, (name) => machines.freeDisk(name)),
+    () => inOrder(members, repair),
+  ];
+  return after(
+    inOrder(steps, (step) => step()),
+    () =>
+      after(startDown(members, machines, { isHealing: true }), (started) => {
+        machines.operator?.disarm({ isHealing: true });
+        return { members, detail: `links healed; ${resumed(woken).detail}; ${started.detail}` };
+      }),
+  );
+}

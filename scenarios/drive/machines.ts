@@ -1,0 +1,128 @@
+/*
+ * What the table of faults asks of a world with real programs: the simulator of Go servers, or a drill. A method changes
+ * the machines. It chooses no target and records nothing.
+ */
+import type { Random } from "../../core/index.ts";
+import type { Fault, FaultOf, Interrupt, LinkParameters } from "../plan/faults.ts";
+import type { MemberChange } from "../session/operator.ts";
+import type { DataFiles } from "./disk-damage.ts";
+import type { FaultResult } from "./fault-effect.ts";
+import type { Roster } from "./fault-targets.ts";
+import type { Occasion } from "./interrupts.ts";
+import type { ExitReason } from "./process-exit.ts";
+import type { Soon } from "./soon.ts";
+
+/** One direction between two members. */
+export interface Link {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** All links, in both directions, for which the condition holds. */
+export function linksBetween(names: readonly string[], isChosen = (_from: string, _to: string) => true): Link[] {
+  return names.flatMap((from) => names.filter((to) => to !== from && isChosen(from, to)).map((to) => ({ from, to })));
+}
+
+/** How a process has ended after SIGTERM. */
+export interface Shutdown {
+  /** For example "exit code 1". */
+  readonly how: string;
+  /** Its exit code, or the signal that ended it. */
+  readonly status: number | string | null;
+  readonly reason: ExitReason;
+  readonly log: readonly string[];
+}
+
+export interface Machines extends Roster {
+  /** The fault `shutDown` allows this much more time for each peer. */
+  readonly shutdownMsPerPeer: number;
+  /** Returns undefined if this world can make the fault. */
+  whyNot(fault: Fault): string | undefined;
+  stateOf(name: string): "running" | "paused" | "down";
+  /** Whether it belongs to the cluster now. */
+  isMember(name: string): boolean;
+
+  kill(names: readonly string[]): Soon<void>;
+  /** Whether a power loss still finds the unsynced data of a process that has ended. */
+  readonly keepsUnsyncedData: boolean;
+  /** Kills those that run. Returns the loss of each, as a phrase. */
+  losePower(names: readonly string[]): Soon<readonly string[]>;
+  /** Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time. */
+  shutDown(name: string, withinMs: number): Soon<Shutdown | undefined>;
+  /** They are down. Returns remarks on members that did not simply start. */
+  start(names: readonly string[], how: { readonly isHealing: boolean }): Soon<readonly string[]>;
+  /** Returns false if it is down or paused already. */
+  pause(name: string): boolean;
+  /** Returns false unless it was paused. */
+  resume(name: string): boolean;
+  /** Those of these stopped members that still answer. Absent: a signal always has its effect. */
+  stillAnswering?(names: readonly string[]): Soon<readonly string[]>;
+
+  cut(links: readonly Link[]): Soon<void>;
+  clog(name: string): Soon<void>;
+  slowLinks(names: readonly string[], fault: FaultOf<"slowLinks">): Soon<void>;
+  /** Returns the part of the parameters that these links support, as a phrase. */
+  setLinks(parameters: LinkParameters): Soon<string>;
+  /** Repairs the links among these members. */
+  healLinks(among: readonly string[]): Soon<void>;
+
+  slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): Soon<void>;
+  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Soon<void>;
+  /** Returns how, as a phrase. */
+  fillDisk(name: string): Soon<string>;
+  freeDisk(name: string): Soon<void>;
+  /** The disk has space, and works at full speed without errors. */
+  repairDisk(name: string): Soon<void>;
+  /** Kills the member, and lets `damage` work on its files. The changes are durable. */
+  damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): Soon<FaultResult>;
+
+  jumpClock(name: string, byMs: number): void;
+  driftClock(name: string, ppm: number): void;
+  /** Ends the drift of its clock, and the stalls of its goroutines. */
+  restorePace(name: string): void;
+
+  /** Calls `begin` at the interrupt's moment, unless the world reports such moments through `Faults.notice`. */
+  watch(interrupt: Interrupt, begin: (occasion: Occasion) => void): Soon<void>;
+  /** Ends all waits for a moment, lets held calls go on, and waits for the faults that those have begun. */
+  endWaits(): Soon<void>;
+
+  /** Absent: the faults that need the server's API are skipped. */
+  readonly operator: Operator | undefined;
+  readonly operations: Operations | undefined;
+  /** The faults that only one world has. */
+  readonly own: OwnFaults;
+}
+
+/** Makes the faults that need etcd's API. */
+export interface Operator {
+  /** False: membership changes wait only for each other, because one may need a repair that follows it in the plan. */
+  readonly delaysFaults: boolean;
+  change(change: MemberChange, leader: string | undefined): Soon<FaultResult>;
+  /** Disarms the alarms of a full disk for some seconds. */
+  disarm(how: { readonly isHealing: boolean }): void;
+  /** Ends when the member has finished, so that the next fault of the plan follows directly. */
+  defragment(name: string): Soon<FaultResult>;
+  enableDowngrade(leader: string, version: string): Soon<FaultResult>;
+  changeRelease(name: string, version: string): Soon<FaultResult>;
+}
+
+/** The operations that a store file defines. Each method has its own time limit. */
+export interface Operations {
+  /** The member runs. */
+  run(operation: string, name: string): Soon<FaultResult>;
+  /** All members have been started, and no operation is in progress. */
+  afterHealing(): Soon<void>;
+}
+
+/** A fault without a result records its results itself. */
+export interface OwnFaults {
+  delayLink?(link: Link, delayMs: number): void;
+  stall?(name: string, fault: FaultOf<"stall">): void;
+  failpoint?(name: string, fault: FaultOf<"failpoint">): Soon<FaultResult | undefined>;
+  silenceConnections?(name: string): Soon<FaultResult>;
+  copyDisk?(name: string, fault: FaultOf<"copyDisk">): Soon<FaultResult>;
+  restoreDisk?(fault: FaultOf<"restoreDisk" | "rollBackDisk">): Soon<FaultResult>;
+  wipeDisk?(name: string): Soon<FaultResult>;
+  damageLog?(name: string): Soon<FaultResult>;
+  flipValue?(name: string): Soon<FaultResult>;
+}

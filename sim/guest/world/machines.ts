@@ -1,0 +1,233 @@
+/*
+ * The simulated machines, as the table of faults changes them. All but a shutdown happens within one event.
+ */
+
+import { assert, type Random } from "../../../core/index.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { ruleOf } from "../../../scenarios/disk/call-faults.ts";
+import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
+import { etcdShutdownMsPerPeer, type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
+import { type Candidates, leaderAmong } from "../../../scenarios/drive/fault-targets.ts";
+import { Faults } from "../../../scenarios/drive/faults.ts";
+import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts";
+import type { Link, Machines, OwnFaults, Shutdown } from "../../../scenarios/drive/machines.ts";
+import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
+import { after, type Soon, when } from "../../../scenarios/drive/soon.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../../scenarios/plan/faults.ts";
+import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
+import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
+import type { GuestNode } from "./node.ts";
+import { whyNotSimulated } from "./profile.ts";
+import type { Server } from "./server.ts";
+import type { Stage } from "./stage.ts";
+import { beginStall } from "./stall-fault.ts";
+
+/** The faults of one run. */
+export class GuestFaults {
+  /** Empty until `conclude`. */
+  checks: readonly CheckResult[] = [];
+  readonly table: Faults;
+  readonly log: FaultLog;
+  readonly machines: GuestMachines;
+  readonly #stage: Stage;
+
+  constructor(stage: Stage, server: Server) {
+    const { nowMs, record, timeline } = stage;
+    this.#stage = stage;
+    this.machines = new GuestMachines(stage, server, this);
+    this.log = new FaultLog({ nowMs, record, signs: () => this.machines.signs() });
+    this.table = new Faults(this.machines, this.log, { nowMs, later: timeline.later, makeFault: this.make });
+  }
+
+  readonly make = (fault: Fault, done: () => void): void => when(this.table.make(fault), () => done());
+
+  /** A node has reached a moment. It is inside a call to its host, so a kill comes before that call. */
+  notice(member: string, moment: CriticalMoment): void {
+    this.table.notice(moment, { member, makeAtOnce: this.#killAtOnce });
+  }
+
+  readonly #killAtOnce = (fault: Fault): boolean => {
+    const isKill = fault.fault === "kill" || fault.fault === "killAll";
+    if (isKill) this.make(fault, () => undefined);
+    return isKill;
+  };
+
+  /** Records the faults that had no observed effect. Call it once, after the last event of the run. */
+  conclude(history: readonly HistoryEvent[]): void {
+    const { log, machines } = this;
+    for (const { fault, name } of machines.idleStalls)
+      log.record(fault, skipped("no goroutine passed its sites", [name]));
+    const isDurable = this.#stage.plan.checks.includes("durable");
+    this.checks = log.conclude({ history, signs: machines.signs(), isDurable });
+  }
+}
+
+class GuestMachines implements Machines {
+  readonly names: readonly string[];
+  readonly shutdownMsPerPeer = etcdShutdownMsPerPeer;
+  readonly keepsUnsyncedData = true;
+  readonly operator: Machines["operator"];
+  readonly operations: Machines["operations"];
+  /** The stalls that no goroutine has met so far. */
+  readonly idleStalls = new Set<{ readonly fault: Fault; readonly name: string }>();
+  readonly #stage: Stage;
+  readonly #server: Server;
+  readonly #faults: GuestFaults;
+  readonly #links: Links;
+  /** The function that begins each interrupt that waits at a trap of the disks, by the trap's id. */
+  readonly #traps: ((occasion: Occasion) => void)[] = [];
+
+  constructor(stage: Stage, server: Server, faults: GuestFaults) {
+    this.#stage = stage;
+    this.#server = server;
+    this.#faults = faults;
+    this.#links = new Links(stage, server.nodes);
+    this.names = server.nodes.map(({ name }) => name);
+    this.operator = server.operator;
+    this.operations = server.operations;
+  }
+
+  signs(): Signs {
+    const disks = new Map(this.names.map((name) => [name, this.#stage.diskUses.of(name)]));
+    return { disks, stoppedData: this.#links.stoppedPackets };
+  }
+
+  whyNot(fault: Fault): string | undefined {
+    // The table skips an operation that the server lacks.
+    if (fault.fault === "operation") return undefined;
+    if (fault.fault !== "damageDisk") return whyNotSimulated(fault);
+    return this.#server.survivesDamage?.includes(fault.how) ? undefined : "the server does not promise to survive it";
+  }
+
+  candidates(): Soon<Candidates> {
+    const { random, nowMs } = this.#stage;
+    const server = this.#server;
+    return after<void, Candidates>(server.learnRoles && ((done) => server.learnRoles?.(done)), () => ({
+      names: this.names,
+      leader: () => leaderAmong(server.nodes, ({ belief }) => belief),
+      isRunning: (name) => this.stateOf(name) === "running" && this.isMember(name),
+      // The stream depends on the time, so that removing another fault does not change the choice.
+      choose: (count) => random.fork(`follower/${Math.floor(nowMs())}`).below(count),
+    }));
+  }
+
+  stateOf(name: string) {
+    const { process } = this.#node(name);
+    return process === undefined ? "down" : process.isPaused ? "paused" : "running";
+  }
+
+  isMember = (name: string): boolean => this.#node(name).membership === "now";
+  pause = (name: string): boolean => this.#node(name).pause();
+  resume = (name: string): boolean => this.#node(name).resume();
+  losePower = (names: readonly string[]) => names.map((name) => this.#node(name).kill({ powerLoss: true }) ?? "");
+
+  kill(names: readonly string[]): void {
+    for (const name of names) this.#node(name).kill({ powerLoss: false });
+  }
+
+  shutDown(name: string, withinMs: number): Soon<Shutdown | undefined> {
+    return (done) =>
+      this.#node(name).shutDown(withinMs, (exit) => {
+        // The healing has not waited for the shutdown of an interrupt.
+        this.#faults.table.restartIfHealed(name);
+        done(exit && { how: `exit code ${exit.code}`, status: exit.code, reason: exit.reason, log: exit.lines });
+      });
+  }
+
+  start(names: readonly string[]): readonly string[] {
+    for (const name of names) this.#node(name).start();
+    return [];
+  }
+
+  cut = (links: readonly Link[]): void =>
+    this.#links.block((a, b) => links.some(({ from, to }) => from === a && to === b));
+  clog = (name: string): void => this.#links.block(linksOf([name]), "clogged");
+  healLinks = (among: readonly string[]): void => this.#links.heal((a, b) => among.includes(a) && among.includes(b));
+
+  slowLinks(names: readonly string[], { delayMs, bytesPerSecond }: FaultOf<"slowLinks">): void {
+    this.#links.delay(linksOf(names), delayMs);
+    this.#links.set(linksOf(names), { bytesPerSecond });
+  }
+
+  setLinks(law: LinkParameters): string {
+    this.#links.set(everyLink, settingsOf(law));
+    return `delay ${law.minDelayMs}..${law.maxDelayMs} ms, ${law.lossPpm} ppm of packets lost`;
+  }
+
+  slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): void {
+    this.#stage.diskFaults.addRule(name, ruleOf(fault));
+  }
+
+  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): void {
+    this.#stage.diskFaults.addRule(name, ruleOf(fault));
+    this.#node(name).times.isDiskRepaired = false;
+  }
+
+  fillDisk(name: string): string {
+    const { machine, times } = this.#node(name);
+    machine.disk.tree.freeBytes = 0;
+    times.isDiskRepaired = false;
+    return "its disk is full";
+  }
+
+  freeDisk(name: string): void {
+    this.#node(name).machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
+  }
+
+  repairDisk(name: string): void {
+    this.#node(name).times.isDiskRepaired = true;
+    this.#stage.diskFaults.repair(name);
+    this.freeDisk(name);
+  }
+
+  damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): FaultResult {
+    const node = this.#node(name);
+    node.kill({ powerLoss: false });
+    const result = damage(node.files, this.#stage.random);
+    node.machine.disk.tree.syncAll();
+    node.times.isDamaged ||= result.skipped !== true;
+    return result;
+  }
+
+  jumpClock = (name: string, byMs: number): void => this.#node(name).machine.clock.jump(byMs);
+  driftClock = (name: string, ppm: number): void => this.#node(name).machine.clock.setDrift(ppm);
+
+  restorePace(name: string): void {
+    this.#node(name).machine.stalls.clear();
+    this.#node(name).resetDrift();
+  }
+
+  watch({ after: moment, count }: Interrupt, begin: (occasion: Occasion) => void): void {
+    if (!isDiskMoment(moment)) return;
+    this.#stage.diskFaults.addTrap({ ...diskTraps[moment], count, id: this.#traps.push(begin) - 1 });
+  }
+
+  /** A disk holds a call of that member. */
+  noticeTrap(id: number, member: string): void {
+    this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id) });
+  }
+
+  endWaits(): void {
+    for (const id of this.#traps.keys()) this.#stage.diskFaults.removeTrap(id);
+  }
+
+  readonly own: OwnFaults = {
+    delayLink: ({ from, to }, delayMs) => this.#links.delay((a, b) => a === from && b === to, delayMs),
+    stall: (name, fault) => {
+      const idle = { fault, name };
+      this.idleStalls.add(idle);
+      beginStall(fault, this.#node(name), this.#stage, () => {
+        if (this.idleStalls.delete(idle)) this.#faults.log.count(fault, { members: [name], detail: "" });
+        this.#faults.notice(name, "goroutineStalled");
+      });
+    },
+  };
+
+  #node(name: string): GuestNode {
+    const node = this.#server.nodes[this.names.indexOf(name)];
+    assert(node !== undefined, "the table of faults names only nodes of the plan");
+    return node;
+  }
+}
