@@ -36,6 +36,7 @@ const libraryPackages = /^(?:@bufbuild\/protobuf|@sinonjs\/fake-timers|seedrando
  */
 const packedPackages = [
   "@grpc/grpc-js",
+  "@sinonjs/fake-timers",
   "commander",
   "jose",
   "pino",
