@@ -17,6 +17,7 @@ import { jsonRoutes } from "../../../chaos/member/http/json/routes.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { askForSettings, defragmentAtStart } from "../../../scenarios/drive/member-settings.ts";
+import { isOfList } from "../../../scenarios/history/history.ts";
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
@@ -146,7 +147,7 @@ beforeAll(async () => {
   seen.learnRevision(1_000);
   for (const { operation } of plans.flatMap(({ clients }) => clients.flatMap(({ calls }) => calls))) {
     const resolved = seen.resolve(operation);
-    if (resolved.op === "leaseKeepAlive") continue;
+    if (resolved.op === "leaseKeepAlive" || isOfList(resolved)) continue;
     const request = requestOf(resolved);
     const { path, encodeRequest } = unaryCalls[request.type];
     for (const { input } of methods.filter((each) => each.path === path))

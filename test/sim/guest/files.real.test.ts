@@ -3,7 +3,7 @@
  */
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { CallFaults, patternOf } from "../../../scenarios/disk/call-faults.ts";
+import { CallFaults, ruleOf } from "../../../scenarios/disk/call-faults.ts";
 import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
 import { Disk } from "../../../sim/guest/host/disk.ts";
 import type { Machine } from "../../../sim/guest/host/guest.ts";
@@ -57,7 +57,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, () => {
   test.for(["files", "links", "mappings"])("a slow disk changes no result of the calls for %s", (topic) => {
     const lone = loneMachine(0);
     const faults = new CallFaults(lone.timeline.later, () => undefined);
-    faults.addRule(lone.name, { ...patternOf({ call: "any", file: "any" }), delayMs: 50 });
+    faults.addRule(lone.name, ruleOf({ fault: "slowFile", target: lone.name, call: "any", file: "any", byMs: 50 }));
     const disk = new Disk({ ...lone, faults, syncMs: { min: 1, max: 2 }, random: new SimRandom(1) });
     expect(start(topic, { ...lone, disk }, "/tmp").run()).toEqual(start(topic, loneMachine(0), "/tmp").run());
     expect(lone.timeline.nowMs).toBeGreaterThan(100);
