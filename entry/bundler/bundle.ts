@@ -41,6 +41,7 @@ const packedPackages = [
   "jose",
   "pino",
   "prom-client",
+  "seedrandom",
   "selfsigned",
   "ws",
   "yaml",

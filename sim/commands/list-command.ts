@@ -84,7 +84,15 @@ function rowOfFault(name: FaultName): Row {
   const { meaning, needs } = faultTable[name];
   const [onOwn, onEtcd] = [!Object.hasOwn(unsimulatedFaults, name), etcdProfile.abilities.has(needs)];
   // The words are those of `drilledOn`.
-  const simulatedOn = onOwn ? (onEtcd ? "any" : "own") : onEtcd ? "etcd" : "none";
+  const simulatedOn = onOwn
+    ? onEtcd
+      ? "any"
+      : "own"
+    : onEtcd
+      ? "etcd"
+      : drilledOn(name) === "store"
+        ? "store"
+        : "none";
   const more = { of: "members", simulatedOn, drilledOn: drilledOn(name) };
   return { name, meaning, note: `sim: ${simulatedOn}, drills: ${more.drilledOn}`, more };
 }

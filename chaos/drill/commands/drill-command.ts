@@ -41,7 +41,6 @@ import { type DrillOptions, exitCodeOfDrillError, generateDrill } from "../recor
 import { chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
 import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
-import type { BuildGo } from "../targets/store/programs.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
 import { fitPlan } from "./fit-plan.ts";
 import { runPlans } from "./run-plans.ts";
@@ -65,7 +64,7 @@ type GivenFlags = Omit<DrillFlags, "network"> & { readonly network?: string };
  * @param buildGo absent: as with `--installed`
  * @returns the exit code: 0 all checks hold, 1 a check failed, 2 wrong usage, 3 the drill itself failed
  */
-export function run(argv: readonly string[], buildGo?: BuildGo): Promise<number> {
+export function run(argv: readonly string[], buildGo?: TargetOptions["buildGo"]): Promise<number> {
   const program = newCommand("faultline drill")
     .description("run scenarios on real processes and check what their clients observed")
     .argument("[scenario...]", "scenario names (default: all that run on real processes; see faultline list scenarios)")

@@ -56,7 +56,7 @@ export class Cluster {
   readonly clients: readonly EtcdClient[];
   readonly logFileOf: KnownMembers["logFileOf"];
   /** Only a store file defines them. */
-  readonly operations: Operations | undefined;
+  operations: Operations | undefined;
   readonly #members: KnownMembers;
   readonly #connections: Connections;
   readonly #options: ClusterOptions;

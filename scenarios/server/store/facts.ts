@@ -3,6 +3,7 @@
  */
 
 import type { ListPromises } from "../../history/history.ts";
+import { damageKinds } from "../../plan/fault-fields.ts";
 import type { FinalReads } from "../../session/final.ts";
 import {
   aFunction,
@@ -21,12 +22,14 @@ import type { Settings } from "./settings.ts";
 import { keyPromises, listPromises, type Store, storeFaults, storePromises } from "./store.ts";
 
 const storeFunctions = [
-  ...(["prepare", "start", "close", "setUp", "isReady", "isLeader"] as const),
+  ...(["prepare", "start", "close", "setUp", "isReady", "isLeader", "restore"] as const),
   ...(["read", "write", "compareAndSet", "append", "readAll", "remove", "isNotDone"] as const),
 ];
 
 /** The data of a store, and the names of its optional functions. */
-export interface StoreFacts extends Omit<Store, "connect" | (typeof storeFunctions)[number]> {
+export interface StoreFacts extends Omit<Store, "connect" | "operations" | (typeof storeFunctions)[number]> {
+  /** Their names. */
+  readonly operations?: readonly string[];
   readonly has: readonly (typeof storeFunctions)[number][];
 }
 
@@ -51,6 +54,14 @@ const goPackages: Shape = (value, place) => {
   );
 };
 const goPackage = /^(?:\.\.?|\.{0,2}\/.*|\w[^\s@]*@[^\s@]+)$/;
+const namedFunctions: Shape = (value, place) => {
+  if (!isRecord(value) || Object.keys(value).length === 0) {
+    return { place, problem: "it names no function", remedy: "write { snapshot: (client) => … }" };
+  }
+  return Object.entries(value)
+    .map(([key, each]) => name(key, `a name in ${place}`) ?? aFunction(each, `${place}.${key}`))
+    .find((issue) => issue !== undefined);
+};
 const storeShape = objectOf(
   {
     nodes: wholeNumber({ min: 1, max: 9 }),
@@ -62,6 +73,8 @@ const storeShape = objectOf(
     atLeastOnce: trueOrFalse,
     readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(storeFaults)),
+    survivesDamage: listOf(oneOfTexts(damageKinds)),
+    operations: namedFunctions,
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
     startMs: milliseconds,
     version: commandShape,
@@ -92,8 +105,8 @@ function problemOf(described: Store): string | undefined {
   if (ports.length === 0 || new Set(ports).size < ports.length) {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }
-  const ofLists = listProblemOf(described);
-  if (ofLists !== undefined) return ofLists;
+  const other = faultProblemOf(described) ?? listProblemOf(described);
+  if (other !== undefined) return other;
   if (write === undefined && compareAndSet === undefined) {
     if (append === undefined) return "store: it cannot write; add write or compareAndSet, or append for a list";
     if (read !== undefined) return "store.read: no call writes a key; add write or compareAndSet, or remove read";
@@ -111,6 +124,16 @@ function problemOf(described: Store): string | undefined {
     : undefined;
 }
 
+function faultProblemOf({ nodes, promises, survivesDamage = [], exceptFaults = [], ...rest }: Store) {
+  if (rest.restore && !rest.operations) return "store.restore: no operation needs it; add operations, or remove it";
+  if (survivesDamage.length === 0) return undefined;
+  if (nodes < 3) return "store.survivesDamage: only a minority is damaged, so it needs three nodes";
+  if (!promises.includes("durable")) return 'store.survivesDamage: no check would show a loss; also promise "durable"';
+  return exceptFaults.includes("kill")
+    ? 'store.survivesDamage: a node is killed for its damage; remove "kill" from exceptFaults'
+    : undefined;
+}
+
 function listProblemOf({ promises, atLeastOnce, append, readAll }: Store): string | undefined {
   if (append !== undefined) return readAll ? undefined : "store.append: no call shows its items; add readAll";
   if (readAll !== undefined) return "store.readAll: no call adds an item; add append";
@@ -121,9 +144,16 @@ function listProblemOf({ promises, atLeastOnce, append, readAll }: Store): strin
 
 export function factsOf(described: Store): StoreFacts {
   const data = Object.entries(described).filter(([, value]) => typeof value !== "function");
-  const { nodes, ports, promises } = described;
+  const { nodes, ports, promises, operations } = described;
   const has = storeFunctions.filter((each) => described[each] !== undefined);
-  return { ...Object.fromEntries(data), nodes, ports, promises, has };
+  return {
+    ...Object.fromEntries(data),
+    nodes,
+    ports,
+    promises,
+    has,
+    ...(operations && { operations: Object.keys(operations) }),
+  };
 }
 
 export const hasKeys = ({ has }: Pick<StoreFacts, "has">): boolean =>

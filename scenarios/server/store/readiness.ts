@@ -13,7 +13,7 @@ export const startMsOf = ({ startMs = 8_000 }: StoreFacts): number => startMs;
 
 /** Time limit of one call on an idle machine. */
 export const attemptMs = 2_000;
-const retryMs = 100;
+export const retryMs = 100;
 /** A longer wait prints its last error, and again each time that its length has doubled. */
 const silentMsMax = 5_000;
 
@@ -143,5 +143,5 @@ function conditionsOf({ store, names, key = probeKey }: Wait): Condition[] {
     ...reads,
     { ...atOne("isLeader"), ifFalse: "isLeader returns false for each node" },
   ];
-  return conditions.filter(({ method }) => method === "connect" || store.has.includes(method));
+  return conditions.filter(({ method }) => method === "connect" || store.has.some((each) => each === method));
 }

@@ -39,6 +39,7 @@ export function storeClient(call: StoreCall, node: number, keyOf = (key: string)
         case "readAll":
           return ask("readAll", [keyOf(operation.list)], (items) => ({ op: "readAll", items }));
         default:
+          // The calls of etcd's API.
           return unsupported();
       }
     },

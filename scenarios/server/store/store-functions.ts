@@ -49,6 +49,11 @@ const rows = {
     (result, connection) => notFalse(result) ?? connection,
   ),
   readAll: withClient(({ store, client }, list: string) => store.readAll?.(client, list), itemsOf),
+  operation: withClient(
+    ({ store, client, node, nodes }, name: string) => store.operations?.[name]?.(client, node, nodes),
+    notFalse,
+  ),
+  restore: withClient(({ store, client, node, nodes }) => store.restore?.(client, node, nodes), notFalse),
   remove: withClient(({ store, client }, key: string) => store.remove?.(client, key), ignored),
 };
 

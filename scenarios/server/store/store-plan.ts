@@ -99,10 +99,16 @@ export function planOnStore(
   };
 }
 
+function isPromised(fault: Fault, store: StoreFacts): boolean {
+  if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
+  if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
+  const kind = kinds[fault.fault];
+  return kind === "repair" || (kind !== undefined && canHave(store, kind));
+}
+
 function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
   if (fault.fault === "interrupt" && !moments.includes(fault.after)) return [];
-  const kind = kinds[(fault.fault === "interrupt" ? faultsOfInterrupt(fault, fault.target).fault : fault).fault];
-  if (kind === undefined || (kind !== "repair" && !canHave(store, kind))) return [];
+  if (!isPromised(fault.fault === "interrupt" ? faultsOfInterrupt(fault, fault.target).fault : fault, store)) return [];
   const names = memberNames(store.nodes);
   const nodeOf = (target: string): string => {
     const role = ["leader", "follower"].indexOf(target);

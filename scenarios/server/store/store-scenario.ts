@@ -15,7 +15,7 @@ import { anyMagnitude, oneOf, someOf, withProbability } from "../../random-value
 import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
-import { type ClassRow, type Condition, classRows, type LastingRow, lastingRows } from "./store-topics.ts";
+import { type ClassRow, type Condition, classRowsOf, type LastingRow, lastingRows } from "./store-topics.ts";
 
 export const failoverMsOf = ({ failoverMs = 1_000 }: StoreFacts): number => failoverMs;
 /** Time limit for progress after healing, and for each node's final reads. */
@@ -102,8 +102,9 @@ const classesOf = (rows: readonly Named<ClassRow>[]): FaultClass[] => byWeight(r
 
 /** @returns undefined if no fault applies */
 function recipeOf(random: Random, store: StoreFacts, { abilities }: WorldProfile): Recipe | undefined {
-  const applies = ({ kind, needs }: Condition): boolean => canHave(store, kind) && abilities.has(needs);
-  const rows = named(classRows).filter(applies);
+  const applies = ({ kind, needs }: Condition): boolean =>
+    (kind === undefined || canHave(store, kind)) && abilities.has(needs);
+  const rows = named(classRowsOf(store)).filter(applies);
   const turns = topicsOf(random, rows, store).flatMap((topic) => times(topic.share, () => topic));
   const [[topic], [load]] = [someOf(random, turns, 1), someOf(random, named(loadShapes), 1)];
   if (topic === undefined || load === undefined) return undefined;

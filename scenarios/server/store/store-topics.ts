@@ -9,11 +9,13 @@ import { classOfRow, slowLinks } from "../../generate/row-faults.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
 import * as swarm from "../../generate/swarm.ts";
 import type { Ability } from "../../plan/abilities.ts";
+import type { DamageKind } from "../../plan/fault-fields.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { type CriticalMoment, isDiskMoment, momentNames } from "../../plan/moments.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { anyMagnitude } from "../../random-values.ts";
+import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
 
 /** The moments of the disk that need no knowledge of a server's files. */
@@ -23,7 +25,8 @@ export const fileSteps: readonly CriticalMoment[] = momentNames.filter(
 
 /** A row applies if the store promises to survive its kind, and the world has its ability. */
 export interface Condition {
-  readonly kind: StoreFault;
+  /** Absent: the file itself asks for the row. */
+  readonly kind?: StoreFault;
   readonly needs: Ability;
 }
 
@@ -44,7 +47,7 @@ const links = { kind: "slowLinks", topic: "slow-links" } as const;
 const slowDisk = { kind: "slowDisk", topic: "disks" } as const;
 const failingDisk = { kind: "failingDisk", topic: "disks" } as const;
 
-export const classRows: { readonly [name: string]: ClassRow } = {
+const classRows: { readonly [name: string]: ClassRow } = {
   kills: { ...kill, faults: crashes("kill"), weight: 3, outage: "kill" },
   repeatedKills: { ...kill, faults: repeatedCrashes("kill"), weight: 2 },
   terminations: { ...kill, faults: crashes("terminate") },
@@ -70,6 +73,47 @@ export const classRows: { readonly [name: string]: ClassRow } = {
   clockJumps: { kind: "clockJump", needs: "clockJump", faults: swarm.clockJumps },
   clockDrifts: { kind: "clockJump", needs: "clockDrift", faults: swarm.clockDrifts },
 };
+
+/** The rows of all stores, and those for the damage and the operations that this one names. */
+export const classRowsOf = ({ survivesDamage = [], operations = [] }: StoreFacts): typeof classRows => ({
+  ...classRows,
+  ...Object.fromEntries(
+    survivesDamage.map((how) => [
+      how,
+      { needs: "diskDamage", topic: "damaged-disks", faults: damages(how), weight: 2 },
+    ]),
+  ),
+  ...Object.fromEntries(
+    operations.map((name) => [
+      `operation/${name}`,
+      { needs: "operations", topic: "operations", faults: operationsOf(name), weight: 3 },
+    ]),
+  ),
+});
+
+/** Each episode of a run has the same victim, so that the damaged nodes stay a minority. */
+const damages = (how: DamageKind): FaultClass => ({
+  name: `damages/${how}`,
+  generate: ({ fromMs, untilMs }, context) => {
+    const { random } = context;
+    const victim = swarm.anyMember({ ...context, random: random.fork("victim") });
+    const restartMs = fromMs + anyMagnitude(random, { min: 1, max: Math.max(1, untilMs - fromMs) });
+    return [at(fromMs).damageDisk(victim, { how, seed: random.below(1_000_000) }), at(restartMs).restart(victim)];
+  },
+});
+
+/** In half of the episodes a crash follows at once, because an operation has intermediate states. */
+const operationsOf = (name: string): FaultClass => ({
+  name: `operations/${name}`,
+  generate: (episode, context) => {
+    const { random } = context;
+    const operation = at(episode.fromMs).operation(swarm.anyTarget(context), name);
+    const fromMs = episode.fromMs + anyMagnitude(random, { min: 1, max: 200 });
+    const crash = crashes(oneOf(random, ["kill", "powerLoss"]));
+    const after = withProbability(random, 50) ? crash.generate({ fromMs, untilMs: fromMs + 500 }, context) : [];
+    return [operation, ...after];
+  },
+});
 
 export interface LastingRow extends Condition {
   readonly generate: (context: GenerationContext) => readonly PlannedFault[];

@@ -2,6 +2,7 @@
  * What a store file imports from "faultline": the description of a store that lacks etcd's API
  * (chaos/drill/targets/store/README.md).
  */
+import type { DamageKind } from "../../plan/fault-fields.ts";
 
 /** One node of the store. Its addresses are the same for clients and for other nodes. */
 export interface StoreNode<Port extends string = string> {
@@ -40,6 +41,11 @@ type Awaitable<Value> = Value | PromiseLike<Value>;
 /** A program and its arguments. No shell reads them. */
 export type StoreCommand = readonly (string | number)[];
 
+/** It has the type of a method, so that each `Store` is also a `Store<string, unknown>`. */
+type Operation<Port extends string, Client> = {
+  run(client: Client, node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;
+}["run"];
+
 /** A store, and how to call it. `Client` is whatever `connect` returns; each client has one call at a time. */
 export interface Store<Port extends string = string, Client = unknown> {
   /** The number of nodes in each run. */
@@ -54,6 +60,8 @@ export interface Store<Port extends string = string, Client = unknown> {
   readonly readsAt?: "each" | "leader";
   /** The faults that the store does not promise to survive. The drill leaves them out. */
   readonly exceptFaults?: readonly StoreFault[];
+  /** The damage to the files of a minority of the nodes that loses no data. A damaged node may refuse to run. */
+  readonly survivesDamage?: readonly DamageKind[];
   /** About how long the store needs to replace a failed node. Faults and time limits grow with it. Default: 1,000. */
   readonly failoverMs?: number;
   /** Time limit for a new cluster to become ready, on an idle machine. Default: 8,000. */
@@ -103,6 +111,10 @@ export interface Store<Port extends string = string, Client = unknown> {
   append?(client: Client, list: string, item: string): Awaitable<unknown>;
   /** Returns all items, the oldest first, and removes none. A list that does not exist has no items. */
   readAll?(client: Client, list: string): Awaitable<readonly string[]>;
+  /** What an operator does to a node, such as a snapshot or a change of members. A search mixes them with faults. */
+  readonly operations?: { readonly [name: string]: Operation<Port, Client> };
+  /** Undoes what operations have left at this node, such as its removal. Repeated after the healing until it succeeds. */
+  restore?(client: Client, node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;
   /** Deletes the key or the list. The drill calls it only on your own nodes, after a run. */
   remove?(client: Client, key: string): Awaitable<unknown>;
   /** Whether a call with this error certainly had no effect. Every other error is an unknown outcome. */

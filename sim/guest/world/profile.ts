@@ -1,11 +1,11 @@
 /*
- * Describes simulated etcd members to the generators of plans.
+ * Describes the simulated machines to the generators of plans.
  */
 
 import { type Ability, abilities } from "../../../scenarios/plan/abilities.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
-import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
+import { type Facility, profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 
 const ownAbilities: readonly Ability[] = [
@@ -14,7 +14,7 @@ const ownAbilities: readonly Ability[] = [
   ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "fileCalls"] as const),
 ];
 
-export const etcdProfile: WorldProfile = {
+const guestProfile: WorldProfile = {
   world: "real",
   // A call costs a few milliseconds of a processor, and an idle second about as much as five calls.
   pace: {
@@ -26,14 +26,22 @@ export const etcdProfile: WorldProfile = {
     plansDelays: true,
     awaitsRestarts: false,
   },
-  abilities: new Set([...ownAbilities, "flags", "users"]),
+  abilities: new Set(ownAbilities),
 };
+
+/** @param further what a server adds to the faults of all guests */
+export const profileWith = (...further: (Ability | Facility)[]): WorldProfile => ({
+  ...guestProfile,
+  abilities: new Set([...ownAbilities, ...further]),
+});
+
+export const etcdProfile = profileWith("flags", "users");
 
 /** Returns undefined if this world can make the fault. */
 export function whyNotSimulated(fault: Fault): string | undefined {
   const lacking = allAbilitiesOf(fault).find((ability) => !ownAbilities.includes(ability));
   if (lacking === "oldDisk") return "etcd does not promise to survive an old or empty disk";
-  return lacking && `simulated etcd members lack the ability "${abilities[lacking].title}"`;
+  return lacking && `simulated machines lack the ability "${abilities[lacking].title}"`;
 }
 
 /** Returns undefined if the scenario runs. Some of its faults may still be skipped. */

@@ -81,7 +81,7 @@ describe("a plan for a store", () => {
 test("a command that takes no store names the one that does", () => {
   for (const name of [...builtInStores, "./my-store.ts:a=b"]) {
     expect(() => targetFlag(localTargets).parseArg?.(name, "")).toThrow(
-      "Only faultline drill tests an installed store",
+      name === "nats" || name.startsWith(".") ? "Only faultline sim and drill test" : "Only faultline drill tests",
     );
   }
 });

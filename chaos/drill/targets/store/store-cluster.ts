@@ -5,6 +5,7 @@ import { memberIdOf } from "../../../../core/index.ts";
 import { messageOf } from "../../../../core/text.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import { probeKey, probeListOf, probeReadOf, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import { storeOperations } from "../../../../scenarios/server/store/operations.ts";
 import { attemptMs, type NotReady, untilReady } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
@@ -44,6 +45,7 @@ export class StoreCluster extends Cluster {
   readonly #prefix: string;
   readonly #beforeCalls: Place["beforeCalls"];
   readonly #clientLog: string;
+  readonly #timers = new Timers();
   /** The nodes that claim to lead, the newest claim last. A deposed leader may not know its successor yet. */
   readonly #claims = new Set<number>();
 
@@ -59,6 +61,8 @@ export class StoreCluster extends Cluster {
     this.#clientLog = options.logFileOf("client");
     this.host = new StoreProcess(store.file, this.#clientLog);
     this.#clients = place.nodes.map((_, node) => (broken) => storeClient(this.#callOr(broken), node, this.#keyOf));
+    const clock = { nowMs: () => performance.now(), later: this.#timers.later };
+    this.operations = storeOperations(store, { names: this.names, call: this.host.call, ...clock });
   }
 
   /** After a failure of the file, `broken` gets that failure instead of each result. That ends the run. */
@@ -206,6 +210,7 @@ export class StoreCluster extends Cluster {
   }
 
   override async close(): Promise<void> {
+    this.#timers.close();
     await super.close();
     await this.host.close();
   }

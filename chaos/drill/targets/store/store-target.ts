@@ -93,7 +93,7 @@ const needsFiles = (store: LoadedStore): boolean => store.promises.includes("dur
 
 const possibleAbilities: readonly Ability[] = [
   ...(["processes", "cut", "loss", "delay", "slowLinks", "clog", "clockJump"] as const),
-  ...(["powerLoss", "fullDisk", "failingSync", "slowSync"] as const),
+  ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "diskDamage", "operations"] as const),
 ];
 
 const inExceptFaults = { whyNot: "the store's exceptFaults excludes it" };
@@ -129,6 +129,10 @@ async function abilitiesOf(
     ...Object.fromEntries(excepted),
     ...links,
     clockJump: await clockOf(store, programs),
+    diskDamage: store.survivesDamage?.length
+      ? { how: "the drill changes the files of a node while it is down" }
+      : { whyNot: "the file has no survivesDamage" },
+    operations: store.operations ? { how: "the functions of the file" } : { whyNot: "the file has no operations" },
     oldDisk: ofEtcd,
     valueFlip: ofEtcd,
     manyChanges: ofEtcd,

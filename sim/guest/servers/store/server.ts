@@ -5,6 +5,7 @@ import type { MemberClient } from "../../../../scenarios/drive/member-client.ts"
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { finalReadsOf, probeReadOf } from "../../../../scenarios/server/store/facts.ts";
+import { storeOperations } from "../../../../scenarios/server/store/operations.ts";
 import { untilReady, withTimeLimit } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
 import { storeClient } from "../../../../scenarios/server/store/store-client.ts";
@@ -34,6 +35,8 @@ export class StoreServer implements Server {
   readonly origin: Server["origin"];
   readonly finalReads: Server["finalReads"];
   readonly untested: StoreParts["untested"];
+  readonly operations: Server["operations"];
+  readonly survivesDamage: Server["survivesDamage"];
   readonly call: StoreCall;
   readonly #stage: Stage;
   readonly #parts: StoreParts;
@@ -53,6 +56,9 @@ export class StoreServer implements Server {
     this.origin = { target, tested: testedOf(target, stage.plan), startRevision: unreported };
     this.finalReads = finalReadsOf(facts);
     this.untested = parts.untested;
+    this.survivesDamage = facts.survivesDamage;
+    const names = this.nodes.map(({ name }) => name);
+    this.operations = storeOperations(facts, { names, call, nowMs: stage.nowMs, later: stage.timeline.later });
     this.#clients = this.nodes.map((_, position) => storeClient(call, position));
     this.#ask = withTimeLimit(call, stage.timeline.later, answerMs);
     this.#roles = facts.has.includes("isLeader") ? new Roles(this.nodes, this.#ask) : undefined;

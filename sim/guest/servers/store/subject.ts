@@ -8,12 +8,13 @@ import { storeScenario } from "../../../../scenarios/server/store/store-scenario
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { hashName, SimRandom } from "../../../random.ts";
 import { BuildError } from "../../compile/build-error.ts";
-import { etcdProfile as profile } from "../../world/profile.ts";
+import { profileWith } from "../../world/profile.ts";
 import type { Build } from "../../world/target.ts";
 import type { GuestSubject } from "../subject.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
+const profile = profileWith("diskDamage", "operations");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
 /** @throws BuildError */

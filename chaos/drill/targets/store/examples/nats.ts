@@ -6,17 +6,22 @@
  */
 import { writeFileSync } from "node:fs";
 import { Kvm } from "@nats-io/kv";
-import { connect } from "@nats-io/transport-node";
+import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { setting, store } from "faultline";
 
 const version = setting("version", "2.15.3");
 const sync = setting("sync", ["always", "default"]);
 
+async function askJetStream(nats: NatsConnection, subject: string): Promise<void> {
+  const { error } = (await nats.request(`$JS.API.${subject}`)).json<{ error?: { description: string } }>();
+  if (error !== undefined) throw new Error(error.description);
+}
+
 export default store({
   go: { "nats-server": `github.com/nats-io/nats-server/v2@v${version}` },
   nodes: 3,
   ports: ["client", "route"],
-  promises: ["durable"],
+  promises: ["linearizable-writes", "durable"],
   failoverMs: 5_000,
   startMs: 30_000,
 
@@ -46,6 +51,15 @@ export default store({
 
   read: async ({ bucket }, key) => (await bucket.get(key))?.string(),
   write: ({ bucket }, key, value) => bucket.put(key, value),
+  async compareAndSet({ bucket }, key, expected, value) {
+    const found = await bucket.get(key);
+    if (found?.string() !== expected) return "stale";
+    // The error "wrong last sequence" stays an unknown outcome. Just after a partition has healed, the old and the new
+    // leader can both get the message: the old one refuses it, and the new one commits it.
+    await bucket.put(key, value, { previousSeq: found?.revision ?? 0 });
+    return true;
+  },
+  operations: { stepDown: ({ nats }) => askJetStream(nats, "STREAM.LEADER.STEPDOWN.KV_keys") },
   remove: ({ bucket }, key) => bucket.purge(key),
   isNotDone: ({ message }) => /no responders|not enabled/.test(message),
 });

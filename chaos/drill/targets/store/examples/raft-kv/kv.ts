@@ -40,7 +40,7 @@ export default store({
   go: { kv: "." },
   nodes: 3,
   ports: ["http", "raft"],
-  promises: ["linearizable-writes", "linearizable-reads", "durable"],
+  promises: ["linearizable-writes", "linearizable-reads", "durable", "total-order", "fresh-lists"],
   failoverMs: 1_000,
 
   start: ({ host, ports, directory }, nodes) => [
@@ -57,5 +57,9 @@ export default store({
   write: (urls, key, value) => send(urls, { op: "put", key, value }),
   compareAndSet: async (urls, key, expected, value) =>
     (await send(urls, { op: "swap", key, expected, value })).swapped === true,
+  append: (urls, key, value) => send(urls, { op: "append", key, value }),
+  readAll: async (urls, key) => (await send(urls, { op: "list", key })).items ?? [],
   isNotDone,
+
+  operations: { snapshot: ([own]) => post(`${own}/snapshot`) },
 });
