@@ -21,6 +21,9 @@ const realClock = performance;
 const script = new Script("work()");
 const context: { work?: () => boolean } = createContext({});
 
+/** `advance` throws such an error if a step has not ended, and no member was running. */
+export const isTimeLimit = (error: unknown): boolean => Object(error).code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
+
 /** Returns the reason if the run could not be completed. */
 export function advance(world: Watched, limitMs = stepMsMax): string | undefined {
   context.work = () => {
@@ -31,8 +34,8 @@ export function advance(world: Watched, limitMs = stepMsMax): string | undefined
     while (script.runInContext(context, { timeout: limitMs + portionMs, displayErrors: false }));
     return undefined;
   } catch (error) {
-    const { code, name, message } = error as NodeJS.ErrnoException;
-    const isLate = code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
+    const { name, message } = Object(error);
+    const isLate = isTimeLimit(error);
     // WebAssembly throws these for a trap and for an exhausted stack.
     const isTrap = name === "RuntimeError" || message === "Maximum call stack size exceeded";
     const member = isLate || isTrap ? world.interrupted() : undefined;

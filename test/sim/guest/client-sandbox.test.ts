@@ -59,8 +59,10 @@ async function simulated<Result>(
     (value) => end({ value }),
     (error: unknown) => end({ error }),
   );
-  do await sandbox.turn();
-  while (outcome === undefined && sandbox.step(timeline));
+  const advance = (step: () => boolean): void => {
+    while (step());
+  };
+  await sandbox.run(timeline, () => outcome !== undefined, advance);
   const { nowMs, digest } = timeline;
   for (const stream of streams) stream.destroy();
   await sandbox.close();

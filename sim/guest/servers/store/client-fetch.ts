@@ -3,7 +3,6 @@
  * compiles its parser in real time. This one sends through `node:http`, and returns a response when it is complete.
  */
 import { Agent, type IncomingMessage, request as send } from "node:http";
-import { buffer } from "node:stream/consumers";
 
 const redirectsMax = 20;
 const withoutBody = [101, 103, 204, 205, 304];
@@ -31,7 +30,7 @@ export function virtualFetch(onUnsupported: (what: string) => void): typeof fetc
     try {
       for (let redirects = 0; redirects <= redirectsMax; redirects++) {
         const incoming = await exchange(outgoing);
-        const body = await buffer(incoming);
+        const body = Buffer.concat(await incoming.toArray());
         const next = redirect === "manual" ? undefined : redirectOf(outgoing, incoming);
         if (next === undefined)
           return responseOf(incoming, body, { url: outgoing.url.href, redirected: redirects > 0 });

@@ -2,8 +2,8 @@
  * Runs a store's own client beside the simulated machines, with their time and with seeded random numbers. It replaces
  * globals of its thread, so nothing else may run there meanwhile.
  *
- * The client's promises need Node's event loop. So after each event that reaches the client, the world waits for a turn
- * of that loop, in which no virtual time passes.
+ * After each event that reaches the client, its promises and ticks run, and no virtual time passes. Where that needs
+ * Node's event loop, the world waits for a turn of it. Such turns are rare, because each restarts the world's watchdog.
  */
 import os from "node:os";
 import { format } from "node:util";
@@ -25,6 +25,8 @@ export interface SandboxObserver {
 
 /** Node's own function, also while timers are replaced. */
 const realImmediate = setImmediate;
+/** Runs all ticks and promises that are due, unless a promise calls it. Node does not document it. */
+const runTicks: (() => void) | undefined = Reflect.get(process, "_tickCallback");
 /** Node's HTTP/2 passes a frame through up to three immediates before it reaches the socket or the caller. */
 const quietTurnsOfHttp2 = 4;
 
@@ -36,6 +38,8 @@ export class ClientSandbox {
   #sockets: ClientSockets | undefined;
   #isActive = true;
   #quietTurnsMin = 1;
+  #hasRealImmediate = false;
+  #isInTicks = false;
 
   constructor(seed: number, observer: SandboxObserver) {
     // These modules keep the timers that they find when they are loaded.
@@ -60,6 +64,7 @@ export class ClientSandbox {
     const { onUnsupported, onUncaught } = this.#observer;
     const adopt = (type: string, resource: object): void => {
       if (type === "HTTP2SESSION") this.#quietTurnsMin = quietTurnsOfHttp2;
+      if (type === "Immediate") this.#hasRealImmediate = true;
       this.#threadPool.adopt(type, resource);
     };
     this.#sockets = new ClientSockets({ ...machine, onActivity: this.wake, onUnsupported });
@@ -74,12 +79,49 @@ export class ClientSandbox {
     this.#isActive = true;
   };
 
-  get needsTurn(): boolean {
-    return this.#isActive;
+  /**
+   * Runs the client and the timeline until `isOver`, or until nothing is left to do.
+   *
+   * @param advance calls `step` until that returns false
+   */
+  async run(timeline: Timeline, isOver: () => boolean, advance: (step: () => boolean) => void): Promise<void> {
+    const step = (): boolean => this.#catchUp() && !isOver() && this.#step(timeline);
+    do {
+      await this.#turn();
+      await this.#outsidePromises(() => advance(step));
+    } while (this.#isActive && !isOver());
+  }
+
+  /** Only Node can clean up after a tick that has thrown, so such an error stays uncaught. */
+  #outsidePromises(work: () => void): Promise<void> {
+    return new Promise((resolve, reject) => {
+      realImmediate(() => {
+        this.#hasRealImmediate = false;
+        try {
+          resolve(work());
+        } catch (error) {
+          if (!this.#isInTicks) return reject(error);
+          this.#isInTicks = false;
+          resolve();
+          throw error;
+        }
+      });
+    });
+  }
+
+  /** Returns false if the client needs a turn. */
+  #catchUp(): boolean {
+    if (!this.#isActive) return true;
+    if (runTicks === undefined || this.#quietTurnsMin > 1) return false;
+    this.#isInTicks = true;
+    runTicks();
+    this.#isInTicks = false;
+    this.#isActive = this.#hasRealImmediate || this.#threadPool.isBusy;
+    return !this.#isActive;
   }
 
   /** Returns when the client waits for a timer or for the network. */
-  async turn(): Promise<void> {
+  async #turn(): Promise<void> {
     for (let quietTurns = 0; quietTurns < this.#quietTurnsMin || this.#threadPool.isBusy; quietTurns++) {
       this.#isActive = false;
       if (this.#threadPool.isBusy) await this.#threadPool.untilIdle();
@@ -90,7 +132,7 @@ export class ClientSandbox {
   }
 
   /** Runs the client's next timer, or else the next event of the timeline. Returns false if there is neither. */
-  step(timeline: Timeline): boolean {
+  #step(timeline: Timeline): boolean {
     const time = this.#time;
     const [timerUs, eventUs] = [time.nextTimerMs * 1_000, timeline.nextUs];
     if (eventUs < timerUs) {
@@ -106,7 +148,7 @@ export class ClientSandbox {
 
   async close(): Promise<void> {
     this.#sockets?.closeAll();
-    await this.turn();
+    await this.#turn();
     for (const restore of this.#restorers.reverse()) restore();
   }
 }

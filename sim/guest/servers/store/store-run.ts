@@ -20,7 +20,7 @@ import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../sc
 import { findStuckCall, stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
 import { BuildError } from "../../compile/build-error.ts";
 import type { ServerKind } from "../../world/server.ts";
-import { advance } from "../../world/watchdog.ts";
+import { advance, isTimeLimit } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
 import { ClientSandbox } from "./client-sandbox.ts";
 import type { NodeCommand } from "./node.ts";
@@ -127,14 +127,12 @@ export class StoreRun {
   }
 
   async #runUntil(world: GuestWorld, isOver: () => boolean): Promise<void> {
-    const sandbox = this.#sandbox;
-    const step = (): boolean => !sandbox.needsTurn && !isOver() && sandbox.step(world.timeline);
-    do {
-      await sandbox.turn();
-      const obstacle = this.#failure ?? advance({ step, interrupted: () => world.interrupted() });
-      if (this.#failure !== undefined) throw new BuildError(this.#failure);
+    const hasEnded = (): boolean => isOver() || this.#failure !== undefined || world.obstacle !== undefined;
+    await this.#sandbox.run(world.timeline, hasEnded, (step) => {
+      const obstacle = advance({ step, interrupted: () => world.interrupted() });
       world.obstacle ??= obstacle;
-    } while (sandbox.needsTurn && !isOver() && world.obstacle === undefined);
+    });
+    if (this.#failure !== undefined) throw new BuildError(this.#failure);
   }
 
   /** A client that is stuck misses the same time limits as a store that no longer answers. @throws BuildError */
@@ -159,7 +157,9 @@ export class StoreRun {
   readonly #noteUncaught = (thrown: unknown): void => {
     const { script } = this.#store;
     const stray = strayErrorOf(thrown);
-    if (thrown instanceof MisuseError) this.#refuse(script.withSources(thrown.message.replace(/;.*/s, "")));
+    if (isTimeLimit(thrown))
+      this.#failure ??= `${script.name}: its client loops without waiting; make it await a timer`;
+    else if (thrown instanceof MisuseError) this.#refuse(script.withSources(thrown.message.replace(/;.*/s, "")));
     else if (isStrayFailure(stray, script)) this.#failure ??= errorText(stray, script);
   };
 
