@@ -121,7 +121,15 @@ export interface LastingRow extends Condition {
 
 /** Faults for a whole run. They lengthen the steps of a server, so that other faults and calls fall between them. */
 export const lastingRows: { readonly [name: string]: LastingRow } = {
-  stalls: { kind: "pause", needs: "goroutines", generate: lastingStalls },
+  stalls: {
+    kind: "pause",
+    needs: "goroutines",
+    // A large server passes a thousand sites for one call, and would answer none if all of them stalled.
+    generate: (context) => {
+      const percent = oneOf(context.random, [3, 10, 30]);
+      return lastingStalls(context).map((planned) => ({ ...planned, fault: { ...planned.fault, percent } }));
+    },
+  },
   rareStalls: { kind: "pause", needs: "goroutines", generate: rareStalls },
   slowDisks: {
     kind: "slowDisk",
