@@ -1,6 +1,7 @@
 /*
  * Asks a binary which flags it has for the settings of a planned member.
  */
+
 import { askForSettings, type MemberSettings, showsKnownFlag } from "../../scenarios/drive/member-settings.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
 import { askVersion, type MemberProgram } from "./member-program.ts";

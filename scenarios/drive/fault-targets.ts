@@ -33,9 +33,11 @@ export function leaderAmong<Member extends { readonly name: string }>(
   return members.filter((member) => beliefOf(member)?.role === "leader").sort((a, b) => termOf(b) - termOf(a))[0]?.name;
 }
 
+export const withoutLeader = skipped("no member knows a leader now");
+
 /** The result of a fault whose target no member is. */
 export function withoutMember(target: FaultTarget): FaultResult {
-  if (target === "leader") return skipped("no member knows a leader now");
+  if (target === "leader") return withoutLeader;
   return skipped(target === "follower" ? "no follower is running now" : `no member is called ${target}`);
 }
 

@@ -8,7 +8,15 @@ import { type MembershipFault, memberChangeOf, namesOf } from "../session/operat
 import { damage } from "./disk-damage.ts";
 import { type FaultResult, phaseEnded, skipped, terminateWithinMs } from "./fault-effect.ts";
 import { type FaultLog, skippedFault } from "./fault-log.ts";
-import { memberNow, memberOfTarget, roleNote, withMember, withMembers, withoutMember } from "./fault-targets.ts";
+import {
+  memberNow,
+  memberOfTarget,
+  roleNote,
+  withMember,
+  withMembers,
+  withoutLeader,
+  withoutMember,
+} from "./fault-targets.ts";
 import { Interrupts, type InterruptWorld, type Occasion } from "./interrupts.ts";
 import { type Link, linksBetween, type Machines, type Operator, type Shutdown } from "./machines.ts";
 import { crashReasonIn } from "./member-log.ts";
@@ -50,7 +58,7 @@ export class Faults {
     const run = this.#run;
     const reason = run.machines.whyNot(fault);
     const made = run.log.observe(fault, () =>
-      reason === undefined ? makeRow(fault.fault, fault, run) : skippedFault(fault, reason),
+      reason === undefined ? makeAtAnyRole(fault, run) : skippedFault(fault, reason),
     );
     if (fault.fault !== "healAll") return made;
     // The final reads must know the members.
@@ -95,6 +103,13 @@ export class Faults {
 type Row<Of> = (fault: Of, run: Run) => Soon<FaultResult | undefined>;
 
 const makeRow = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, run: Run) => rows[name](fault, run);
+
+const makeAtAnyRole = (fault: Fault, run: Run): Soon<FaultResult | undefined> =>
+  after(makeRow(fault.fault, fault, run), (result) =>
+    result === withoutLeader && run.machines.replacesLeader && "target" in fault
+      ? makeRow(fault.fault, { ...fault, target: "follower" }, run)
+      : result,
+  );
 
 /** For a fault that hits one member. `make` returns the result, or only its detail, to which the role is then added. */
 const onMember =

@@ -36,6 +36,8 @@ export interface Shutdown {
 export interface Machines extends Roster {
   /** The fault `shutDown` allows this much more time for each peer. */
   readonly shutdownMsPerPeer: number;
+  /** True: while no member leads, a fault of the leader hits a follower. A store may need seconds for an election. */
+  readonly replacesLeader?: boolean;
   /** Returns undefined if this world can make the fault. */
   whyNot(fault: Fault): string | undefined;
   stateOf(name: string): "running" | "paused" | "down";

@@ -98,6 +98,7 @@ export function run(argv: readonly string[]): Promise<number> {
         "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
         "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
         "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
+        "  faultline sim --search-s 300 --target ./kv.ts\n" +
         "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
     );
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {

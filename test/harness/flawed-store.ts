@@ -13,6 +13,7 @@ export type Flaw =
   | "inventsValues"
   | "ignoresExpectedValue"
   | "readsFirstValues"
+  | "prependsItems"
   | "clientNeverWrites"
   | "clientNeverReads"
   | "clientCaches"
@@ -32,6 +33,8 @@ export interface Call {
   readonly key: string;
   readonly value?: string;
   readonly expected?: string;
+  /** The value is an item, and the key holds a list of them with dots between. */
+  readonly appends?: true;
 }
 
 export type Answer = string | boolean | null;
@@ -44,14 +47,16 @@ export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean):
   const values = new Map(log.entries);
   const firstValues = new Map(log.entries.toReversed());
   let staleReads = has("readsFirstValues") ? staleReadsMax : 0;
-  return ({ key, value, expected }) => {
-    if (value === undefined) {
+  return ({ key, value: given, expected, appends }) => {
+    if (given === undefined) {
       const found = (staleReads-- > 0 ? firstValues : values).get(key) ?? null;
       return found !== null && has("inventsValues") ? `${found}?` : found;
     }
     if (has("refusesWrites")) throw new Error("the store is read-only");
     if (expected !== undefined && expected !== (values.get(key) ?? "") && !has("ignoresExpectedValue")) return false;
     if (has("dropsWrites")) return true;
+    const parts = [(appends && values.get(key)) || [], given].flat();
+    const value = (has("prependsItems") ? parts.reverse() : parts).join(".");
     if (!flaws.includes("keepsNoLog")) log.append([key, value]);
     if (!flaws.includes("neverSyncs")) log.sync();
     values.set(key, value);
@@ -65,11 +70,25 @@ export interface Connection {
   pause(): Promise<void>;
 }
 
+/** The functions of the store's file. */
+export function functionsOf(flaws: readonly Flaw[]) {
+  const call = clientOf(flaws);
+  const read = async (client: Connection, key: string) => (await call(client, { key })) as string | null;
+  return {
+    read,
+    write: (client: Connection, key: string, value: string) => call(client, { key, value }),
+    compareAndSet: async (client: Connection, key: string, expected = "", value = "") =>
+      (await call(client, { key, expected, value })) === true,
+    append: (client: Connection, key: string, value: string) => call(client, { key, value, appends: true }),
+    readAll: async (client: Connection, key: string) => (await read(client, key))?.split(".") ?? [],
+  };
+}
+
 /** A call waits at most this many pauses for the node. */
 const attemptsMax = 20;
 
 /** Returns the function through which all clients of one run call the node. */
-export function clientOf(flaws: readonly Flaw[]): (connection: Connection, call: Call) => Promise<Answer> {
+function clientOf(flaws: readonly Flaw[]): (connection: Connection, call: Call) => Promise<Answer> {
   const cache = startNode([], { entries: [], append: () => undefined, sync: () => undefined }, false);
   return async (connection, call) => {
     const isRead = call.value === undefined;

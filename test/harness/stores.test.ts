@@ -34,7 +34,11 @@ const outage = scenario({
 
 function drill(subject: StoreSubject, plan: Plan): Promise<RunResult> {
   const facts = factsOfSubject(subject);
-  const fitted = fitPlan(plan, { name: "flawed", fit: (given) => planOnStore(given, facts, seededRandom) });
+  const fitted = fitPlan(plan, {
+    name: "flawed",
+    hasLists: facts.has.includes("append"),
+    fit: (given) => planOnStore(given, facts, seededRandom),
+  });
   if ("problem" in fitted) throw new Error(fitted.problem);
   return drillInVirtualTime(fitted, facts, subject.flaws ?? []);
 }

@@ -12,7 +12,7 @@ export interface StoreSubject extends Pick<Store, "exceptFaults"> {
   readonly flaws?: readonly Flaw[];
   /** Default: all. */
   readonly promises?: Store["promises"];
-  readonly calls?: readonly ("read" | "write" | "compareAndSet")[];
+  readonly calls?: readonly ("read" | "write" | "compareAndSet" | "append" | "readAll")[];
 }
 
 export type Subject =
@@ -31,6 +31,7 @@ export type BrokenRow = Row & { readonly shows: RegExp };
 
 const node = process.execPath;
 const onlyWrites = { promises: ["linearizable-writes"], calls: ["read", "write"] } as const;
+const log = { promises: ["durable", "total-order"], calls: ["append", "readAll"] } as const;
 const put = "workload: workload({ operations: { put: 1, get: 1 } })";
 const noFaults = ["--members", "1", "--faults", "none"];
 const service = [
@@ -73,6 +74,9 @@ export const brokenRows: readonly BrokenRow[] = [
     calls: ["write"],
     shows: /compare-?and-?set/i,
   },
+  { kind: "store", name: "is a log that drops its items", flaws: ["dropsWrites"], ...log, shows: /lost/ },
+  { kind: "store", name: "is a log that invents items", flaws: ["inventsValues"], ...log, shows: /no earlier call/ },
+  { kind: "store", name: "is a log that prepends items", flaws: ["prependsItems"], ...log, shows: /order|before/ },
   {
     kind: "core",
     name: "counts the keys of a range twice",
@@ -166,6 +170,8 @@ export const brokenRows: readonly BrokenRow[] = [
 
 export const correctRows: readonly Row[] = [
   { kind: "store", name: "keeps all its promises" },
+  { kind: "store", name: "is a log", ...log },
+  { kind: "store", name: "is a set without an order", ...log, flaws: ["prependsItems"], promises: ["durable"] },
   { kind: "store", name: "writes only by compare-and-set", calls: ["read", "compareAndSet"] },
   { kind: "store", name: "has no read", promises: ["linearizable-writes"], calls: ["write", "compareAndSet"] },
   {

@@ -26,7 +26,15 @@ import { type CallWorld, StoreCalls } from "../../scenarios/server/store/store-c
 import { storeClient } from "../../scenarios/server/store/store-client.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { virtualClock } from "../scenarios/drive/virtual-clock.ts";
-import { type Answer, type Call, type Connection, clientOf, type Entry, type Flaw, startNode } from "./flawed-store.ts";
+import {
+  type Answer,
+  type Call,
+  type Connection,
+  type Entry,
+  type Flaw,
+  functionsOf,
+  startNode,
+} from "./flawed-store.ts";
 
 type Clock = ReturnType<typeof virtualClock>;
 
@@ -139,17 +147,13 @@ class VirtualNode {
 
 /** Stands for the store file and its process. */
 function callsOf(node: VirtualNode, flaws: readonly Flaw[], { later }: Clock, failed: CallWorld["failed"]): StoreCalls {
-  const call = clientOf(flaws);
   const store: Store<string, Connection> = {
     ...{ nodes: 1, ports: ["client"], promises: [], isNotDone: () => true },
     connect: () => ({
       send: (request) => node.send(request),
       pause: () => new Promise((resolve) => later(50, resolve)),
     }),
-    read: async (client, key) => (await call(client, { key })) as string | null,
-    write: (client, key, value) => call(client, { key, value }),
-    compareAndSet: async (client, key, expected = "", value = "") =>
-      (await call(client, { key, expected, value })) === true,
+    ...functionsOf(flaws),
   };
   const settle: CallWorld["settle"] = (work, done) =>
     void (async () => work())().then(

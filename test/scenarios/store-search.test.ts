@@ -12,10 +12,11 @@ import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
 import { storeScenario } from "../../scenarios/server/store/store-scenario.ts";
-import { classRows, lastingRows } from "../../scenarios/server/store/store-topics.ts";
-import { etcdProfile as guestProfile } from "../../sim/guest/world/profile.ts";
+import { classRowsOf, lastingRows } from "../../scenarios/server/store/store-topics.ts";
+import { profileWith } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 
+const guestProfile = profileWith("diskDamage", "operations");
 const facts: StoreFacts = {
   nodes: 3,
   ports: ["client"],
@@ -65,7 +66,7 @@ describe("the plans of a store", () => {
 
   test("use each row of the tables", () => {
     const rows = [
-      ...Object.keys(classRows).map((name) => `fault/${name}`),
+      ...Object.keys(classRowsOf(facts)).map((name) => `fault/${name}`),
       ...Object.keys(lastingRows).map((name) => `lasting/${name}`),
     ];
     expect(simulated.flatMap(({ features = [] }) => features)).toEqual(expect.arrayContaining(rows));
@@ -88,6 +89,18 @@ describe("the plans of a store", () => {
     expect(withoutPowerLoss.filter((fault) => "powerLoss" in fault && fault.powerLoss)).toEqual([]);
     const exceptFaults = ["kill", "partition", "slowLinks", "slowDisk", "failingDisk", "clockJump"] as const;
     expect(namesOf(plansOf(20, { exceptFaults }))).toEqual(["pause", "stall"]);
+  });
+
+  test("have damage and operations only if the file names them, and damage one node in each sequence", () => {
+    expect(namesOf(simulated).filter((name) => ["damageDisk", "operation"].includes(name))).toEqual([]);
+    const plans = plansOf(60, { survivesDamage: ["cutFile"], operations: ["snapshot", "rejoin"] });
+    const chosen = faultsOf(plans).flatMap((it) =>
+      it.fault === "damageDisk" ? it.how : it.fault === "operation" ? it.name : [],
+    );
+    expect(new Set(chosen)).toEqual(new Set(["cutFile", "snapshot", "rejoin"]));
+    const victimsOf = (plan: Plan) => faultsOf([plan]).flatMap((it) => (it.fault === "damageDisk" ? it.target : []));
+    expect(Math.max(...plans.map((plan) => new Set(victimsOf(plan)).size))).toBeLessThanOrEqual(2);
+    for (const plan of plans) expect(checkPlan(plan)).toMatchObject({ ok: true });
   });
 
   test("need only the abilities of their world", () => {

@@ -75,6 +75,7 @@ export function localMachines(capabilities: Capabilities, context: FaultContext)
     endWaits: () =>
       soon(Promise.all([background.cancel(), ...releases.splice(0).map((release) => release())]).then(() => undefined)),
 
+    replacesLeader: cluster.clients.length === 0,
     operator: cluster.clients.length === 0 ? undefined : operatorOf(context),
     operations: cluster.operations,
     own: {

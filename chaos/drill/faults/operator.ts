@@ -7,7 +7,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import type { Operator } from "../../../scenarios/drive/machines.ts";
-import { defragmentResultOf } from "../../../scenarios/drive/operator-results.ts";
+import { defragmentResultOf } from "../../../scenarios/server/etcd/operator-results.ts";
 import {
   joiningOf,
   type MemberChange,

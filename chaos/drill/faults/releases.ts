@@ -4,7 +4,12 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { type FaultResult, skipped, terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
-import { allowedWithinMs, minorOf, objectionToRelease, versionsIn } from "../../../scenarios/drive/release-rules.ts";
+import {
+  allowedWithinMs,
+  minorOf,
+  objectionToRelease,
+  versionsIn,
+} from "../../../scenarios/server/etcd/release-rules.ts";
 import { Transport } from "../../client/transport.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { FaultContext } from "./fault-context.ts";

@@ -2,7 +2,10 @@
  * Drives an operator session in real time.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { driveOperator as driveWithCallbacks, type OperatorWorld } from "../../../scenarios/drive/operator-driver.ts";
+import {
+  driveOperator as driveWithCallbacks,
+  type OperatorWorld,
+} from "../../../scenarios/server/etcd/operator-driver.ts";
 import type { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
 import type { OperatorSession } from "../../../scenarios/session/operator.ts";
 import type { EtcdClient } from "../../client/client.ts";

@@ -3,8 +3,8 @@
  */
 import { grouped } from "../../generate/workload/groups.ts";
 import { gets } from "../../generate/workload/register.ts";
-import { type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
-import type { PlannedCompare, PlannedTxn } from "../../plan/plan.ts";
+import { keyNames, type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
+import type { PlannedClient, PlannedCompare, PlannedOperation, PlannedTxn } from "../../plan/plan.ts";
 import type { Workload } from "../../plan/scenario.ts";
 import { oneOf } from "../../random-values.ts";
 
@@ -75,8 +75,20 @@ export const storeLoad =
     const staying = { ...moving, clients: context.members.length, stays: true };
     const load = grouped({ keys, groups: [staying, { ...staying, sources: [gets(1)] }, moving], isWatched: false });
     const probesPerSecond = Math.min(10, context.pace.probesPerSecond);
-    return load({ ...context, pace: { ...context.pace, probesPerSecond } });
+    const { clients, watches } = load({ ...context, pace: { ...context.pace, probesPerSecond } });
+    return { clients: [...clients, firstWriter(clients, keyNames(keys))], watches };
   };
+
+/** Writes before the first fault, because a store that is slow to recover may acknowledge nothing until the healing. */
+function firstWriter(others: readonly PlannedClient[], keys: readonly string[]): PlannedClient {
+  const firstId = 1 + others.reduce((sum, { calls }) => sum + calls.length, 0);
+  const operations = [...keys, "wa", "wb", "wc"].flatMap((key): PlannedOperation[] => [
+    { op: "put", key, value: `first${key}` },
+    compareAndSet(key, "last-seen", `second${key}`),
+  ]);
+  const calls = operations.map((operation, step) => ({ id: firstId + step, atMs: 10 * step, operation }));
+  return { client: others.length + 1, home: 0, timeoutMs: 2_000, failover: true, calls };
+}
 
 /** Low enough that the nodes and the drill mostly wait. The pace of a simulator limits it further. */
 export const callsPerSecond = 60;

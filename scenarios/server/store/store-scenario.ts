@@ -164,7 +164,7 @@ function faultsOf(
     ...lasting.flatMap(({ name, generate }) =>
       generate({ ...context, random: context.random.fork(`lasting/${name}`) }),
     ),
-    ...episodesOf(topic.classes, "topic", Math.ceil(0.4 * failoverMs)),
+    ...episodesOf(topic.classes, "topic", Math.ceil(oneOf(context.random.fork("calm"), [0.4, 1]) * failoverMs)),
     ...episodesOf(classesOf(further), "further", failoverMs),
   ];
 }

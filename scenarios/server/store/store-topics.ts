@@ -107,7 +107,7 @@ const operationsOf = (name: string): FaultClass => ({
   name: `operations/${name}`,
   generate: (episode, context) => {
     const { random } = context;
-    const operation = at(episode.fromMs).operation(swarm.anyTarget(context), name);
+    const operation = at(episode.fromMs).operation(swarm.anyMember(context), name);
     const fromMs = episode.fromMs + anyMagnitude(random, { min: 1, max: 200 });
     const crash = crashes(oneOf(random, ["kill", "powerLoss"]));
     const after = withProbability(random, 50) ? crash.generate({ fromMs, untilMs: fromMs + 500 }, context) : [];
@@ -119,18 +119,21 @@ export interface LastingRow extends Condition {
   readonly generate: (context: GenerationContext) => readonly PlannedFault[];
 }
 
+/** A large server passes hundreds of sites for one call or one start, and would answer nothing if many of them stalled. */
+const atFewSites =
+  (generate: LastingRow["generate"]): LastingRow["generate"] =>
+  (context) => {
+    const percent = oneOf(context.random, [1, 3, 10]);
+    return generate(context).map(({ atMs, fault }) => ({
+      atMs,
+      fault: fault.fault === "stall" ? { ...fault, percent } : fault,
+    }));
+  };
+
 /** Faults for a whole run. They lengthen the steps of a server, so that other faults and calls fall between them. */
 export const lastingRows: { readonly [name: string]: LastingRow } = {
-  stalls: {
-    kind: "pause",
-    needs: "goroutines",
-    // A large server passes a thousand sites for one call, and would answer none if all of them stalled.
-    generate: (context) => {
-      const percent = oneOf(context.random, [3, 10, 30]);
-      return lastingStalls(context).map((planned) => ({ ...planned, fault: { ...planned.fault, percent } }));
-    },
-  },
-  rareStalls: { kind: "pause", needs: "goroutines", generate: rareStalls },
+  stalls: { kind: "pause", needs: "goroutines", generate: atFewSites(lastingStalls) },
+  rareStalls: { kind: "pause", needs: "goroutines", generate: atFewSites(rareStalls) },
   slowDisks: {
     kind: "slowDisk",
     needs: "slowSync",

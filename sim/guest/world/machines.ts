@@ -68,6 +68,7 @@ class GuestMachines implements Machines {
   readonly names: readonly string[];
   readonly shutdownMsPerPeer = etcdShutdownMsPerPeer;
   readonly keepsUnsyncedData = true;
+  readonly replacesLeader: boolean;
   readonly operator: Machines["operator"];
   readonly operations: Machines["operations"];
   /** The stalls that no goroutine has met so far. */
@@ -85,6 +86,7 @@ class GuestMachines implements Machines {
     this.#faults = faults;
     this.#links = new Links(stage, server.nodes);
     this.names = server.nodes.map(({ name }) => name);
+    this.replacesLeader = server.operator === undefined;
     this.operator = server.operator;
     this.operations = server.operations;
   }

@@ -110,6 +110,14 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     expect(calls).toEqual(["start n1"]);
   });
 
+  test("while a store has no leader, a fault of the leader hits a follower", () => {
+    const { make } = worldOf(3, () => ({ replacesLeader: true }));
+    expect(make(now.kill("leader"), now.kill("leader"))).toEqual([
+      "kill n1 done: SIGKILL to the leader",
+      "kill n2 done: SIGKILL to the follower",
+    ]);
+  });
+
   test("a fault that would change nothing, or that the world lacks, does not reach the machines", () => {
     const { make, calls, become } = worldOf(3, () => ({
       whyNot: ({ fault }) => (fault === "clockJump" ? "no clocks" : undefined),

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
-import { defragmentResultOf } from "../../../scenarios/drive/operator-results.ts";
 import { type EndedProcess, type ExitReason, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
+import { defragmentResultOf } from "../../../scenarios/server/etcd/operator-results.ts";
 import { virtualClock } from "./virtual-clock.ts";
 
 const ended: EndedProcess = {

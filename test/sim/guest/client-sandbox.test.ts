@@ -75,6 +75,21 @@ const httpServer = (handle: RequestListener) =>
     handle(request, response);
   });
 
+test("an error in a tick is reported once, and the client goes on", async () => {
+  const error = new Error("in a tick");
+  const { value, noted } = await simulated(
+    httpServer(() => undefined),
+    async () => {
+      await once(AbortSignal.timeout(5), "abort");
+      process.nextTick(() => {
+        throw error;
+      });
+      return once(AbortSignal.timeout(5), "abort").then(() => "later");
+    },
+  );
+  expect([value, noted]).toEqual(["later", [error]]);
+});
+
 test("fetch follows a redirect with its body, and keeps its connection", async () => {
   const server = httpServer(async (request, response) => {
     const body = await text(request);

@@ -8,16 +8,16 @@ import type { GrpcClient } from "../../../../scenarios/drive/grpc-client.ts";
 import { joinAttemptsMax, joinPauseMs } from "../../../../scenarios/drive/join-rules.ts";
 import type { Operator } from "../../../../scenarios/drive/machines.ts";
 import type { BytesResult, CallResult, Cancel } from "../../../../scenarios/drive/member-client.ts";
-import { driveOperator, type OperatorWorld } from "../../../../scenarios/drive/operator-driver.ts";
-import { defragmentResultOf } from "../../../../scenarios/drive/operator-results.ts";
+import type { Soon } from "../../../../scenarios/drive/soon.ts";
+import { driveOperator, type OperatorWorld } from "../../../../scenarios/server/etcd/operator-driver.ts";
+import { defragmentResultOf } from "../../../../scenarios/server/etcd/operator-results.ts";
 import {
   allowedWithinMs,
   minorOf,
   objectionToRelease,
   type Versions,
   versionsIn,
-} from "../../../../scenarios/drive/release-rules.ts";
-import type { Soon } from "../../../../scenarios/drive/soon.ts";
+} from "../../../../scenarios/server/etcd/release-rules.ts";
 import { AlarmDisarmer } from "../../../../scenarios/session/alarm-disarmer.ts";
 import {
   joiningOf,

@@ -3,7 +3,7 @@
  * first.
  * Source: etcd's guides "Upgrading etcd clusters and applications" and "Downgrading etcd clusters and applications".
  */
-import { isRecord } from "../shape.ts";
+import { isRecord } from "../../shape.ts";
 
 /** The leader changes the cluster version some seconds after the last member has changed, or a downgrade is enabled. */
 export const allowedWithinMs = 10_000;

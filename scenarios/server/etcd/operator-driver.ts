@@ -1,11 +1,12 @@
 /*
  * Drives an operator session: sends its requests to the members, and passes the results back.
  */
-import type { Later } from "../later.ts";
-import type { AlarmDisarmer, AlarmOutput } from "../session/alarm-disarmer.ts";
-import type { OperatorOutput, OperatorSession } from "../session/operator.ts";
-import { type CallOutput, operatorEveryMs } from "../session/operator-call.ts";
-import type { Cancel, MemberClient } from "./member-client.ts";
+
+import type { Cancel, MemberClient } from "../../drive/member-client.ts";
+import type { Later } from "../../later.ts";
+import type { AlarmDisarmer, AlarmOutput } from "../../session/alarm-disarmer.ts";
+import type { OperatorOutput, OperatorSession } from "../../session/operator.ts";
+import { type CallOutput, operatorEveryMs } from "../../session/operator-call.ts";
 
 export interface OperatorWorld {
   readonly clients: readonly Pick<MemberClient, "call">[];

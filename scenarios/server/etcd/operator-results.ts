@@ -2,8 +2,8 @@
  * The result of a fault that is a request to a member. It must be the same in every world, because the causes of
  * failures are read from it.
  */
-import { type FaultResult, skipped } from "./fault-effect.ts";
-import type { BytesResult } from "./member-client.ts";
+import { type FaultResult, skipped } from "../../drive/fault-effect.ts";
+import type { BytesResult } from "../../drive/member-client.ts";
 
 /** With these codes, the member may have worked on the request. */
 const undecidedCodes = ["DEADLINE_EXCEEDED", "CANCELLED", "UNAVAILABLE", "UNKNOWN", "INTERNAL"];
