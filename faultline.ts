@@ -12,6 +12,8 @@ interface Command {
   readonly name: string;
   readonly group: "Run a member" | "Test" | "Look at results";
   readonly purpose: string;
+  /** Only the full help lists it, because it tests Faultline itself. */
+  readonly isRare?: true;
   /** Takes the arguments after the name, and returns the exit code. */
   readonly run: (argv: readonly string[]) => Promise<number>;
 }
@@ -22,53 +24,28 @@ const results = () => loadBundled("reports", () => import("./reports/cli/index.t
 
 const commands: readonly Command[] = [
   {
-    name: "etcd",
-    group: "Run a member",
-    purpose: "run a member or a temporary cluster, which any etcd client can use",
-    run: (argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./chaos/etcd.ts")), argv),
-  },
-  {
-    name: "etcdctl",
-    group: "Run a member",
-    purpose: "read and write keys and manage a cluster, as etcd's etcdctl does",
-    run: (argv) =>
-      runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./chaos/ctl/etcdctl.ts")), argv),
-  },
-  {
-    name: "etcdutl",
-    group: "Run a member",
-    purpose: "work on data directories and snapshots, as etcd's etcdutl does",
-    run: (argv) =>
-      runWithDescriptors("etcdutl", () => loadBundled("etcdutl", () => import("./chaos/ctl/etcdutl.ts")), argv),
-  },
-  {
-    name: "runbook",
-    group: "Run a member",
-    purpose: "try an operator's procedure on local members, or print it as a page",
-    run: async (argv) => (await real()).runbook(argv),
-  },
-  {
     name: "all",
     group: "Test",
     purpose: "simulate every scenario, drill three on real processes, and write one report",
+    isRare: true,
     run: async (argv) => (await real()).all(argv),
   },
   {
     name: "sim",
     group: "Test",
-    purpose: "run scenarios in the simulator, where the same seed always gives the same run",
+    purpose: "test a Go server or etcd in the simulator, where a seed repeats exactly",
     run: async (argv) => (await simulator()).sim(argv),
   },
   {
     name: "drill",
     group: "Test",
-    purpose: "run scenarios on real processes, of Faultline or of a stock etcd",
+    purpose: "test etcd or any other store on real processes",
     run: async (argv) => (await real()).drill(argv),
   },
   {
     name: "run",
     group: "Test",
-    purpose: "run your program, in any language, against real members under faults",
+    purpose: "test your client of etcd under faults: a Go package, or a command in any language",
     run: async (argv) => (await real()).run(argv),
   },
   {
@@ -87,6 +64,7 @@ const commands: readonly Command[] = [
     name: "bugs",
     group: "Test",
     purpose: "plant known bugs and test whether the search finds them",
+    isRare: true,
     run: async (argv) => (await simulator()).bugs(argv),
   },
   {
@@ -113,29 +91,57 @@ const commands: readonly Command[] = [
     purpose: "list scenarios, faults, checks and planted bugs",
     run: async (argv) => (await simulator()).list(argv),
   },
+  {
+    name: "etcd",
+    group: "Run a member",
+    purpose: "run a member or a temporary cluster, which any etcd client can use",
+    run: (argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./chaos/etcd.ts")), argv),
+  },
+  {
+    name: "etcdctl",
+    group: "Run a member",
+    purpose: "read and write keys and manage a cluster, as etcd's etcdctl does",
+    run: (argv) =>
+      runWithDescriptors("etcdctl", () => loadBundled("etcdctl", () => import("./chaos/ctl/etcdctl.ts")), argv),
+  },
+  {
+    name: "etcdutl",
+    group: "Run a member",
+    purpose: "work on data directories and snapshots, as etcd's etcdutl does",
+    run: (argv) =>
+      runWithDescriptors("etcdutl", () => loadBundled("etcdutl", () => import("./chaos/ctl/etcdutl.ts")), argv),
+  },
+  {
+    name: "runbook",
+    group: "Run a member",
+    purpose: "try an operator's procedure on local members, or print it as a page",
+    run: async (argv) => (await real()).runbook(argv),
+  },
 ];
 
 const examples = [
+  ["faultline sim --search-s 300 --target ./kv.ts", "search the Go server that this file describes"],
+  ["faultline drill --search-s 300 --target redis", "search an installed store"],
+  ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],
   ["faultline etcd", "start a member on localhost:2379"],
-  ["faultline etcdctl put greeting hello", "write a key"],
-  ["faultline sim leader-killed --seed 17", "simulate a cluster whose leaders crash"],
 ];
 
-function usage(): string {
-  const lines = tableLines(commands.map(({ name, purpose }) => [name, purpose])).flatMap((line, position) => {
-    const group = commands[position]?.group;
-    return [...(group === commands[position - 1]?.group ? [] : ["", `${group}:`]), `  ${line}`];
+function usage(isFull = false): string {
+  const shown = commands.filter(({ isRare }) => isFull || !isRare);
+  const lines = tableLines(shown.map(({ name, purpose }) => [name, purpose])).flatMap((line, position) => {
+    const group = shown[position]?.group;
+    return [...(group === shown[position - 1]?.group ? [] : ["", `${group}:`]), `  ${line}`];
   });
   return [
     "Usage: faultline COMMAND [options]",
     "",
-    "Faultline is an etcd-compatible key-value store, built for fault testing.",
+    "Faultline finds the bugs that crashes, partitions and failing disks cause in stores and in their clients.",
     ...lines,
     "",
     "Examples:",
     ...tableLines(examples).map((line) => `  ${line}`),
     "",
-    "faultline COMMAND --help shows the options of a command, and faultline --version the version.",
+    "faultline COMMAND --help shows the options of a command. --help-all adds the rare commands or options.",
     "Exit codes: 0 passed, 1 a check failed or is undecided, 2 wrong usage, 3 no verdict: the machine was too",
     "busy, the members did not start, a search on real processes is undecided, or Faultline itself failed.",
     "",
@@ -156,8 +162,9 @@ async function main([name, ...argv]: readonly string[]): Promise<number> {
   }
   const command = commands.find((other) => other.name === name);
   if (command !== undefined) return command.run(argv);
-  if (["--help", "-h", "help"].includes(name)) process.stdout.write(usage());
-  else if (["--version", "-V", "-v", "version"].includes(name)) process.stdout.write(await version());
+  if (["--help", "-h", "help", "--help-all"].includes(name)) {
+    process.stdout.write(usage(name === "--help-all" || argv[0] === "all"));
+  } else if (["--version", "-V", "-v", "version"].includes(name)) process.stdout.write(await version());
   else {
     process.stderr.write(`faultline: unknown command "${name}"; faultline --help lists the commands\n`);
     return exitCodes.usage;

@@ -1,7 +1,10 @@
 /*
- * `faultline drill` with the simulator's compiler, for the Go packages of a store file.
+ * `faultline drill` with the simulator's compiler, for releases of etcd and for the Go packages of a store file.
  */
 import { run as drill } from "../../chaos/drill/commands/drill-command.ts";
 
 export const run = (argv: readonly string[]): Promise<number> =>
-  drill(argv, async (target, go) => (await import("../../sim/campaign/store-builds.ts")).nativeBuildsOf(target, go));
+  drill(argv, {
+    packages: async (target, go) => (await import("../../sim/campaign/store-builds.ts")).nativeBuildsOf(target, go),
+    etcd: async (target) => (await import("../../sim/campaign/etcd-builds.ts")).nativeEtcdsOf(target),
+  });

@@ -10,6 +10,28 @@ export function newCommand(name: string): Command {
   return new Command(name).exitOverride().showHelpAfterError("(--help shows the options)").allowExcessArguments(false);
 }
 
+/** Returns true for `--help-all`, and for `--help all`. */
+export function asksFullHelp(argv: readonly string[]): boolean {
+  const own = argv.includes("--") ? argv.slice(0, argv.indexOf("--")) : argv;
+  return own.some((word, at) => word === "--help-all" || (word === "--help" && own[at + 1] === "all"));
+}
+
+/** Only the full help shows these. They serve the work on Faultline itself, or are earlier names. */
+const rareFlags = [
+  ...["--scope", "--points", "--without-invariants"],
+  ...["--exhaustive", "--depth", "--states-max", "--budget-s"],
+];
+
+function prepareHelp(program: Command, isFull: boolean): void {
+  // A hidden option without a description is internal.
+  const rare = program.options.filter(
+    (it) => (it.hidden && it.description !== "") || rareFlags.includes(it.long ?? ""),
+  );
+  for (const option of rare) option.hideHelp(!isFull);
+  if (isFull) program.help();
+  if (rare.length > 0) program.helpOption("-h, --help", "show this help; --help-all adds the rare options");
+}
+
 /**
  * Runs one command.
  *
@@ -22,6 +44,7 @@ export async function runVerb(
   act: (...args: never[]) => number | Promise<number>,
 ): Promise<number> {
   try {
+    prepareHelp(program, asksFullHelp(argv));
     program.parse([...argv], { from: "user" });
     return await Reflect.apply(act, undefined, [...program.processedArgs, program.opts()]);
   } catch (error) {

@@ -114,7 +114,7 @@ const targetForms = [
     pattern: /^etcd@/,
     help: "etcd@RELEASE (a stock etcd such as etcd@3.7.5, etcd@3.5.17,3.6.0 or etcd@PATH of a checkout)",
     elsewhere:
-      "Only faultline sim, replay, and run with a Go package compile etcd; for real processes, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd",
+      "Only faultline sim, replay, drill, and run with a Go package compile etcd; here, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd",
   },
   {
     name: "command",
@@ -150,6 +150,7 @@ export const simulatedTargets: readonly TargetForm[] = ["faultline", "build", "s
 export const localTargets: readonly TargetForm[] = ["faultline", "binary"];
 export const drilledTargets: readonly TargetForm[] = [
   ...localTargets,
+  "build",
   "command",
   "nodes",
   "storeFile",

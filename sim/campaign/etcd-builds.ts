@@ -3,7 +3,7 @@
  */
 
 import { UsageError } from "../../reports/exit-code.ts";
-import { buildEtcd } from "../guest/compile/build-etcd.ts";
+import { buildEtcd, buildNativeEtcd } from "../guest/compile/build-etcd.ts";
 import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
 import type { Build } from "../guest/world/target.ts";
 import { whileCompiling } from "./compiling.ts";
@@ -22,6 +22,16 @@ export function etcdSourcesOf(target = "faultline"): readonly string[] {
 export async function buildsOfTarget(target: string | undefined): Promise<readonly Build[] | undefined> {
   const sources = etcdSourcesOf(target);
   return sources.length === 0 ? undefined : buildEtcds(sources);
+}
+
+/** Returns the path of a binary for this machine, for each of them. @throws UsageError */
+export function nativeEtcdsOf(target: string): Promise<readonly string[]> {
+  const sources = etcdSourcesOf(target).map(etcdSourceOf);
+  return whileCompiling(async (observerOf) => {
+    const paths: string[] = [];
+    for (const source of sources) paths.push((await buildNativeEtcd(source, observerOf(`etcd@${source.name}`))).path);
+    return paths;
+  });
 }
 
 export function buildEtcds(names: readonly string[]): Promise<readonly Build[]> {

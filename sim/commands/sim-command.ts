@@ -3,7 +3,7 @@
  */
 
 import { Option } from "commander";
-import { newCommand, runVerb, wholeNumber } from "../../reports/cli/command.ts";
+import { asksFullHelp, newCommand, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
@@ -94,18 +94,21 @@ export function run(argv: readonly string[]): Promise<number> {
     .addHelpText(
       "after",
       () =>
-        `\nSmall scenarios, for --exhaustive:\n${smallScenarioHelp()}` +
-        "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n" +
+        (asksFullHelp(argv) ? exhaustiveHelp() : "") +
         "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
         "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
         "  faultline sim --search-s 300 --target ./kv.ts\n" +
-        "  faultline sim --from ./my-scenario.ts --seeds 200\n  faultline sim --exhaustive new-leader-reads\n",
+        "  faultline sim --from ./my-scenario.ts --seeds 200\n",
     );
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {
     if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);
     return flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags);
   });
 }
+
+const exhaustiveHelp = (): string =>
+  `\nSmall scenarios, as in faultline sim --exhaustive new-leader-reads:\n${smallScenarioHelp()}` +
+  "An exploration that reaches a limit from the command line passes; one that reaches the default limit of states fails.\n";
 
 const exhaustiveFlags = ["depth", "statesMax", "budgetS"];
 /** All other flags apply only to random seeds. */

@@ -142,6 +142,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   simulator: versusGoals("cost/scopes.ts"),
   "simulator on two cores": versusGoals("cost/campaign.ts"),
   "etcd in the simulator": versusGoals("simulated-etcd.ts"),
+  "Go server": versusGoals("go-server.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": versusGoals("cost/event.ts"),
   "cost of a request": versusGoals("cost/request.ts"),

@@ -65,7 +65,7 @@ test.each(["all", "sim", "replay plan.json", "bugs", "drill", "run"])(
     ),
 );
 
-test.each(["drill", "run", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
+test.each(["run", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
   await expectRefusal(
     `${name} --target etcd@3.7.5${name === "run" ? " true" : ""}`,
     "set FAULTLINE_ETCD to its binary, and give --target etcd",
@@ -97,6 +97,17 @@ test.each([
   ["drill --seeds 3 --plan plan.json", "cannot be used with"],
   ["drill steady --seeds 1001", "at most 1000 seeds; use --search-s"],
 ])("%s is refused with the remedy", expectRefusal);
+
+test.each([
+  ["sim", "--exhaustive"],
+  ["replay", "--without-invariants"],
+  ["drill", "--known"],
+])("only the full help of %s has %s", async (name, rare) => {
+  const short = await printedFor(`${name} --help`);
+  const full = [await printedFor(`${name} --help-all`), await printedFor(`${name} --help all`)];
+  expect([short.code, short.stdout.includes(rare), short.stdout.includes("--help-all")]).toEqual([0, false, true]);
+  for (const each of full) expect(each).toMatchObject({ code: 0, stdout: expect.stringContaining(rare) });
+});
 
 test("an error about the directory of excused causes names the flag that the user gave", async () => {
   const file = join(temporaryFolder({ file: "" }), "file");

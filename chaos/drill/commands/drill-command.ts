@@ -61,10 +61,10 @@ type GivenFlags = Omit<DrillFlags, "network"> & { readonly network?: string };
 
 /**
  * @param argv the arguments after `drill`
- * @param buildGo absent: as with `--installed`
+ * @param compiler absent: only installed programs run
  * @returns the exit code: 0 all checks hold, 1 a check failed, 2 wrong usage, 3 the drill itself failed
  */
-export function run(argv: readonly string[], buildGo?: TargetOptions["buildGo"]): Promise<number> {
+export function run(argv: readonly string[], compiler?: TargetOptions["compiler"]): Promise<number> {
   const program = newCommand("faultline drill")
     .description("run scenarios on real processes and check what their clients observed")
     .argument("[scenario...]", "scenario names (default: all that run on real processes; see faultline list scenarios)")
@@ -75,7 +75,9 @@ export function run(argv: readonly string[], buildGo?: TargetOptions["buildGo"])
     .addOption(flag("--search-s", "the findings are grouped by cause"))
     .addOption(flag("--excuse", "a new cause fails it, and is added"))
     .addOption(flag("--accepted").conflicts("known"))
-    .addOption(new Option("--known <dir>", "with --search-s: the earlier name of --excuse").conflicts("excuse"))
+    .addOption(
+      new Option("--known <dir>", "with --search-s: the earlier name of --excuse").conflicts("excuse").hideHelp(),
+    )
     .addOption(flag("--shrink-s", `with --search-s, for all new causes (default: ${shrinkSDefault})`))
     .addOption(flag("--no-shrink"))
     .addOption(flag("--shard").conflicts("plan"))
@@ -98,7 +100,7 @@ export function run(argv: readonly string[], buildGo?: TargetOptions["buildGo"])
     .addOption(flag("--out").default(defaultOut))
     .addOption(flag("--json", "one object for each run, or one for a whole search"))
     .addHelpText("after", help);
-  return runVerb(program, argv, (names: readonly string[], flags: GivenFlags) => drill(names, { ...flags, buildGo }));
+  return runVerb(program, argv, (names: readonly string[], flags: GivenFlags) => drill(names, { ...flags, compiler }));
 }
 
 const help = `
@@ -113,7 +115,7 @@ Search:
 
 Examples:
   faultline drill --search-s 600 --target etcd --accepted known-causes
-  faultline drill leader-killed --target etcd --seed 7
+  faultline drill leader-killed --target etcd@3.7.5 --seed 7
   faultline drill leader-killed paused-leader --seeds 10
   faultline drill --seeds 100 --jobs 2 --shard 1/4
   faultline drill leader-cut-off --network netns
@@ -148,6 +150,7 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
   const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
   if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
   const json = flags.json === true;
+  const firstSeed = plan === undefined && flags.probe !== true ? `, from seed ${seed}` : "";
   let work: Work;
   if (search === undefined) {
     const shard = shardOfFlags(flags);
@@ -169,6 +172,9 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
       return runSearch({ ...begun, planOf }, options, how);
     };
   }
+  // A process in new namespaces repeats the command.
+  if (!isInside())
+    process.stderr.write(`world    real processes, ${target.selection?.target ?? target.name}${firstSeed}\n`);
   await target.build?.();
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;

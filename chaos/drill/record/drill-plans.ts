@@ -246,10 +246,8 @@ export function drillLine(
   rest: readonly string[] = [],
 ): string {
   const network = machine.network === "netns" ? ["--network", "netns"] : [];
-  return faultlineLine(
-    ["drill", ...source, "--target", target.name, ...rest, ...network, ...(target.selection?.options ?? [])],
-    target.selection?.environment,
-  );
+  const { target: name = target.name, options = [], environment } = target.selection ?? {};
+  return faultlineLine(["drill", ...source, "--target", name, ...rest, ...network, ...options], environment);
 }
 
 const networkSuffix = ({ network }: DrillOptions["machine"]): string => (network === "netns" ? "-netns" : "");

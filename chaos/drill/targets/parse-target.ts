@@ -32,8 +32,15 @@ export interface TargetOptions {
   readonly release?: readonly string[];
   readonly fileSystem?: string;
   readonly installed?: boolean;
-  /** Absent: as with `installed`. */
-  readonly buildGo?: BuildGo | undefined;
+  /** Absent: only installed programs run. */
+  readonly compiler?: Compiler | undefined;
+}
+
+/** Compiles Go for this machine. Its methods throw errors for the user. */
+interface Compiler {
+  readonly packages: BuildGo;
+  /** Returns a binary for each release or checkout of a text such as `etcd@3.5.17,3.6.0`. */
+  etcd(target: string): Promise<readonly string[]>;
 }
 
 /** For the targets with etcd's API. */
@@ -53,11 +60,37 @@ export async function loadTarget(
   compile: CompileStore,
 ): Promise<Target | Problem> {
   try {
+    if (text.startsWith("etcd@") && options.compiler) return await compiledEtcd(text, options, options.compiler);
     const target = targetOf(text, options);
     return "store" in target ? target.with(await loadStore(target.store, compile)) : target;
   } catch (error) {
     return problemOf(error);
   }
+}
+
+/** The members begin with the first release, and can change to the others. */
+async function compiledEtcd(text: string, options: TargetOptions, compiler: Compiler): Promise<Target> {
+  const { release = [], installed, tls, fileSystem } = options;
+  refuseIf(installed, `--installed compiles nothing, but ${text} needs that; give --target etcd instead`);
+  const setup = setupOf(options);
+  const given = release.map(releaseAt);
+  const [first = "", ...others] = await compiler.etcd(text);
+  const flags = [
+    ...given.flatMap((binary) => ["--release", binary]),
+    ...(fileSystem ? ["--file-system", fileSystem] : []),
+    ...(tls ? ["--tls"] : []),
+  ];
+  const selection = { target: text, options: flags, environment: {} };
+  return { ...programTarget(etcdAt(first, [...others, ...given]), setup), selection };
+}
+
+/** @throws OptionError */
+function setupOf({ memberFlag: flags = [], fileSystem: given, tls = false }: TargetOptions) {
+  const fileSystem = fileSystemKinds.find((each) => each === given);
+  refuseIf(fileSystem !== given, `--file-system "${given}" is unknown; use ${fileSystemKinds.join(" or ")}`);
+  const [issue] = flags.flatMap((flag) => memberFlag(flag, "--member-flag") ?? []);
+  if (issue !== undefined) throw new OptionError(issueText(issue));
+  return { flags, fileSystem, tls };
 }
 
 function problemOf(error: unknown): Problem {
@@ -76,17 +109,11 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
   const [, program, overTls] = /^(faultline|etcd)(-tls)?$/.exec(text) ?? [];
   // "command:2379" and "nodes:2379" are endpoints.
   const [, kind, rest = ""] = /^(command|nodes):(?!\d+(?:,|$))(.*)$/s.exec(text) ?? [];
-  const fileSystem = fileSystemKinds.find((each) => each === options.fileSystem);
   refuseIf(release.length > 0 && program !== "etcd", "--release works with --target etcd only");
-  refuseIf(
-    fileSystem !== options.fileSystem,
-    `--file-system "${options.fileSystem}" is unknown; use ${fileSystemKinds.join(" or ")}`,
-  );
+  const { fileSystem, tls } = setupOf(options);
   refuseIf(options.installed && !namesStore(text), `--installed is for a store file with go; leave it out for ${text}`);
   if (program !== undefined) {
-    const [issue] = flags.flatMap((flag) => memberFlag(flag, "--member-flag") ?? []);
-    if (issue !== undefined) throw new OptionError(issueText(issue));
-    const setup = { flags, fileSystem, tls: options.tls === true || overTls !== undefined };
+    const setup = { flags, fileSystem, tls: tls || overTls !== undefined };
     if (program === "faultline") return programTarget(ownProgram, setup);
     const binary = withPrefix(`${options.optionName ?? "--target"} etcd:`, () => findEtcd());
     return programTarget(etcdAt(binary, release.map(releaseAt)), setup);
@@ -99,7 +126,7 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
   }
   if (namesStore(text)) {
     refuseIf(flags.length > 0, "--member-flag: write the flags into the file of the store");
-    const buildGo = options.installed ? undefined : options.buildGo;
+    const buildGo = options.installed ? undefined : options.compiler?.packages;
     return { store: text, with: (store) => storeTarget(text, store, { fileSystem, buildGo }) };
   }
   refuseIf(flags.length > 0, "--member-flag cannot change a cluster that is already running");

@@ -26,7 +26,11 @@ export interface Target {
   /** For the names of directories. Default: `name`. */
   readonly shortName?: string;
   /** What else selects this target in a new shell. */
-  readonly selection?: { readonly options: readonly string[]; readonly environment: Variables };
+  readonly selection?: {
+    readonly target?: string;
+    readonly options: readonly string[];
+    readonly environment: Variables;
+  };
   /** Each run gets new members, so a search and network namespaces are possible. */
   readonly startsMembers: boolean;
   /** What plans may use besides faults. With `ownMember` it promises more than etcd, such as surviving an old disk. */

@@ -2,6 +2,7 @@
  * A node that runs the command of a store file. Its log has no known format.
  */
 import { readFileSync } from "node:fs";
+import { stripVTControlCharacters } from "node:util";
 import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import { cachedPathOf } from "../../compile/cache.ts";
@@ -95,7 +96,8 @@ const notableLine = /\b(?:warn|warning|wrn|error|err|fatal|ftl|panic|leader|snap
 const placeWordsMax = 6;
 
 /** The plain words of a line stand for its place in the code. Times, ids and addresses have other characters. */
-export function logLineOf(text: string): LogLine {
+export function logLineOf(written: string): LogLine {
+  const text = stripVTControlCharacters(written);
   const words = text.match(/(?<![\w./-])[A-Za-z][a-z]{2,}(?![\w/-])/g) ?? [];
   const label = (): string => text.replace(/^(?:\[\d+\] )?[\d/:.TZ+ -]{15,}/, "").trim();
   return {
