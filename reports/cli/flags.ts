@@ -14,8 +14,8 @@ interface SharedFlag {
   /** The name of its value in the help. Absent: it takes none. */
   readonly value?: string;
   readonly meaning: string;
-  /** The field of a flag that must not be given too. */
-  readonly conflicts?: string;
+  /** The fields of the flags that must not be given too. */
+  readonly conflicts?: string | string[];
   /** Commander passes the result for the previous occurrence too. Absent: the value stays a text. */
   parse?(text: string, earlier: unknown): unknown;
 }
@@ -35,6 +35,11 @@ const rows = {
     value: "n",
     meaning: "search for failures for this many seconds, from --seed on",
     parse: wholeNumber({ min: 1, max: 1_000_000 }),
+  },
+  "--search-runs": {
+    value: "n",
+    meaning: "search for failures in this many runs, from --seed on; they are the same on every machine",
+    parse: wholeNumber({ min: 1, max: 1_000_000_000 }),
   },
   "--from": {
     value: "file",
@@ -61,7 +66,12 @@ const rows = {
     meaning: "seconds for shrinking failed runs; 0: none",
     parse: wholeNumber({ min: 0, max: 86_400 }),
   },
-  "--no-shrink": { meaning: "explain failed runs as they are", conflicts: "shrinkS" },
+  "--shrink-runs": {
+    value: "n",
+    meaning: "runs for shrinking each failure, with the same result on every machine; 0: none",
+    parse: wholeNumber({ min: 0, max: 1_000_000_000 }),
+  },
+  "--no-shrink": { meaning: "explain failed runs as they are", conflicts: ["shrinkS", "shrinkRuns"] },
   "--verify": { meaning: "run each plan twice side by side, and fail at the first event that differs" },
   "--without-invariants": {
     meaning: "check only what clients observe and whether members crash, not the members' internal state",

@@ -49,6 +49,7 @@ interface ShardFlags {
   readonly shard?: string;
   readonly seeds?: unknown;
   readonly searchS?: number;
+  readonly searchRuns?: number;
 }
 
 /**
@@ -57,9 +58,9 @@ interface ShardFlags {
  *
  * @throws UsageError
  */
-export function shardOfFlags({ shard: flag, seeds, searchS }: ShardFlags): Shard | undefined {
+export function shardOfFlags({ shard: flag, seeds, searchS, searchRuns }: ShardFlags): Shard | undefined {
   if (flag === undefined) {
-    if (seeds === undefined && searchS === undefined) return undefined;
+    if ((seeds ?? searchS ?? searchRuns) === undefined) return undefined;
     const shard = shardOfRunner(process.env);
     if (shard !== undefined) {
       const { index, count, runner } = shard;

@@ -14,6 +14,7 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
+import { type Budget, spending } from "./budget.ts";
 import { withPresentBuilds } from "./guest-targets.ts";
 import { readPlan } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";
@@ -57,14 +58,13 @@ export class FailureExchange {
     this.#known.offer(name, result.plan);
   }
 
-  /** Shrinks the failures that occurred here. Each gets an equal share of the time that is left. */
-  async shrink(budgetMs: number, signal: AbortSignal, onStart: (name: string) => void): Promise<void> {
-    const endMs = performance.now() + budgetMs;
+  /** Shrinks the failures that occurred here. Each gets the runs of the budget, and an equal share of the time that is left. */
+  async shrink({ ms, runs }: Budget, signal: AbortSignal, onStart: (name: string) => void): Promise<void> {
+    const endMs = performance.now() + ms;
     let left = this.#names.size;
     for (const [signature, name] of this.#names) {
-      const untilMs = performance.now() + (endMs - performance.now()) / left--;
-      const mayGoOn = (): boolean => !signal.aborted && performance.now() < untilMs;
-      if (!mayGoOn()) return;
+      const mayGoOn = spending({ ms: (endMs - performance.now()) / left--, runs }, signal);
+      if (!mayGoOn(0)) return;
       onStart(name);
       const failed = await this.#runSmallest(name);
       if (failed === undefined || signatureOf(failed) !== signature) continue;

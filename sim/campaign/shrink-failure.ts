@@ -15,8 +15,8 @@ import type { Pool } from "./pool.ts";
 /** The mode in which the failure occurred, and the limit of its shrinking. */
 export interface FailureShrinking {
   readonly mode?: RunMode;
-  /** False ends the shrinking. */
-  readonly mayGoOn: () => boolean;
+  /** False ends the shrinking. It receives the number of runs so far. */
+  readonly mayGoOn: (tries: number) => boolean;
   /** Receives the smallest plan so far, before each run. */
   readonly onProgress?: (plan: AnyPlan) => void;
   /** Its threads run the attempts for etcd members. Absent: this thread does. */
@@ -48,7 +48,7 @@ export async function shrinkFailure(
   const smallest = new SmallestPlan(failed.plan);
   for (const attempt of scope.shrink(smallest, () => (lastFailed ?? failed).history)) {
     onProgress?.(smallest.plan);
-    const result = mayGoOn() ? await run(attempt.plan) : undefined;
+    const result = mayGoOn(tries) ? await run(attempt.plan) : undefined;
     if (result === undefined) break;
     tries += 1;
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.

@@ -1,5 +1,5 @@
 /*
- * The ways in which a campaign chooses its next runs while it has time.
+ * The ways in which a campaign chooses its next runs while its budget lasts.
  */
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
@@ -9,22 +9,36 @@ import type { RunTask } from "../campaign/worker.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { SimRandom } from "../random.ts";
 import { scenarioScope } from "../scopes.ts";
-import type { Campaign, TimedSearch } from "./choose-campaign.ts";
+import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
 
 export interface CampaignSearch {
-  /** Never ends. Each batch uses the results that `learn` has received before it is requested. */
+  /** Ends with the runs of the budget. Each batch uses the results that `learn` has received before it is requested. */
   readonly batches: Iterable<readonly RunTask[]>;
   learn?(finished: FinishedTask): void;
   /** Saves what a later search can continue from. */
   save?(): void;
 }
 
-export function searchOf(options: TimedSearch, { guest, known }: Campaign): CampaignSearch {
+export function searchOf(options: ChosenSearch, campaign: Campaign): CampaignSearch {
+  const search = endlessSearchOf(options, campaign);
+  return { ...search, batches: firstRuns(search.batches, options.budget.runs) };
+}
+
+function* firstRuns(batches: CampaignSearch["batches"], runs: number): Generator<readonly RunTask[]> {
+  let left = runs;
+  for (const batch of batches) {
+    yield batch.slice(0, left);
+    left -= batch.length;
+    if (left <= 0) return;
+  }
+}
+
+function endlessSearchOf(options: ChosenSearch, { guest, known }: Campaign): CampaignSearch {
   if (options.turns.length > 0) return { batches: inTurn(options) };
   return guest === undefined ? ofCore(options, known) : ofGuest(options, guest);
 }
 
-function* inTurn({ turns, firstSeed, seedStep }: TimedSearch): Generator<readonly RunTask[]> {
+function* inTurn({ turns, firstSeed, seedStep }: ChosenSearch): Generator<readonly RunTask[]> {
   for (let seed = firstSeed; ; ) {
     for (const task of turns) {
       yield [{ ...task, seed }];
@@ -34,7 +48,7 @@ function* inTurn({ turns, firstSeed, seedStep }: TimedSearch): Generator<readonl
 }
 
 /** @param known the directory of known failures, which also keeps the corpus */
-function ofCore(options: TimedSearch, known: string | undefined): CampaignSearch {
+function ofCore(options: ChosenSearch, known: string | undefined): CampaignSearch {
   const search = new GuidedSearch({ ...options, inherited: known === undefined ? [] : readCorpus(known) });
   return {
     batches: search.batches(),
@@ -43,7 +57,7 @@ function ofCore(options: TimedSearch, known: string | undefined): CampaignSearch
   };
 }
 
-function ofGuest(options: TimedSearch, guest: NonNullable<Campaign["guest"]>): CampaignSearch {
+function ofGuest(options: ChosenSearch, guest: NonNullable<Campaign["guest"]>): CampaignSearch {
   const { searched, profile } = subjectOf(guest);
   const search = new PlanSearch({ ...options, scenario: searched, profile, randomOf: (seed) => new SimRandom(seed) });
   function* batches(): Generator<readonly RunTask[]> {

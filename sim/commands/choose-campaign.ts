@@ -24,6 +24,7 @@ import { storeFaults } from "../../scenarios/catalog/search/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { namesStore } from "../../scenarios/server/store/store-name.ts";
+import { type Budget, budgetOf, noBudget } from "../campaign/budget.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
 import { guestOfTarget, namesGuest } from "../campaign/guest-targets.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";
@@ -42,18 +43,20 @@ import type { GuestTarget } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import type { ShrinkLimits } from "./failed-runs.ts";
-import { shrinkSDefault } from "./write-run-command.ts";
+import { defaultShrinking } from "./write-run-command.ts";
 
 export interface CampaignFlags {
   readonly scope?: ScopeName;
   readonly target?: string;
   readonly searchS?: number;
+  readonly searchRuns?: number;
   readonly points?: true;
   readonly from?: readonly string[];
   readonly known?: string;
   readonly excuse?: string;
   readonly accepted?: string;
   readonly shrinkS?: number;
+  readonly shrinkRuns?: number;
   /** False with --no-shrink. */
   readonly shrink?: boolean;
   readonly drills?: number;
@@ -75,7 +78,7 @@ export interface Campaign {
   readonly guest: GuestTarget | undefined;
   /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */
   readonly seeds: { readonly scope: ScopeName; readonly count: number; readonly batches: Iterable<readonly RunTask[]> };
-  readonly search: TimedSearch | undefined;
+  readonly search: ChosenSearch | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
   /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
@@ -91,8 +94,8 @@ export interface Campaign {
   readonly listsPoints: boolean;
 }
 
-export interface TimedSearch extends Omit<SearchOptions, "inherited"> {
-  readonly durationMs: number;
+export interface ChosenSearch extends Omit<SearchOptions, "inherited"> {
+  readonly budget: Budget;
   /** One run of each scenario that the search takes in turn, with new seeds. Empty: it chooses its own. */
   readonly turns: readonly RunTask[];
 }
@@ -109,8 +112,6 @@ interface Selection {
 
 /** With --known, the time for shrinking all failures. */
 export const knownShrinkSDefault = 60;
-/** A run on a Go server takes seconds. */
-export const guestShrinkSDefault = 90;
 /** Real processes repeat about half of their own failures. */
 export const drillsDefault = 3;
 export const smallSeedsDefault = 10_000;
@@ -156,7 +157,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     known: flags.known,
     excuse: flags.excuse,
     accepted: flags.accepted,
-    shrinking: shrinkLimitsOf(flags, isOfGuest ? guestShrinkSDefault : shrinkSDefault),
+    shrinking: shrinkLimitsOf(flags, isOfGuest),
     out: flags.out,
     json: flags.json === true,
     listsPoints: flags.points === true,
@@ -194,18 +195,21 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
 
 /** A job of a campaign with known failures has a time limit, so there --shrink-s limits the sum. */
 export function shrinkLimitsOf(
-  { shrink, shrinkS, known, drills }: Pick<CampaignFlags, "shrink" | "shrinkS" | "known" | "drills">,
-  causeS = shrinkSDefault,
+  flags: Pick<CampaignFlags, "shrink" | "shrinkS" | "shrinkRuns" | "known" | "drills">,
+  isOfGuest = false,
 ): ShrinkLimits {
-  if (shrink === false) return { causeMs: 0, totalMs: 0, drills: 0 };
-  if (known === undefined)
-    return { causeMs: (shrinkS ?? causeS) * 1_000, totalMs: Number.POSITIVE_INFINITY, drills: drills ?? drillsDefault };
-  return { causeMs: causeS * 1_000, totalMs: (shrinkS ?? knownShrinkSDefault) * 1_000, drills: drills ?? 0 };
+  const { shrink, shrinkS: seconds, shrinkRuns: runs, known, drills } = flags;
+  if (shrink === false) return { cause: noBudget, totalMs: 0, drills: 0 };
+  const cause = budgetOf(known === undefined ? { seconds, runs } : { runs }) ?? defaultShrinking(isOfGuest);
+  if (known === undefined) return { cause, totalMs: Infinity, drills: drills ?? drillsDefault };
+  return { cause, totalMs: budgetOf({ seconds, runs })?.ms ?? knownShrinkSDefault * 1_000, drills: drills ?? 0 };
 }
+
+const searchBudgetOf = (flags: CampaignFlags) => budgetOf({ seconds: flags.searchS, runs: flags.searchRuns });
 
 function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {
   const { scope = scenarioScope } = flags;
-  if (flags.searchS !== undefined && flags.seeds === undefined) return { scope, count: 0, batches: [] };
+  if (searchBudgetOf(flags) !== undefined && flags.seeds === undefined) return { scope, count: 0, batches: [] };
   if (!scopes[scope].isSmall) {
     const tasks = clusterTasks(selection, flags);
     const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : clusterBatches(tasks);
@@ -242,7 +246,8 @@ function tasksOf({ files, guest }: Selection, runs: readonly ChosenRun[], keep: 
 
 /** After a range of seeds, the search uses higher ones, and chooses its own scenarios. */
 function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["search"] {
-  if (flags.searchS === undefined) return undefined;
+  const budget = searchBudgetOf(flags);
+  if (budget === undefined) return undefined;
   const seeds = seedsOf(flags);
   const from = "seed" in seeds ? seeds.seed : (seeds.to + 1) * smallRunsPerSeed;
   const { first, step } = seedsOfShard({ from, to: from }, selection.shard);
@@ -253,7 +258,7 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
     firstSeed: first,
     seedStep: step,
     isGuided: true,
-    durationMs: flags.searchS * 1_000,
+    budget,
   };
 }
 
@@ -269,6 +274,7 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
     `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(rangeFrom(flags.seed, flags.seeds))}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
+    ...(flags.searchRuns === undefined ? [] : [`--search-runs ${flags.searchRuns}`]),
     ...(flags.verify ? ["--verify"] : []),
     ...(flags.withoutInvariants ? ["--without-invariants"] : []),
   ].join(" ");

@@ -17,6 +17,7 @@ import { findingsOf, focusedOn } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import type { Budget } from "../campaign/budget.ts";
 import { Pool } from "../campaign/pool.ts";
 import { tryAsDrill } from "../campaign/try-as-drill.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
@@ -27,9 +28,9 @@ import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
 /** A directory can take megabytes, and one bug can fail thousands of seeds. */
 export const directoriesPerCauseMax = 3;
 
-/** Time limits for shrinking: of each cause, and of all together. */
+/** The limits for shrinking: of each cause, and of all together. */
 export interface ShrinkLimits {
-  readonly causeMs: number;
+  readonly cause: Budget;
   readonly totalMs: number;
   /** The most drills in which a shrunk failure of etcd is tried. */
   readonly drills: number;
@@ -54,6 +55,7 @@ interface Group {
 export class FailedRuns {
   readonly #options: FailedRunsOptions;
   readonly #groups = new Map<string, Group>();
+  readonly #told = new Set<string>();
   readonly runs: ListedRun[] = [];
 
   constructor(options: FailedRunsOptions) {
@@ -80,7 +82,7 @@ export class FailedRuns {
   }
 
   #addNew(failed: RunResult<AnyPlan>, isLast: boolean): ListedRun {
-    const { out, mode, progress } = this.#options;
+    const { out, mode } = this.#options;
     const path = join(out, runNameOf(failed));
     // The seed does not repeat a plan that was shrunk or varied.
     const needsFile = failed.known !== undefined || failed.varied === true;
@@ -94,10 +96,20 @@ export class FailedRuns {
       : { summary: summaryOf(run), directory: undefined };
     this.runs[position] = listed;
     this.#storeCauses(run);
-    if (count === 1 && !isLast) {
-      progress.print([`found    ${explanationOf(listed.summary)?.name ?? "an undecided run"}: ${repeatLine(run)}`]);
-    }
+    if (count === 1 && !isLast) this.#tellFound(listed.summary, path);
     return listed;
+  }
+
+  /** The page of a run explains each of its causes. */
+  #tellFound(summary: ListedRun["summary"], path: string): void {
+    const causes = (summary.causes ?? []).filter(({ cause, known }) => known === undefined && !this.#told.has(cause));
+    if (summary.causes !== undefined && causes.length === 0) return;
+    for (const { cause } of causes) this.#told.add(cause);
+    this.#options.progress.print([
+      `found    ${explanationOf(summary)?.name ?? "an undecided run"}: ${repeatLine(summary)}`,
+      ...causes.map(({ cause }) => `  cause    ${cause}`),
+      `  page     ${join(path, "report.html")}`,
+    ]);
   }
 
   /** Adds the new causes of the run to those of `--excuse`, or gives them a smaller plan. */
@@ -128,7 +140,7 @@ export class FailedRuns {
   }
 
   /** An attempt on etcd takes seconds, so several of its causes are shrunk at a time. */
-  async #shrinkAll({ causeMs, totalMs }: ShrinkLimits, signal: AbortSignal): Promise<void> {
+  async #shrinkAll({ cause, totalMs }: ShrinkLimits, signal: AbortSignal): Promise<void> {
     const { out, mode, jobs: jobsMax = 1, progress, excused } = this.#options;
     const waiting = [...this.#groups.values()].map(({ smallest }) => smallest);
     const jobs = waiting.every(({ run }) => isGuestPlan(run.plan)) ? Math.min(jobsMax, waiting.length) : 1;
@@ -136,10 +148,12 @@ export class FailedRuns {
     const endMs = performance.now() + totalMs;
     const shrinkInTurn = async (): Promise<void> => {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-        const shrinkMs = Math.min(causeMs, (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs));
+        const shareMs = (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs);
+        const budget = { ...cause, ms: Math.min(cause.ms, shareMs) };
+        progress.show(`explaining cause ${this.#groups.size - waiting.length} of ${this.#groups.size}`);
         const directory = join(out, runNameOf(next.run));
         moveFailureAside(directory, next.run);
-        const summary = await explainRun(directory, next.run, { mode, shrinkMs, progress, signal, pool });
+        const summary = await explainRun(directory, next.run, { mode, budget, progress, signal, pool });
         this.runs[next.position] = { summary, directory };
         const shrunk = excused && readShrunk(directory);
         if (shrunk !== undefined) this.#storeCauses(shrunk);

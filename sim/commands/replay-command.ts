@@ -12,6 +12,7 @@ import { isWithin } from "../../reports/files/output.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
+import { noBudget } from "../campaign/budget.ts";
 import { withPresentBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
@@ -27,6 +28,7 @@ interface Flags {
   readonly withoutInvariants?: true;
   readonly untilMs?: number;
   readonly shrinkS?: number;
+  readonly shrinkRuns?: number;
   readonly shrink: boolean;
   readonly out: string;
   readonly json?: true;
@@ -52,6 +54,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .option("--trace", "print every event instead of a report")
     .addOption(flag("--without-invariants"))
     .addOption(flag("--shrink-s", `(default: ${shrinkSDefault} in a small scope, 0 for a cluster)`))
+    .addOption(flag("--shrink-runs"))
     .addOption(flag("--no-shrink"))
     .addOption(flag("--out", "it gets the run if it fails").default(defaultOut))
     .addOption(flag("--json"))
@@ -74,7 +77,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
     );
   }
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
-  const shrinkMs = scope.isSmall || flags.shrinkS !== undefined ? shrinkLimitsOf(flags).causeMs : 0;
+  const isShrunk = scope.isSmall || (flags.shrinkS ?? flags.shrinkRuns) !== undefined;
+  const budget = isShrunk ? shrinkLimitsOf(flags).cause : noBudget;
   const result = {
     ...withRecordedCause(await scope.run(plan, mode), path),
     repeat: flags.repeatAs ?? replayLine(path, mode, flags.target),
@@ -93,7 +97,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const summary =
     kept === undefined
       ? {}
-      : await explainRun(kept, result, { mode, shrinkMs, progress: new Progress(), repeat: flags.repeatAs });
+      : await explainRun(kept, result, { mode, budget, progress: new Progress(), repeat: flags.repeatAs });
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
   process.stderr.write(
     `${[...linesOfRun({ ...result, ...summary }, kept), ...notes, `digest   ${result.digest}`].join("\n")}\n`,

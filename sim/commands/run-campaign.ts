@@ -20,6 +20,7 @@ import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
+import { budgetText } from "../campaign/budget.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
@@ -27,7 +28,7 @@ import { arePointsRecorded } from "../campaign/search/points.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { scopes } from "../scopes.ts";
 import { searchOf } from "./campaign-search.ts";
-import type { Campaign, TimedSearch } from "./choose-campaign.ts";
+import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
 import { runTrial } from "./guest-trial.ts";
 import { type RunOrigin, Tally } from "./tally.ts";
 import { replayLine } from "./write-run-command.ts";
@@ -73,8 +74,12 @@ class CampaignRunner {
   }
 
   async run(): Promise<number> {
-    const { shard, search } = this.#campaign;
+    const { shard, search, guest } = this.#campaign;
     const signal = this.#signal;
+    if (search !== undefined) {
+      const name = guest === undefined ? "faultline" : subjectOf(guest).name;
+      print([`search   ${name} in the simulator, from seed ${search.firstSeed}, for ${budgetText(search.budget)}`]);
+    }
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) removeBlob(shard.blob);
     const shrinkEndMs = await this.#runAndExplain().catch((error: unknown) => {
@@ -155,10 +160,10 @@ class CampaignRunner {
   }
 
   /** Only on Faultline's core it ends at the first failure. Another server has bugs that the user cannot repair first. */
-  async #search(pool: Pool, options: TimedSearch): Promise<void> {
+  async #search(pool: Pool, options: ChosenSearch): Promise<void> {
     const search = searchOf(options, this.#campaign);
-    const endMs = performance.now() + options.durationMs;
-    this.#tally.searchEndMs = endMs;
+    const endMs = performance.now() + options.budget.ms;
+    this.#tally.beginSearch(options.budget);
     for await (const finished of pool.run(search.batches, () => performance.now() >= endMs)) {
       search.learn?.(finished);
       if (this.#add(finished, "searched") && this.#campaign.guest === undefined) break;
@@ -173,7 +178,8 @@ class CampaignRunner {
       const shrunk = directory === undefined ? undefined : readShrunk(directory);
       if (shrunk !== undefined) this.#exchange.add(shrunk);
     }
-    await this.#exchange.shrink(budgetMs, this.#signal, (name) => print([`shrink   ${name}`]));
+    const budget = { ms: budgetMs, runs: this.#campaign.shrinking.cause.runs };
+    await this.#exchange.shrink(budget, this.#signal, (name) => print([`shrink   ${name}`]));
   }
 
   /** @returns whether the run has a new violation */

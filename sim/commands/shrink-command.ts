@@ -1,5 +1,5 @@
 /*
- * `faultline shrink` looks, within a time limit, for the smallest plan that still violates the same check by the
+ * `faultline shrink` looks, within a budget, for the smallest plan that still violates the same check by the
  * same rule. It writes the plan next to the run.
  */
 
@@ -18,17 +18,22 @@ import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
+import { budgetOf } from "../campaign/budget.ts";
 import { withPresentBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
-import { shrunkRunOf } from "./write-run-command.ts";
+import { defaultShrinking, guestShrinkRunsDefault, shrunkRunOf } from "./write-run-command.ts";
 
 interface Flags {
-  readonly shrinkS: number;
+  readonly shrinkS?: number;
+  readonly shrinkRuns?: number;
   readonly budgetS?: number;
   readonly withoutInvariants?: true;
   readonly json?: true;
 }
+
+const secondsDefault = 60;
 
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline shrink")
@@ -36,7 +41,8 @@ export function run(argv: readonly string[]): Promise<number> {
       "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If that is the given plan, it is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
-    .addOption(flag("--shrink-s").default(60))
+    .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
+    .addOption(flag("--shrink-runs", `(default on a Go server, in place of seconds: ${guestShrinkRunsDefault})`))
     .addOption(
       new Option("--budget-s <n>", "the earlier name of --shrink-s")
         .argParser(wholeNumber({ min: 1, max: 86_400 }))
@@ -51,7 +57,8 @@ const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 
 async function shrink(path: string, flags: Flags): Promise<number> {
   // The unchanged plan would replace a shrunk one.
-  if (flags.shrinkS === 0) throw new UsageError("--shrink-s 0 shrinks nothing: give more, or use faultline replay");
+  const empty = flags.shrinkS === 0 ? "--shrink-s" : flags.shrinkRuns === 0 ? "--shrink-runs" : undefined;
+  if (empty !== undefined) throw new UsageError(`${empty} 0 shrinks nothing: give more, or use faultline replay`);
   const plan = await withPresentBuilds(readPlan(path));
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const failed = withRecordedCause(await scopeOf(plan).run(plan, mode), path);
@@ -64,7 +71,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
   requireOutputFile("the result", file);
   if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
-  const how = { mode, shrinkMs: (flags.budgetS ?? flags.shrinkS) * 1_000, progress: new Progress() };
+  const given = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
+  const how = { mode, budget: given ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress: new Progress() };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
     ...(await shrunkRunOf(failed, file, { ...how, signal })),
     isInterrupted: signal.aborted,

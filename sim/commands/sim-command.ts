@@ -12,13 +12,12 @@ import {
   type CampaignFlags,
   chooseCampaign,
   drillsDefault,
-  guestShrinkSDefault,
   knownShrinkSDefault,
   smallSeedsDefault,
 } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
 import { runCampaign } from "./run-campaign.ts";
-import { shrinkSDefault } from "./write-run-command.ts";
+import { guestShrinkRunsDefault, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
   readonly exhaustive?: true;
@@ -43,6 +42,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       flag("--search-s", "it takes named scenarios in turn; without names, or after --seeds, coverage guides it"),
     )
+    .addOption(flag("--search-runs"))
     .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
     .option("--points", "list all coverage points, with the number of runs that reached each")
     .addOption(flag("--from"))
@@ -57,9 +57,10 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       flag(
         "--shrink-s",
-        `for each cause (default: ${shrinkSDefault}, on a Go server ${guestShrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
+        `for each cause (default: ${shrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
       ),
     )
+    .addOption(flag("--shrink-runs", `(default on a Go server, in place of seconds: ${guestShrinkRunsDefault})`))
     .addOption(flag("--no-shrink"))
     .option(
       "--drills <n>",
@@ -97,7 +98,7 @@ export function run(argv: readonly string[]): Promise<number> {
         (asksFullHelp(argv) ? exhaustiveHelp() : "") +
         "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
         "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
-        "  faultline sim --search-s 300 --target ./kv.ts\n" +
+        "  faultline sim --search-runs 100 --target ./kv.ts\n" +
         "  faultline sim --from ./my-scenario.ts --seeds 200\n",
     );
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {

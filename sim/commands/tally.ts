@@ -12,6 +12,7 @@ import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import type { Budget } from "../campaign/budget.ts";
 import { FailedRuns, type FailedRunsOptions, type ShrinkLimits } from "./failed-runs.ts";
 import { writeRun } from "./write-run-command.ts";
 
@@ -40,8 +41,8 @@ export class Tally {
   #excused = 0;
   #lacking = 0;
   planned: number;
-  /** Set while a search runs. */
-  searchEndMs: number | undefined;
+  /** The time and the number of runs at which a search ends. Undefined until it begins. */
+  #searchEnd: Budget | undefined;
   readonly #passed: ListedRun[] = [];
   readonly failed: FailedRuns;
 
@@ -58,6 +59,10 @@ export class Tally {
 
   get unlisted(): readonly RunTotals[] {
     return this.#counter.totals;
+  }
+
+  beginSearch({ ms, runs }: Budget): void {
+    this.#searchEnd = { ms: performance.now() + ms, runs: this.#done + runs };
   }
 
   /** @returns whether the run has a new violation. An undecided run ends no search, which may still find one. */
@@ -118,9 +123,9 @@ export class Tally {
 
   #showProgress(): void {
     const rate = this.#done / this.#seconds();
-    const { planned, searchEndMs } = this;
-    const leftS = searchEndMs === undefined ? (planned - this.#done) / rate : (searchEndMs - performance.now()) / 1_000;
-    const runs = searchEndMs === undefined ? `${this.#done}/${planned}` : this.#done;
+    const end = this.#searchEnd ?? { ms: Infinity, runs: this.planned };
+    const leftS = Math.min((end.runs - this.#done) / rate, (end.ms - performance.now()) / 1_000);
+    const runs = Number.isFinite(end.runs) ? `${this.#done}/${end.runs}` : this.#done;
     this.#progress.show(
       `${runs} runs, ${rate.toFixed(1)}/s, ${this.#failedText()}, ${Math.max(0, Math.ceil(leftS))} s left`,
     );

@@ -14,6 +14,7 @@ import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { type Budget, isEmpty, spending } from "../campaign/budget.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
@@ -23,6 +24,11 @@ import { ownScopeOf } from "../scopes.ts";
 
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
+/** A run on a Go server takes about a second, and far longer on a busy machine, so its shrinking counts runs. */
+export const guestShrinkRunsDefault = 100;
+
+export const defaultShrinking = (isOfGuest: boolean, coreS = shrinkSDefault): Budget =>
+  isOfGuest ? { ms: Infinity, runs: guestShrinkRunsDefault } : { ms: coreS * 1_000, runs: Infinity };
 
 /** The command that runs the plan at this path in the same mode. */
 export const replayLine = (path: string, mode: RunMode, target?: string): string =>
@@ -31,8 +37,8 @@ export const replayLine = (path: string, mode: RunMode, target?: string): string
 /** How a failed run is shrunk before it is explained. */
 export interface Shrinking extends Pick<FailureShrinking, "pool"> {
   readonly mode: RunMode;
-  /** 0: the plan is explained as it is. */
-  readonly shrinkMs: number;
+  /** Empty: the plan is explained as it is. */
+  readonly budget: Budget;
   readonly progress: Progress;
   readonly signal?: AbortSignal;
   /** The command that the report names. Undefined: the replay of the shrunk plan. */
@@ -53,11 +59,11 @@ export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResu
   return directory.writeVerdict({ ...run, ...cluster }, { shrunk, steps, simulator: simulatorScript() });
 }
 
-/** Shrinks a violated run if there is time for it, and writes its directory. */
+/** Shrinks a violated run if there is a budget for it, and writes its directory. */
 export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shrinking): Promise<ExplainedSummary> {
   // The history of a cluster is enough for the picture of a run without a violation.
   if (run.verdict !== "violated" && !scopeOf(run.plan).isSmall) return writeRun(path, run);
-  if (run.verdict === "violated" && how.shrinkMs > 0 && how.signal?.aborted !== true) {
+  if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
   }
   const { story, lastStep, trace } = (await explanationRunOf(run.plan, how)) ?? run;
@@ -74,14 +80,13 @@ export async function shrunkRunOf(
   file: string,
   how: Shrinking,
 ): Promise<{ readonly shrunk: RunResult<AnyPlan>; readonly tries: number }> {
-  const { mode, shrinkMs, progress, signal, pool, repeat = replayLine(file, mode) } = how;
+  const { mode, budget, progress, signal, pool, repeat = replayLine(file, mode) } = how;
   const scope = scopeOf(failed.plan);
   const partsBefore = scope.sizeOf(failed.plan);
-  const endMs = performance.now() + shrinkMs;
   const { plan, tries, run } = await shrinkFailure(failed, {
     mode,
     pool,
-    mayGoOn: () => performance.now() < endMs && signal?.aborted !== true,
+    mayGoOn: spending(budget, signal),
     onProgress: (smaller) => progress.show(`shrinking: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`),
   });
   progress.clear();

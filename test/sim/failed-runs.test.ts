@@ -26,14 +26,14 @@ function stalledRun(seed: number) {
   });
 }
 
-async function tell(causeMs: number) {
+async function tell(runs: number) {
   const out = mkdtempSync(join(tmpdir(), "faultline-causes-"));
   onTestFinished(() => rmSync(out, { recursive: true }));
   const progress = new Progress();
   const print = vi.spyOn(progress, "print").mockReturnValue();
   const failed = new FailedRuns({ out, mode: defaultMode, progress });
   for (const seed of [1, 2, 3, 4, 5]) failed.add(stalledRun(seed), false);
-  await failed.explain({ causeMs, totalMs: Number.POSITIVE_INFINITY, drills: 0 }, new AbortController().signal);
+  await failed.explain({ cause: { ms: Infinity, runs }, totalMs: Infinity, drills: 0 }, new AbortController().signal);
   return { text: print.mock.calls.flat(2).join("\n"), keptSeeds: readdirSync(out).map((name) => name.at(-1)) };
 }
 
@@ -43,6 +43,7 @@ test("a cause is told once, by its shrunk smallest run, and only its first runs 
   expect(text).toMatch(/shrunk {3}from 5 to \d parts: faultline replay \S+-5\/shrunk.json/);
   expect(text).toMatch(/4 more runs fail in this way: \S+ 1, 2, 3, 4$/);
   expect(text).not.toContain("is paused");
+  expect(text).toMatch(/^found {4}no progress after healing: .*\n {2}page {5}\S+-1\/report.html\n/);
   expect(keptSeeds).toEqual(["1", "2", "3", "5"]);
 });
 
@@ -63,6 +64,12 @@ test("an interrupted shrink command writes its plan, unless an earlier one has f
   };
   expect(await shrunkIn({})).toEqual([130, large]);
   expect(await shrunkIn({ "shrunk.json": small })).toEqual([130, small]);
+});
+
+test("a budget in runs ends the shrinking after so many", async () => {
+  const file = join(temporaryFolder({ "plan.json": serialisePlan(stalledRun(1).plan) }), "plan.json");
+  const { stdout } = await printedBy(() => run(["shrink", file, "--shrink-runs", "3", "--json"]));
+  expect(JSON.parse(stdout)).toMatchObject({ tries: 3 });
 });
 
 test.each(["raft", "store", "server"] as const)("each step of the %s scope is told in words", (name) => {

@@ -90,7 +90,7 @@ export const isCommandOf = (command: GoCommand, hash: string): boolean =>
 
 function noteOf({ name, written }: GoCommand, source: CommandSource, world: string): string {
   const place = source.type === "folder" ? `the Go package in ${source.folder}` : written;
-  return `compiling ${name} (${place}) for ${world}; the first build can take minutes`;
+  return `compiling ${name} (${place}) for ${world}`;
 }
 
 /** @throws GoFailure */

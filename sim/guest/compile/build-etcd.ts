@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { arch, platform } from "node:process";
 import { BuildError } from "./build-error.ts";
 import type { BuildObserver } from "./builder.ts";
-import { type CachedProgram, cachedOrBuilt, hashOf, isCachedAs } from "./cache.ts";
+import { type CachedProgram, cachedOrBuilt, hashOf, hintOnFirstBuild, isCachedAs } from "./cache.ts";
 import { copyLinkedFiles, copyMainPackage, localModulesOf, refuseEditedVendor, takeLinuxFiles } from "./checkout.ts";
 import { debugSettingsOf, type EtcdSource, etcdSourceOf, serverModule } from "./etcd-source.ts";
 import { etcdOverlay, overlayFolder, overlayHash } from "./overlay.ts";
@@ -35,7 +35,7 @@ const labelOf = ({ replacements, version }: EtcdSource): string => (replacements
 
 async function compileNative(source: EtcdSource, work: string, observer: BuildObserver): Promise<string> {
   const { signal, onNote, onProgress } = observer;
-  onNote(`compiling etcd@${source.name} for real processes; the first build takes a few minutes`);
+  onNote(`compiling etcd@${source.name} for real processes${hintOnFirstBuild(`etcd-${labelOf(source)}`, "bin")}`);
   const go = await findToolchain({ work, signal, onLine: onProgress });
   await createModule(source, go, work);
   const onThisMachine = { folder: work, variables: { GOOS: "", GOARCH: "" } };
@@ -48,7 +48,7 @@ async function compileNative(source: EtcdSource, work: string, observer: BuildOb
 
 async function compile(source: EtcdSource, work: string, observer: BuildObserver): Promise<string> {
   const { signal, onNote, onProgress } = observer;
-  onNote(`compiling etcd@${source.name} with ${goRelease}; the first build takes a few minutes`);
+  onNote(`compiling etcd@${source.name} with ${goRelease}${hintOnFirstBuild(`etcd-${labelOf(source)}`, "wasm")}`);
   const go = await findToolchain({ work, signal, onLine: onProgress });
   await createModule(source, go, work);
   const overlay = etcdOverlay({ goRoot: go.goRoot, work });

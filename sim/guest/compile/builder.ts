@@ -3,7 +3,7 @@
  */
 import { join } from "node:path";
 import { BuildError } from "./build-error.ts";
-import { type CachedProgram, type CacheRequest, cachedOrBuilt } from "./cache.ts";
+import { type CachedProgram, type CacheRequest, cachedOrBuilt, hintOnFirstBuild } from "./cache.ts";
 import { findToolchain, readWholeProgram, type Toolchain } from "./toolchain.ts";
 
 export interface BuildObserver {
@@ -35,7 +35,7 @@ export function build(recipe: Recipe, observer: BuildObserver): Promise<CachedPr
     ...observer,
     ...recipe,
     async build(work) {
-      observer.onNote(recipe.note);
+      observer.onNote(recipe.note + hintOnFirstBuild(recipe.series ?? recipe.key, recipe.isNative ? "bin" : "wasm"));
       const workshop = await workshopIn(work, observer);
       await recipe.compile(workshop);
       // The cache would keep a part of a program for ever.

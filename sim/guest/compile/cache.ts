@@ -66,6 +66,13 @@ export const factsPathOf = (key: string): string => join(cacheFolder(), `${key}.
 export const isCachedAs = (key: string, hash: string): boolean =>
   existsSync(join(cacheFolder(), `${key}-${hash}.wasm`));
 
+/** The end of the note on a build. After a build whose key begins alike, Go compiles only what has changed. */
+export function hintOnFirstBuild(keyStart: string, kind: "wasm" | "bin"): string {
+  const names = existsSync(cacheFolder()) ? readdirSync(cacheFolder()) : [];
+  const isFirst = !names.some((name) => name.startsWith(`${keyStart}-`) && name.endsWith(`.${kind}`));
+  return isFirst ? "; the first build can take minutes" : "";
+}
+
 /** Returns the program, and builds it if necessary. Commands that ask at the same time share one build. */
 export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgram> {
   const folder = cacheFolder();

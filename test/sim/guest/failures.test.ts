@@ -45,7 +45,7 @@ test.each([0, 2])("an abort after %d attempts keeps the smallest plan, and start
   if (attempts === 0) stop.abort();
   const how = {
     mode: defaultMode,
-    shrinkMs: 1e9,
+    budget: { ms: Infinity, runs: Infinity },
     progress: new Progress(),
     signal: stop.signal,
     pool: { runOnGuests },

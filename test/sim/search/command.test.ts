@@ -48,6 +48,7 @@ test.each([
   ["--scope store --without-invariants", "needs its invariants"],
   ["--out /dev/null/runs", "give a directory that can be written"],
   ["--budget-s 1", "use --search-s"],
+  ["--no-shrink --shrink-runs 5", "cannot be used with option '--shrink-runs <n>'"],
 ])("faultline sim refuses %s", async (typed, text) => {
   expect(await faultline(`sim ${typed}`)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
 });
@@ -59,6 +60,15 @@ test("a campaign mixes the scopes and reports its coverage, and still gives one 
   expect(stderr).toMatch(/^scopes +raft 20 runs .*store 20 runs .*server 20 runs .*cluster 2 runs/m);
   expect(stderr).toMatch(/^points +[1-9]\d+ of \d+ reached/m);
   expect(stderr).toMatch(/^ +0 runs {2}\S+: [A-Z]/m);
+});
+
+test("a search in runs names its first seed, and makes the same runs on any number of threads", async () => {
+  const search = async (jobs: number) =>
+    (await faultline(`sim --scope raft --search-runs 195 --seed 5 --jobs ${jobs} --points`)).stderr;
+  const [alone, parallel] = [await search(1), await search(2)];
+  expect(alone).toMatch(/^search +faultline in the simulator, from seed 5, for 195 runs\n195 runs, 0 failed/);
+  const withoutTimes = (text: string) => text.replace(/^195 runs.*/m, "");
+  expect(withoutTimes(parallel)).toBe(withoutTimes(alone));
 });
 
 test("shards of a search leave their interesting runs for each other, and can be merged", async () => {
