@@ -52,9 +52,11 @@ export function writeSection(section: Section): void {
 }
 
 function textOf({ name, command, referenceName, rows }: Section): string {
-  const lines = rows.map(({ what, unit, ours, reference, ratio }) =>
-    ["", what, unit, formatNumber(ours), formatNumber(reference), ratio?.toFixed(2) ?? "", ""].join(" | ").trim(),
-  );
+  const lines = rows.map(({ what, unit, ours, reference, ratio }, position) => {
+    const title = what === rows[position - 1]?.what ? "" : what;
+    const cells = [title, unit, formatNumber(ours), formatNumber(reference), ratio?.toFixed(2) ?? ""];
+    return `| ${cells.join(" | ")} |`;
+  });
   return [
     name,
     "",

@@ -1,11 +1,11 @@
 /*
- * Searches each given etcd binary, and writes the table of real bugs into README.md. A binary whose result is
+ * Searches each given etcd binary, and prints which released bugs and other causes it found. A binary whose result is
  * already below `--out` is not searched again.
  *
  *     npm run build && node --import tsx test/real-bugs/table.ts [--search-s 600] [--out DIR] BINARY...
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { faultlineCommand } from "../../chaos/cluster/programs.ts";
@@ -68,12 +68,4 @@ const text = [
   ...otherRows,
 ].join("\n");
 
-const page = join(import.meta.dirname, "README.md");
-const table = /(?<=<!-- real bugs -->\n)[\s\S]*(?=<!-- end of real bugs -->)/;
-const before = readFileSync(page, "utf8");
-if (!table.test(before)) throw new Error(`${page} lacks the comments between which the table stands`);
-writeFileSync(
-  page,
-  before.replace(table, () => `${text}\n`),
-);
 process.stdout.write(`${text}\n`);

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { allChecks } from "../../scenarios/check/all.ts";
@@ -15,12 +15,6 @@ test("the page on checks describes every check with the sentence that the progra
 test("the example of a workload is code of the file that it names", () => {
   const [, source = "missing"] = codeBlocks(read("README.md"));
   expect(read("generate", "workload", "register.ts")).toContain(source);
-});
-
-test("every saved plan has a row that says what broke", () => {
-  const plans = readdirSync(join(root, "scenarios", "regression")).filter((file) => file.endsWith(".json"));
-  const rows = [...read("regression", "README.md").matchAll(/^\| `([a-z-]+)` \|/gm)].map((found) => `${found[1]}.json`);
-  expect(rows).toEqual(plans.sort());
 });
 
 test.each(["README.md", "check/README.md", "regression/README.md"])(

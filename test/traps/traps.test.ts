@@ -1,5 +1,5 @@
 /*
- * Traps of the etcd API that are not tested in the folder of one module. The table in README.md names the tests of all
+ * Traps of the etcd API that are not tested in the folder of one module. table.test.ts names the tests of all
  * twenty.
  */
 import { expect, test } from "vitest";
