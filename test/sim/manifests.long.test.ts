@@ -3,12 +3,13 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, cpSync } from "node:fs";
+import { chmodSync, cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { builtProgram } from "../kit/build.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
-import { manifests } from "./manifests.ts";
+import { buildMsMax, whyNoGo } from "./guest/go.ts";
+import { goManifests, manifests } from "./manifests.ts";
 import { failingScenario, scenarioText } from "./scenario-texts.ts";
 
 function newMachine(): string {
@@ -30,7 +31,7 @@ async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, k
     npm_config_offline: "true",
     npm_config_update_notifier: "false",
   };
-  const child = spawn("sh", ["-c", `${command} 2>&1`], { cwd, env, detached: true });
+  const child = spawn("sh", ["-c", `exec 2>&1; ${command}`], { cwd, env, detached: true });
   let output = "";
   let isOver = false;
   const kill = (): void => {
@@ -76,5 +77,27 @@ test.each(manifests)(
     if (carried !== undefined) cpSync(join(merging, carried.save), join(next, carried.restore), { recursive: true });
     const again = await shard(next, 0, { ...few, CAMPAIGN: "second" });
     expect(again).toMatchObject({ code: 1, output: expect.stringMatching(/known +mine.* runs, 1 failed/s) });
+  },
+);
+
+test.skipIf(whyNoGo()).each(goManifests)(
+  "$name compiles a Go server once, and its shards need no Go",
+  { timeout: buildMsMax },
+  async (manifest) => {
+    const [checkout, example] = [newMachine(), join(import.meta.dirname, "guest/tiny-store")];
+    cpSync(example, checkout, { recursive: true });
+    cpSync(join(example, "tiny.mjs"), join(checkout, "kv.ts"));
+    const ofGo = Object.entries(process.env).filter(([name]) => /^(?:GO|HOME$|XDG_)/.test(name));
+    const variables = { ...Object.fromEntries(ofGo), ...manifest.variables, SEARCH_S: "2" };
+
+    const compiled = await job(checkout, manifest.compileCommand, variables);
+    expect(compiled).toMatchObject({ code: 0, output: expect.stringContaining("compiling tiny") });
+
+    writeFileSync(join(checkout, "node_modules/.bin/go"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
+    const shard = await job(checkout, manifest.shardCommand, { ...variables, ...manifest.variablesOfShard(0) });
+    expect(shard).toMatchObject({ code: 0, output: expect.not.stringContaining("compiling") });
+
+    const merged = await job(checkout, manifest.mergeCommand, variables);
+    expect(merged.output).toMatch(/^unknown \d+ runs? of 1 shard, 0 failed.*shards 2, 3, .* are missing/s);
   },
 );

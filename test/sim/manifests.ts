@@ -20,8 +20,16 @@ export interface Manifest {
   readonly carried?: { readonly [Step in "upload" | "download" | "save" | "restore"]: string };
 }
 
-const documentsOf = (file: string) =>
-  parseAllDocuments(readFileSync(join(root, "sim/campaign/manifests", file), "utf8")).map((one) => one.toJS());
+export interface GoManifest extends Manifest {
+  readonly compileCommand: string;
+  /** The folder that the compiling job passes on, and its place in a shard. */
+  readonly builds: { readonly upload: string; readonly download: string };
+}
+
+const textOf = (file: string): string => readFileSync(join(root, "sim/campaign/manifests", file), "utf8");
+const documentsOf = (file: string) => parseAllDocuments(textOf(file)).map((one) => one.toJS());
+const stepIn = ({ steps }: ReturnType<typeof documentsOf>[number], word: string) =>
+  steps.find((step: Variables) => (step["run"] ?? step["uses"])?.includes(word));
 
 function kubernetes(): Manifest {
   const [settings, , { spec }] = documentsOf("kubernetes-shards.yaml");
@@ -37,10 +45,9 @@ function kubernetes(): Manifest {
   };
 }
 
-function github(): Manifest {
-  const [{ env, jobs }] = documentsOf("github.yaml");
-  const stepOf = (job: string, word: string) =>
-    jobs[job].steps.find((step: Variables) => (step["run"] ?? step["uses"])?.includes(word));
+function github(file: string): Manifest {
+  const [{ env, jobs }] = documentsOf(file);
+  const stepOf = (job: string, word: string) => stepIn(jobs[job], word);
   const shards = Object.values<unknown[]>(jobs.shard.strategy.matrix).reduce((count, { length }) => count * length, 1);
   return {
     name: "GitHub",
@@ -63,8 +70,8 @@ function github(): Manifest {
   };
 }
 
-function gitlab(): Manifest {
-  const [{ variables, shard, merge }] = documentsOf("gitlab.yaml");
+function gitlab(file: string): Manifest {
+  const [{ variables, shard, merge }] = documentsOf(file);
   const [artifact] = shard.artifacts.paths;
   return {
     name: "GitLab",
@@ -77,4 +84,57 @@ function gitlab(): Manifest {
   };
 }
 
-export const manifests: readonly Manifest[] = [kubernetes(), github(), gitlab()];
+function goOnKubernetes(): GoManifest {
+  const [manifest, text] = [kubernetes(), textOf("go-server/kubernetes.Dockerfile")];
+  const found = (pattern: RegExp): string => pattern.exec(text)?.[1] ?? "";
+  const upload = found(/FAULTLINE_CACHE=(\w\S+)/);
+  const variables = {
+    SCENARIOS: found(/SCENARIOS: (.+)/).replace("/src/", "./"),
+    SEEDS: found(/SEEDS: (.+)/),
+    TARGET: found(/TARGET=(.+)/),
+    FAULTLINE_CACHE: upload,
+  };
+  return {
+    ...manifest,
+    variables: { ...manifest.variables, ...variables },
+    compileCommand: found(/^RUN (.*faultline.*)/m),
+    builds: { upload, download: found(/FAULTLINE_CACHE=\/src\/(\S+)/) },
+  };
+}
+
+/** Schedulers fill in the number of their run. */
+const withFirstSeed = ({ variables }: Manifest): Variables => ({
+  ...variables,
+  FIRST_SEED: variables["FIRST_SEED"]?.replace(/\$\{.*}/, "7") ?? "",
+});
+
+function goOnGithub(file: string): GoManifest {
+  const [manifest, [{ jobs }]] = [github(file), documentsOf(file)];
+  return {
+    ...manifest,
+    variables: withFirstSeed(manifest),
+    compileCommand: stepIn(jobs.compile, "faultline").run,
+    builds: {
+      upload: stepIn(jobs.compile, "upload-artifact").with.path,
+      download: stepIn(jobs.shard, "download-artifact").with.path,
+    },
+  };
+}
+
+function goOnGitlab(file: string): GoManifest {
+  const [manifest, [{ compile }]] = [gitlab(file), documentsOf(file)];
+  const [artifact] = compile.artifacts.paths;
+  return {
+    ...manifest,
+    variables: withFirstSeed(manifest),
+    compileCommand: compile.script.at(-1),
+    builds: { upload: artifact, download: artifact },
+  };
+}
+
+export const manifests: readonly Manifest[] = [kubernetes(), github("github.yaml"), gitlab("gitlab.yaml")];
+export const goManifests: readonly GoManifest[] = [
+  goOnKubernetes(),
+  goOnGithub("go-server/github.yaml"),
+  goOnGitlab("go-server/gitlab.yaml"),
+];
