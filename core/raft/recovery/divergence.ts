@@ -5,8 +5,13 @@
  * 1. Another member has applied the same entry as this one, or a later one, and has other members in its configuration.
  * 2. This member leads as the sole voter, and another member leads in the same term or a later one.
  * 3. A leader sends a different entry for an index that is committed here.
- * README.md, "A diverged sole voter", explains why these are proofs, and why such a leader sends only `hello` to members
- * that have not answered yet.
+ *
+ * Proof 2 is valid because a later leader would hold the entry that made this member the sole voter, and would need its
+ * vote, which it does not give while it leads.
+ *
+ * Such a leader sends only `hello` to a member that has not answered yet. A refusal with its higher term would depose a
+ * working leader, and a learner of its configuration may be a voter of the cluster. It reports no commit index to
+ * candidates, which may have another, uncommitted entry with the same index and term, and would commit it.
  */
 
 import { equalBytes } from "../../bytes/bytes.ts";
@@ -127,7 +132,8 @@ export function commitNextChange({ cluster, log }: MemberState): void {
 
 /**
  * Begins to compare all entries of a recovering sole voter with the leader's. The sole voter committed them without another
- * member, up to the next membership change. Later entries are dropped.
+ * member, up to the next membership change; the commit index on its disk can be too low. Later entries are dropped. The
+ * comparison cannot begin at the entry of its configuration: it may have added and removed a learner while it was alone.
  */
 export function compareOwnEntries(state: MemberState, procedure: RecoveryProcedure): void {
   const { cluster, log } = state;
@@ -167,7 +173,8 @@ export const isUncompared = ({ sharedIndex }: RecoveryProcedure, prevIndex: LogI
 
 /**
  * Whether an append ends the comparison of a sole voter that has compacted its log. The remaining entries are equal, but
- * the compacted ones may differ, so only a snapshot gives this member the state of its cluster.
+ * the compacted ones may differ, so only a snapshot gives this member the state of its cluster. It does not stop, because
+ * its disk may be a harmless old copy.
  */
 export const needsSnapshot = (
   { cluster, log }: MemberState,

@@ -1,7 +1,7 @@
 /*
  * Determines which incarnation of a member is the latest: the one with the highest number. The number comes from the disk
  * and the clock (next-incarnation.ts). Both can be wrong, so a member that hears of a later incarnation than its own starts
- * again with a higher number. README.md, "Incarnations out of order", has the counterexamples.
+ * again with a higher number. README.md, "Incarnations out of order", says why that is enough.
  */
 
 import { reached } from "../../coverage/reached.ts";

@@ -1,13 +1,21 @@
 import { RuleError } from "../../steps/small-scope.ts";
 
-/** README.md explains each rule. */
+/** Each comment says when the rule is broken. */
 export type Rule =
+  // A write does not have the outcome of its entry, or a read, a refusal or a keep-alive fits no state that the member
+  // had meanwhile.
   | "wrong-reply"
+  // The log has a write that no client sent, that was sent less often, or that was refused for good.
   | "entry-without-call"
+  // A physical compaction or a leadership transfer is acknowledged before it is complete.
   | "answered-too-early"
+  // A watch misses a change or gets a wrong one.
   | "wrong-event"
+  // The leader revokes a lease within the time that it has promised. It may grant more time than was requested.
   | "lease-ends-early"
+  // A member does not catch up after the faults, or twelve attempts of a call get no decision.
   | "never-answered"
+  // Force-new-cluster leaves other members in the list.
   | "wrong-state";
 
 export function fail(member: string, rule: Rule, text: string): never {

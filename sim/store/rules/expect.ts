@@ -9,23 +9,40 @@ import type { Command } from "../operations.ts";
 import type { StepOperation } from "../plan.ts";
 import { storeOperationText } from "../story.ts";
 
-/** README.md explains each rule. */
+/** Each comment says when the rule is broken. */
 export type Rule =
+  // An answer, a refusal or a revision differs from the model; a long read must show the state at its begin.
   | "wrong-answer"
+  // A request is wrongly accepted or refused for its form: empty or duplicate keys, conflicting options, too many
+  // operations.
   | "wrong-validation"
+  // A call is wrongly accepted or refused.
   | "wrong-permission"
+  // A login or a token is wrongly accepted or refused.
   | "wrong-identity"
+  // Keys, leases, users, alarms, members, versions or the stored history differ from the model.
   | "wrong-state"
+  // The quota wrongly admits or refuses a write, or a member without space proposes no alarm.
   | "wrong-quota"
+  // The same history has two hashes.
   | "hashes-differ"
+  // A change is missing, repeated, out of order or has the wrong content.
   | "wrong-event"
+  // A watch is wrongly created, refused, cancelled or notified.
   | "wrong-watch-reply"
+  // A reply is too large, or goes to a full stream.
   | "watch-limit-exceeded"
+  // Events or a progress reply are delayed although no limit is reached.
   | "watch-waits"
+  // The time of a lease is shorter than any leader promised.
   | "lease-ends-early"
+  // The time of a lease is too long.
   | "lease-ends-late"
+  // The leader does not record the remaining time of a lease.
   | "checkpoint-missing"
+  // A member continues after an entry that it cannot decode.
   | "damaged-entry-accepted"
+  // A read, a catch-up, a compaction or a snapshot does not finish.
   | "work-never-ends";
 
 export function fail({ name, machine }: MemberView, rule: Rule, text: string): never {
