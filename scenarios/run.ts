@@ -69,6 +69,8 @@ export interface RunResult<Kind = Plan> {
   readonly skipped?: readonly Skipped[];
   /** Longest time without an acknowledged write; drills only. */
   readonly unavailableMs?: number;
+  /** The Go tests of a program. Absent: it has printed or reported none. */
+  readonly tests?: readonly TestResult[];
   /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */
   readonly story?: readonly StoryStep[];
   /** For the run of a shrunk plan: its number of parts, and that of the original plan. */
@@ -79,6 +81,15 @@ export interface RunResult<Kind = Plan> {
   readonly trace?: readonly TraceEvent[];
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
+}
+
+export interface TestResult {
+  /** A subtest has the name of its parent and a slash before its own. */
+  readonly name: string;
+  /** "unfinished": its process or its run ended first. */
+  readonly outcome: "passed" | "failed" | "skipped" | "unfinished";
+  /** The last messages of a test that has failed or skipped itself. */
+  readonly output?: string;
 }
 
 /** A finding of a run. */
@@ -109,6 +120,8 @@ export interface StoryStep {
   /** The call or watch of the history that the step describes. */
   readonly call?: number;
   readonly watch?: number;
+  /** The position of its event among the history's events of the program. */
+  readonly programEvent?: number;
 }
 
 /** The events of a simulated run, as text. */

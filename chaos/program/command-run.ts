@@ -123,7 +123,7 @@ export class CommandRun {
     const endedMs = this.#endedMs - zeroMs;
     const observed = this.#observer.resultOf(run.history, endedMs);
     const made = observed.made.map((fault) => ({ ...fault, atMs: fault.atMs - zeroMs }));
-    return { ...observed, outcome, run, endedMs, made, shares: this.shares };
+    return { ...observed, outcome, run: this.#commands.withTests(run), endedMs, made, shares: this.shares };
   }
 
   #probeRepeatedly(): void {
@@ -215,10 +215,11 @@ export class CommandRun {
       this.#restarting.add(name);
       this.#waits.later(againMs, () => this.#restarting.delete(name) && this.#commands.instances.get(name)?.restart());
     } else if (failure === undefined && !hasGivenUp) this.#waits.wake();
-    else if (!this.#hasCalled) this.#waits.fail(this.#notConnected(name, `ended with ${how} before its first call`));
+    else if (!this.#hasCalled)
+      this.#waits.fail(this.#commands.failureWithoutCall(name, `ended with ${how} before its first call`));
     else {
-      const hint = areServers ? "; if a supervisor would start it again, give --restart" : "";
-      this.#waits.fail(this.#commands.failureOf(name, `ended with ${how}${hint}`));
+      const remedy = areServers ? "if a supervisor would start it again, give --restart" : undefined;
+      this.#waits.fail(this.#commands.failureOf(name, `ended with ${how}`, { remedy }));
     }
   }
 
@@ -231,7 +232,8 @@ export class CommandRun {
     await this.#waits.until(() => this.#hasCalled || areGone(), waitMs);
     if (!this.#hasCalled) {
       const what = areGone() ? "ended without a call" : `made no call ${within(waitMs)} (--wait-s)`;
-      throw this.#notConnected(this.#firstRunning() ?? "instance 1", what);
+      const name = this.#firstRunning() ?? "instance 1";
+      throw this.#commands.failureWithoutCall(name, what, areGone() ? undefined : await this.#commands.stacksOf(name));
     }
     if (helpers.ready === undefined) return;
     for (let number = 1; number <= instances.size; number++) {
@@ -287,8 +289,10 @@ export class CommandRun {
     const late = `${within(waitMs)} after healing`;
     if (!areServers) {
       if (await this.#waits.until(() => this.#firstRunning() === undefined, waitMs)) return;
-      const remedy = "raise --wait-s, or give --server if it runs until it is stopped";
-      throw this.#commands.failureOf(this.#firstRunning() ?? "", `did not end ${late}; ${remedy}`);
+      const name = this.#firstRunning() ?? "";
+      const server = this.#commands.hasTests(name) ? "" : ", or give --server if it runs until it is stopped";
+      const stacks = await this.#commands.stacksOf(name);
+      throw this.#commands.failureOf(name, `did not end ${late}`, { remedy: `raise --wait-s${server}`, stacks });
     }
     const isSteady = (): boolean => !this.#lastExit || this.#cluster.nowMs() > this.#lastExit.atMs + againMs + steadyMs;
     if ((await this.#waits.until(isSteady, waitMs + steadyMs)) || this.#lastExit === undefined) return;
@@ -298,19 +302,14 @@ export class CommandRun {
   async #untilExited(name: string, helper: Launched): Promise<void> {
     const { waitMs } = this.#job;
     if (await this.#waits.until(() => helper.state === "exited", waitMs)) return;
-    throw this.#commands.failureOf(name, `did not end ${within(waitMs)}; raise --wait-s`);
+    const stacks = await this.#commands.stacksOf(name);
+    throw this.#commands.failureOf(name, `did not end ${within(waitMs)}`, { remedy: "raise --wait-s", stacks });
   }
 
   #firstRunning(): string | undefined {
     return [...this.#commands.instances].find(
       ([name, { state }]) => state !== "exited" || this.#restarting.has(name),
     )?.[0];
-  }
-
-  #notConnected(name: string, what: string): Error {
-    const remedy =
-      "let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments. A command has no standard input; to give it a file, write sh -c '… <file'";
-    return new MisuseError(`the command ${what}; ${remedy}${this.#commands.quote(name)}`);
   }
 }
 

@@ -16,8 +16,8 @@ export interface RunEvent extends TraceEvent {
   readonly watch?: number;
   /** The revisions that a reply reports. */
   readonly revisions?: readonly number[];
-  /** Its lane is a process of a program under test. */
-  readonly isOfProgram?: true;
+  /** Its lane is a process of a program under test, and it has this position among the events of all of them. */
+  readonly programEvent?: number;
 }
 type Described = Omit<RunEvent, "position">;
 
@@ -59,6 +59,8 @@ class HistoryDescriber {
   readonly #roles = new Map<string, string>();
   /** The last role of each member other than "unreachable". */
   readonly #answers = new Map<string, string>();
+  #programEvents = 0;
+  readonly #paused = new Set<string>();
 
   /** @returns undefined for an event that tells the reader nothing new */
   describe(event: ShownEvent): Described | undefined {
@@ -88,7 +90,16 @@ class HistoryDescriber {
         const { fault: name, members, result } = event;
         if (result === "skipped")
           return { kind: "note", lane: "", text: `${name} is skipped: ${event.detail}`, isRoutine: true };
-        return { kind: "fault", lane: "", text: faultText(event), fault: { name, members } };
+        if (name === "pause") for (const member of members) this.#paused.add(member);
+        // The end of all pauses lists all members.
+        const resumed = name === "resume" ? members.filter((member) => this.#paused.delete(member)) : [];
+        if (name === "healAll") this.#paused.clear();
+        return {
+          kind: "fault",
+          lane: "",
+          text: faultText(resumed.length > 0 ? { ...event, members: resumed } : event),
+          fault: { name, members },
+        };
       }
       case "role":
         return this.#describeRole(event.member, { role: event.role, term: event.term });
@@ -106,7 +117,7 @@ class HistoryDescriber {
         return { kind: "note", lane: event.member, text: `alarms: ${alarms.join(", ") || "none"}` };
       }
       case "program":
-        return { kind: "note", lane: event.caller, text: programText(event), isOfProgram: true };
+        return { kind: "note", lane: event.caller, text: programText(event), programEvent: this.#programEvents++ };
       case "flag":
       case "otherWrites":
       case "meta":

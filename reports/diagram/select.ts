@@ -137,6 +137,7 @@ function stepNumbersOf(events: readonly RunEvent[], steps: readonly StoryStep[])
 function tellsOf(step: StoryStep, event: RunEvent): boolean {
   if (step.kind === "error") return false;
   if (step.planStep !== undefined) return event.planStep === step.planStep;
+  if (step.programEvent !== undefined) return event.programEvent === step.programEvent;
   if (step.call !== undefined) return event.call === step.call;
   if (event.atMs === undefined || Math.floor(event.atMs) !== Math.floor(step.atMs ?? -1)) return false;
   if (step.watch !== undefined) return event.watch === step.watch && event.atMs === step.atMs;
@@ -228,6 +229,6 @@ function heaviest(events: readonly RunEvent[], weighed: readonly number[], rowsM
 /** The client that takes part in the event. */
 export function clientOf(event: RunEvent | undefined): string | undefined {
   if (event?.kind === "reply") return event.to;
-  if (event?.isOfProgram) return event.lane;
+  if (event?.programEvent !== undefined) return event.lane;
   return event?.kind === "request" || event?.call !== undefined || event?.watch !== undefined ? event.lane : undefined;
 }

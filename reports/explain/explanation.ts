@@ -6,6 +6,8 @@
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
+import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
 import type { ClusterTrial } from "./cluster-trial.ts";
@@ -68,7 +70,7 @@ export function explanationOf(run: ExplainableRun): Explanation | undefined {
 export const firstViolationOf = ({ checks }: Pick<RunResult, "checks">): Violation | undefined =>
   checks.find(({ verdict }) => verdict === "violated")?.violations[0];
 
-type CheckedHistory = Pick<ExplainableRun, "checks" | "history" | "plan" | "story" | "lastStep">;
+type CheckedHistory = Pick<ExplainableRun, "checks" | "history" | "plan" | "story" | "lastStep" | "tests">;
 
 /** As {@link explanationOf}, for a history that no command can repeat. */
 export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | undefined {
@@ -78,6 +80,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   const [violation = { rule: check.name, text: check.detail, calls: [], watches: [] }] = check.violations;
   const { name, divergence } = harmOf(violation, run.history ?? [], run.checks);
   const { losses, text } = violation;
+  const [test] = check.name === programCheck ? failedTestsIn(run.tests ?? []) : [];
   const loss =
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
   const origin = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
@@ -86,7 +89,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
     cause,
     check: check.name,
     rule: check.violations[0]?.rule ?? "violated",
-    name,
+    name: test === undefined ? name : `${test.name} failed`,
     sentence: shortened(losses?.isFirst && losses.total > 1 ? `the first: ${text}` : text, sentenceLengthMax),
     ...(origin !== undefined && { origin: shortened(origin) }),
     steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),

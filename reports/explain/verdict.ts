@@ -110,6 +110,7 @@ export function jsonOfRun(
       return { name, verdict, detail, ...(meant === undefined ? {} : { meant }) };
     }),
     untested: run.untested ?? [],
+    ...(run.tests && { tests: run.tests }),
     ...(run.world === "real" ? { faults: faultRows(run.history), unavailableMs: run.unavailableMs ?? null } : {}),
     ...(run.events === undefined ? {} : { events: run.events }),
     ...(run.simulatedMs === undefined ? {} : { simulatedMs: run.simulatedMs }),

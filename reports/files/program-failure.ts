@@ -15,7 +15,7 @@ import { assignments } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
 import { currentTest, type TestName } from "../explain/program/current-test.ts";
-import { eventSteps } from "../explain/program/event-steps.ts";
+import { eventSteps, nearbySteps } from "../explain/program/event-steps.ts";
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
 import { slowCallsText } from "../explain/program/slow-calls.ts";
@@ -111,16 +111,14 @@ function storyOf(failure: ProgramFailure): readonly StoryStep[] {
   const evidence = concern === undefined ? [] : concernSteps(run, concern);
   const room = Math.max(operationsMin, stepsMax - made.length);
   // With a concern, the calls and lines of other instances would only distract.
-  const told =
-    concern &&
-    run.history.filter(
-      (event) =>
-        event.type === "program" &&
-        event.caller === concern.instance &&
-        event.atMs <= endedMs &&
-        event.text.trim() !== "",
-    );
-  const events = eventSteps(told ?? run.history, text).slice(0, told ? 1 : room >> 1);
+  const timesMs = evidence.flatMap(({ atMs }) => atMs ?? []);
+  const events =
+    concern === undefined
+      ? eventSteps(run.history, text).slice(0, room >> 1)
+      : breaksRule(failure)
+        ? nearbySteps(run.history, { instance: concern.instance, timesMs, endedMs })
+        : eventSteps(run.history, text).slice(0, 1);
+  events.sort((a, b) => (a.programEvent ?? 0) - (b.programEvent ?? 0));
   const operations = concern === undefined ? operationSteps(run, endedMs).slice(0, room - events.length) : evidence;
   const steps = [...events, ...faultSteps(made, run.history), ...operations];
   if (run.checks[0]?.name === programCheck) {

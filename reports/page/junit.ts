@@ -1,6 +1,6 @@
 /*
- * Runs as JUnit XML, which CI systems display: one test suite for each run, one test case for each check. A violated
- * check is a failure, an unknown one an error. All that was not tested or is excused is skipped, so that the file fails a
+ * Runs as JUnit XML, which CI systems display: one test suite for each run, one test case for each check and Go test.
+ * A violated check is a failure, an unknown one an error. All that was not tested or is excused is skipped, so that the file fails a
  * job only if the exit code does.
  *
  * The name of a test case contains the seed and the target: GitLab shows only the first of several test cases with the
@@ -11,7 +11,8 @@ import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts"
 import { knownCausesOf, type Problem } from "../../scenarios/findings/judgement.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
-import type { RunSummary } from "../../scenarios/run.ts";
+import { messageOfTest } from "../../scenarios/program/go/go-tests.ts";
+import type { RunSummary, TestResult } from "../../scenarios/run.ts";
 import type { JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { runsIn } from "../explain/campaign/totals.ts";
 import { groupBy } from "../explain/groups.ts";
@@ -94,7 +95,9 @@ function suiteOf(run: RunSummary, judgement?: JudgedCampaign["judgement"]): Suit
     const element = excuse === undefined ? elementOf[check.verdict] : "skipped";
     return { name: nameOf(check.name), result: { element, message, body } };
   });
-  const others = (run.untested ?? []).filter(({ name }) => !run.checks.some((check) => check.name === name));
+  const { checks, tests = [], untested = [] } = run;
+  cases.push(...tests.map((test) => ({ name: nameOf(test.name), ...resultOfTest(test, run) })));
+  const others = untested.filter(({ name }) => ![...checks, ...tests].some((told) => told.name === name));
   cases.push(...casesOfUntested(nameOf("not tested"), others));
   const name = `${run.scenario} ${origin} (${run.target})`;
   return {
@@ -104,6 +107,15 @@ function suiteOf(run: RunSummary, judgement?: JudgedCampaign["judgement"]): Suit
     properties: { seed: `${run.seed}`, tested, repeat },
     cases,
   };
+}
+
+/** A script may repeat a failed test or ignore it, and its run then holds. */
+function resultOfTest(test: TestResult, run: RunSummary): Pick<Case, "result"> {
+  const { outcome, output = "" } = test;
+  if (outcome === "passed") return {};
+  const message = messageOfTest(test) || outcome;
+  if (outcome !== "failed" || run.verdict !== "violated") return { result: { element: "skipped", message } };
+  return { result: { element: "failure", message, body: `${output}\nrepeat: ${repeatLine(run)}`.trim() } };
 }
 
 const evidenceOf = ({ violations }: CheckResult): string[] =>

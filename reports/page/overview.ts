@@ -17,6 +17,7 @@ import { causeSection, type PicturedCause } from "./overview-causes.ts";
 import { buttonOf, isReplayable, type OverviewRow, openerOf } from "./overview-rows.ts";
 import { testedSection, testedStyle } from "./overview-tested.ts";
 import { replaySection } from "./replay-section.ts";
+import { testSection } from "./test-section.ts";
 import { untestedSection } from "./untested-section.ts";
 
 export interface OverviewExtras {
@@ -50,6 +51,7 @@ export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simu
     causes.length === 0 && replays ? invitation(sorted) : "",
     replays ? replaySection() : "",
     testedSection(sorted, campaign),
+    testSection(rows.map(({ summary }) => summary)),
     untestedSection(judgement.untested),
     coverage === undefined ? "" : coverageSection(coverage),
     scenarioTable(sorted, unlisted, replays),

@@ -24,6 +24,7 @@ import { documentOf } from "./document.ts";
 import { commandBox, findingNote, quietNote, testedNote, warning } from "./notes.ts";
 import { modeOfChecks, replayButton, replaySection } from "./replay-section.ts";
 import { faultSection, operationSection, timeSection } from "./run-sections.ts";
+import { testSection } from "./test-section.ts";
 import { untestedSection } from "./untested-section.ts";
 
 export interface PageExtras {
@@ -60,6 +61,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   const told = extras.shrunk === undefined ? firstViolationOf(run)?.text : undefined;
   const sections = [
     buttons.length === 0 ? "" : replaySection(buttons),
+    testSection([run]),
     ...historySections(run, history, extras),
     checkSection(run.checks, history, told?.includes(explanation?.sentence ?? "") ? told : undefined),
     untestedSection(run.untested),
@@ -100,6 +102,7 @@ function originOf(
 
 const sectionNames = {
   replay: "Time travel",
+  tests: "Tests",
   time: "Timeline",
   operations: "Latency",
   verdicts: "Checks",

@@ -10,7 +10,7 @@ import type { Work } from "../findings/judgement.ts";
 import type { RunResult } from "../run.ts";
 import type { Aim } from "./aim/lessons.ts";
 import type { ProgramFault } from "./faults.ts";
-import { MisuseError, PlanError } from "./misuse.ts";
+import { MisuseError, NoCallError, PlanError } from "./misuse.ts";
 import {
   type AimedRunName,
   aimedSeed,
@@ -267,5 +267,6 @@ export class Campaign<Result> {
 function misuseOf({ run: { untested = [] }, text, cause }: Failure): unknown {
   const omissions = untested.filter(({ kind }) => kind === "test" || kind === "file");
   const lines = omissions.map(({ kind, name, reason }) => `untested ${kind} ${name}: ${reason}`);
-  return lines.length === 0 ? cause : new MisuseError([text, ...lines].join("\n"));
+  const Misuse = cause instanceof NoCallError ? NoCallError : MisuseError;
+  return lines.length === 0 ? cause : new Misuse([text, ...lines].join("\n"));
 }

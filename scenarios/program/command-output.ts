@@ -1,16 +1,23 @@
 /*
- * Writes the events and the output of commands to the history, and keeps their last lines for error messages.
+ * Writes the events and the output of commands to the history, and keeps what error messages need.
  *
  * A command that prints without end must not fill the memory, nor displace the output of the others. After its first
  * lines, the history therefore gets only the last lines of each second. Its file still has all of its standard output.
  */
+
 import type { ProgramEvent } from "../history/history.ts";
+import type { TestResult } from "../run.ts";
+import { type GoFailure, GoOutput } from "./go/go-output.ts";
+import { mergedResults, type TestEvent } from "./go/go-tests.ts";
+import { goroutinesIn } from "./go/stacks.ts";
 import type { ProgramCluster } from "./program-cluster.ts";
+import { CommandFailed } from "./run-errors.ts";
 
 const firstLinesMax = 5_000;
 const lastLinesMax = 8;
 const sampleMs = 1_000;
 const quotedLengthMax = 200;
+const messageLengthMax = 300;
 
 interface Output {
   readonly last: string[];
@@ -18,6 +25,21 @@ interface Output {
   /** The newest lines, which are not in the history yet. */
   unrecorded: number;
   recordedMs: number;
+  /** Since the last start. */
+  go: GoOutput;
+}
+
+/** What has happened to a command. */
+export interface Mishap {
+  /** The command, as the subject of a sentence. */
+  readonly subject: string;
+  /** For example "ended with exit code 1". */
+  readonly what: string;
+  readonly remedy?: string | undefined;
+  /** Of a process that has not ended. */
+  readonly stacks?: readonly string[];
+  /** Only the goroutines that do not wait are to blame. */
+  readonly spins?: boolean;
 }
 
 export class CommandOutput {
@@ -29,18 +51,52 @@ export class CommandOutput {
   }
 
   record(caller: string, kind: ProgramEvent["kind"], text: string): void {
-    const output = this.#outputs.get(caller) ?? { last: [], printed: 0, unrecorded: 0, recordedMs: 0 };
-    this.#outputs.set(caller, output);
+    const output = this.#outputOf(caller);
+    if (kind === "started") output.go = new GoOutput();
     if (kind !== "output") {
       this.#flush(caller, output);
       this.#record(caller, kind, text);
       return;
     }
+    output.go.read(text);
     if (output.last.push(text) > lastLinesMax) output.last.shift();
     output.printed += 1;
     output.unrecorded += 1;
     const isDue = output.printed <= firstLinesMax || this.#cluster.nowMs() >= output.recordedMs + sampleMs;
     if (isDue) this.#flush(caller, output);
+  }
+
+  noteTest(caller: string, name: string, event: TestEvent): void {
+    this.goOf(caller).tests.note(name, event);
+  }
+
+  goOf(caller: string): GoOutput {
+    return this.#outputOf(caller).go;
+  }
+
+  /** Of the last start of each command. */
+  get tests(): readonly TestResult[] {
+    return mergedResults([...this.#outputs.values()].flatMap(({ go }) => go.tests.results));
+  }
+
+  /** Names the failed Go test or the place of a panic, and otherwise quotes the last lines. */
+  failureOf(caller: string, { subject, what, remedy, stacks, spins }: Mishap): CommandFailed {
+    const go = this.goOf(caller);
+    const goroutines = goroutinesIn(stacks ?? []).filter(({ state }) => !spins || /^runn/.test(state));
+    const found = stacks === undefined ? go.explainExit() : go.explainStacks("", goroutines);
+    const [kind, advice] = [`${subject.replace(/ \d+$/, "")} ${what}`, remedy === undefined ? "" : `; ${remedy}`];
+    if (found === undefined)
+      return new CommandFailed(`${subject} ${what}${advice}${this.quote(caller)}`, kind + advice);
+    const [test] = found.tests;
+    const details = quoted(found.details);
+    if (stacks === undefined && test !== undefined)
+      return new CommandFailed(
+        `${testsText(found)} failed in ${subject}${messageOf(found)}${details}`,
+        `${test} failed`,
+      );
+    const who = test === undefined ? subject : `${testsText(found)} of ${subject}`;
+    const how = stacks === undefined ? messageOf(found) : `, ${found.message}`;
+    return new CommandFailed(`${who} ${what}${how}${advice}${details}`, kind + advice);
   }
 
   /** Records the last lines of all commands. */
@@ -50,7 +106,19 @@ export class CommandOutput {
 
   /** Returns the last lines of a command, each after a line break. */
   quote(caller: string): string {
-    return (this.#outputs.get(caller)?.last ?? []).map((line) => `\n  | ${line.slice(0, quotedLengthMax)}`).join("");
+    return quoted(this.#outputs.get(caller)?.last ?? []);
+  }
+
+  #outputOf(caller: string): Output {
+    const output = this.#outputs.get(caller) ?? {
+      last: [],
+      printed: 0,
+      unrecorded: 0,
+      recordedMs: 0,
+      go: new GoOutput(),
+    };
+    this.#outputs.set(caller, output);
+    return output;
   }
 
   #flush(caller: string, output: Output): void {
@@ -66,3 +134,11 @@ export class CommandOutput {
     this.#cluster.recorder.record({ type: "program", atMs: this.#cluster.nowMs(), caller, kind, text });
   }
 }
+
+const quoted = (lines: readonly string[]): string =>
+  lines.map((line) => `\n  | ${line.slice(0, quotedLengthMax)}`).join("");
+
+const testsText = ({ tests: [first, ...others] }: GoFailure): string =>
+  `${first}${others.length === 0 ? "" : ` and ${others.length === 1 ? others[0] : `${others.length} more tests`}`}`;
+
+const messageOf = ({ message }: GoFailure): string => message && `: ${message.slice(0, messageLengthMax)}`;

@@ -7,5 +7,8 @@ export class MisuseError extends Error {
   override readonly name = "MisuseError";
 }
 
+/** The Go tests of a package have ended without a failure and without a call. */
+export class NoCallError extends MisuseError {}
+
 /** A fault names a client or process that does not exist, or a command cannot be run. No seed can make that right. */
 export class PlanError extends MisuseError {}

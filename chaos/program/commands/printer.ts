@@ -7,6 +7,7 @@ import { dirname } from "node:path";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
+import { linesOfTests, summedTests, testCountsText } from "../../../reports/explain/program/test-results.ts";
 import {
   exitCodeOfJudgement,
   headlineOf,
@@ -88,6 +89,7 @@ export class RunPrinter {
     const message = failure && this.#printFailure(failure, campaign);
     // The repeat of a warning has no run that counts.
     const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
+    for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
     if (reached.length > 0) this.#say(`reached  ${reached.join(", ")}`);
     if (isJudged) for (const line of json ? linesOfProblems(judgement) : linesOfJudgement(judgement)) this.#say(line);
     if (message !== undefined) note(`\n${message}`);
@@ -142,7 +144,7 @@ export class RunPrinter {
       return;
     }
     const faults = faultTallyOf(run.history).made;
-    this.#say(`${headlineOf(named, word)}, ${faults} ${faults === 1 ? "fault" : "faults"}`);
+    this.#say(`${headlineOf(named, word)}, ${faults} ${faults === 1 ? "fault" : "faults"}${testCountsText(run.tests)}`);
   }
 
   #say(line: string): void {

@@ -8,11 +8,13 @@ import { messageOf, shellWord } from "../../../core/text.ts";
 import { ClientNetwork } from "../../../scenarios/program/calls/client-network.ts";
 import { recording } from "../../../scenarios/program/calls/recording.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
-import { CommandOutput } from "../../../scenarios/program/command-output.ts";
-import { MisuseError, PlanError } from "../../../scenarios/program/misuse.ts";
+import { CommandOutput, type Mishap } from "../../../scenarios/program/command-output.ts";
+import { failedTestsIn } from "../../../scenarios/program/go/go-tests.ts";
+import { MisuseError, NoCallError, PlanError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
-import { CommandFailed, HostError } from "../../../scenarios/program/run-errors.ts";
+import { type CommandFailed, HostError } from "../../../scenarios/program/run-errors.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import { withServices } from "../proxy/services.ts";
 import type { Waits } from "../waits.ts";
 import type { Helpers, Job } from "./job.ts";
@@ -55,7 +57,7 @@ export class Commands {
   readonly spared = new Set<string>();
   readonly #options: CommandsOptions;
   readonly #output: CommandOutput;
-  readonly #all: Launched[] = [];
+  readonly #all = new Map<string, Launched>();
   #ports: ReadonlyMap<string, readonly number[]> | undefined;
 
   constructor(options: CommandsOptions) {
@@ -99,10 +101,52 @@ export class Commands {
     return helper;
   }
 
-  /** An error that fails the run, with the last lines of the command. */
-  failureOf(name: string, what: string): CommandFailed {
-    const subject = this.#subjectOf(name);
-    return new CommandFailed(`${subject} ${what}${this.quote(name)}`, `${subject.replace(/ \d+$/, "")} ${what}`);
+  /** An error that fails the run, with the telling lines of the command. */
+  failureOf(name: string, what: string, more?: Omit<Mishap, "subject" | "what">): CommandFailed {
+    return this.#output.failureOf(name, { subject: this.#subjectOf(name), what, ...more });
+  }
+
+  /** Of a Go program that does not end. A real process ends with that. */
+  async stacksOf(name: string): Promise<readonly string[]> {
+    return (await this.#all.get(name)?.askForStacks(this.hasTests(name))) ?? [];
+  }
+
+  hasTests(name: string): boolean {
+    return this.#output.goOf(name).tests.results.length > 0;
+  }
+
+  /**
+   * The error for an instance that has made no call. A failed test is a result, and all else a wrong command.
+   *
+   * @param stacks undefined: it has ended
+   */
+  failureWithoutCall(name: string, what: string, stacks?: readonly string[]): Error {
+    const { tests, complaint, matchesNoTest, hasCrashed } = this.#output.goOf(name);
+    const { results } = tests;
+    if (failedTestsIn(results).length > 0) return this.failureOf(name, what);
+    if (complaint !== undefined) return new MisuseError(`the command refuses its arguments: ${complaint}`);
+    if (matchesNoTest && stacks === undefined && results.every(({ outcome }) => outcome === "passed"))
+      return new NoCallError("no test matches the arguments; go test -list . prints the names");
+    if (results.length > 0 && !hasCrashed && !stacks && results.every(({ outcome }) => outcome !== "unfinished"))
+      return new NoCallError("no test has failed, but none has called the store; tests find it in $ETCD_ENDPOINTS");
+    const input =
+      results.length > 0 ? "" : ". A command has no standard input; to give it a file, write sh -c '… <file'";
+    const remedy = hasCrashed
+      ? undefined
+      : `let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments${input}`;
+    const failure = this.#output.failureOf(name, { subject: "the command", what, remedy, ...(stacks && { stacks }) });
+    return hasCrashed && failedTestsIn(tests.results).length > 0 ? failure : new MisuseError(failure.message);
+  }
+
+  /** Adds the results of Go tests. In virtual time the world has listed those that did not run. */
+  withTests(run: RunResult): RunResult {
+    const { tests } = this.#output;
+    if (tests.length === 0) return run;
+    const command = this.#options.job.words.join(" ");
+    const names =
+      run.world === "real" ? [...this.instances.keys()].filter((name) => this.hasTests(name)).slice(0, 1) : [];
+    const untested = names.flatMap((name) => this.#output.goOf(name).tests.untestedOf(command));
+    return { ...run, tests, untested: [...(run.untested ?? []), ...untested] };
   }
 
   /** An error that no seed can avoid. */
@@ -122,14 +166,16 @@ export class Commands {
   /** Returns what one of the processes has open now and would share with another run. */
   findShared(): string | undefined {
     const own = { directory: this.#options.directory, ports: [...(this.#ports?.values() ?? [])].flat() };
-    const [shared] = this.#all.flatMap(({ pids }) => pids).flatMap((pid) => sharedByProcess(pid, own) ?? []);
+    const [shared] = [...this.#all.values()]
+      .flatMap(({ pids }) => pids)
+      .flatMap((pid) => sharedByProcess(pid, own) ?? []);
     return shared;
   }
 
   /** Resolves when no process is left. */
   async close(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     for (const network of this.networks.values()) network.heal();
-    await Promise.all(this.#all.map((each) => each.close(signal)));
+    await Promise.all([...this.#all.values()].map((each) => each.close(signal)));
     this.#output.flush();
     // The cancellations of a paused instance wait in its network.
     for (const network of this.networks.values()) network.resume();
@@ -164,12 +210,17 @@ export class Commands {
       onEvent: (kind, text) => {
         // These helpers run again and again.
         if (kind === "output" || !/^(?:ready|during)/.test(name)) this.#output.record(name, kind, text);
+        // The next start would hide the failure.
+        if (kind === "killed" && failedTestsIn(this.#output.goOf(name).tests.results).length > 0)
+          waits.fail(this.failureOf(name, "was killed"));
       },
+      onTest: (test, event) => this.#output.noteTest(name, test, event),
+      onSpin: (what, stacks) => waits.fail(this.failureOf(name, what, { stacks, spins: true })),
       onExit,
       onStartError: (error) => waits.fail(cannotStart(words, error)),
       onError: waits.fail,
     });
-    this.#all.push(launched);
+    this.#all.set(name, launched);
     return launched;
   }
 }

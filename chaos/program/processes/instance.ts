@@ -7,7 +7,7 @@
  */
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { appendFileSync, mkdirSync } from "node:fs";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import type { Readable } from "node:stream";
 import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../core/text.ts";
@@ -49,6 +49,7 @@ interface Incarnation {
 export const gracefulMs = 5_000;
 /** A descendant can keep the pipes open after the exit of the command. */
 const lastOutputMs = 100;
+const stacksMs = 2_000;
 const scanEveryMs = 1_000;
 
 export class Instance implements TargetProcess {
@@ -58,6 +59,8 @@ export class Instance implements TargetProcess {
   readonly #guard = new ExitGuard();
   #current: Incarnation | undefined;
   #isClosed = false;
+  /** Receives the output after SIGQUIT. */
+  #stacks: string[] | undefined;
   /** The starts and the end of the instance happen one after the other. */
   #changes = Promise.resolve();
 
@@ -102,6 +105,23 @@ export class Instance implements TargetProcess {
     this.state = "running";
     this.#current?.tree.signal("SIGCONT");
     this.#options.onEvent("resumed", "");
+  }
+
+  /**
+   * Ends a Go program with SIGQUIT, and returns what it then prints. Other programs would dump their memory.
+   *
+   * @param isGo its output has shown Go tests. Without that, only the command line can tell
+   */
+  async askForStacks(isGo: boolean): Promise<readonly string[]> {
+    const [program = "", verb] = this.#options.words;
+    const isTest = isGo || program.endsWith(".test") || (basename(program) === "go" && verb === "test");
+    const last = isTest ? this.#end() : undefined;
+    if (last === undefined) return [];
+    this.#stacks = [];
+    last.tree.signal("SIGQUIT");
+    await last.tree.ended(stacksMs);
+    await lastOutputOf(last);
+    return this.#stacks;
   }
 
   /** Ends all processes, and resolves when they are gone. The exit code is not reported. */
@@ -158,7 +178,8 @@ export class Instance implements TargetProcess {
     this.#guard.set(tree.killScript);
     onEvent("started", "");
     child.stdout.on("data", this.#write);
-    for (const stream of [child.stdout, child.stderr]) readLines(stream, (line) => onEvent("output", line));
+    for (const stream of [child.stdout, child.stderr])
+      readLines(stream, (line) => (this.#stacks ? this.#stacks.push(line) : onEvent("output", line)));
     this.#current = { child, tree, drained: new Promise((resolve) => child.once("close", resolve)), isEnded: false };
     this.#reportExit(this.#current).catch(onError);
   }

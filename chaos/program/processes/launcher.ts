@@ -2,10 +2,12 @@
  * Starts the processes of a run, and provides its time. This file does so on this machine, each process behind a proxy.
  * `virtual/launcher.ts` does it for Go packages in virtual time.
  */
+
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import type { TargetProcess } from "../../../scenarios/program/fault-targets.ts";
+import type { TestEvent } from "../../../scenarios/program/go/go-tests.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import { openProxy } from "../proxy/proxy.ts";
 import type { RealCluster } from "../real-world.ts";
@@ -14,13 +16,16 @@ import { Instance, type InstanceOptions } from "./instance.ts";
 import { commandIn, type Surroundings } from "./launch.ts";
 
 /** An instance or a helper. It does not run before its first `restart`. */
-export type Launched = TargetProcess & Pick<Instance, "hasProcesses" | "pids" | "close">;
+export type Launched = TargetProcess & Pick<Instance, "hasProcesses" | "pids" | "close" | "askForStacks">;
 
 export interface LaunchOptions extends Omit<InstanceOptions, "env" | "outputFile" | "onClose"> {
   readonly surroundings: Omit<Surroundings, "urls">;
   readonly transport: Transport;
   /** Whether nothing of that member reaches the process now. */
   readonly isSilent: (member: number) => boolean;
+  /** Only a Go package in virtual time calls these two. */
+  readonly onTest: (name: string, event: TestEvent) => void;
+  readonly onSpin: (what: string, stacks: readonly string[]) => void;
 }
 
 export interface Launcher {

@@ -21,9 +21,11 @@ interface Guest extends TargetProcess {
   /** Sends SIGTERM. */
   terminate(): void;
   remove(): void;
+  stacks(): readonly string[];
 }
 
-interface GuestOptions<Package> extends Pick<LaunchOptions, "name" | "transport" | "isSilent" | "onExit"> {
+interface GuestOptions<Package>
+  extends Pick<LaunchOptions, "name" | "transport" | "isSilent" | "onExit" | "onTest" | "onSpin"> {
   readonly built: Package;
   readonly args: readonly string[];
   readonly env: InstanceOptions["env"];
@@ -104,5 +106,5 @@ function launchGuest<Package>(
     guest.remove();
   };
   onOutput(new Uint8Array());
-  return Object.assign(guest, { pids: [], close });
+  return Object.assign(guest, { pids: [], close, askForStacks: async () => guest.stacks() });
 }

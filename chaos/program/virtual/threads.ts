@@ -4,7 +4,7 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { messageOf, stackOf } from "../../../core/text.ts";
-import { MisuseError, PlanError } from "../../../scenarios/program/misuse.ts";
+import { MisuseError, NoCallError, PlanError } from "../../../scenarios/program/misuse.ts";
 import { CommandFailed, HostError, MembersFailed, RunStopped } from "../../../scenarios/program/run-errors.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { Thread } from "../../cluster/thread.ts";
@@ -18,7 +18,7 @@ export type TrialApi<Setup> = {
 };
 
 /** An error loses its class between threads. Each class comes before the one that it extends. */
-const errorClasses = [MembersFailed, RunStopped, PlanError, MisuseError, ClusterError, HostError] as const;
+const errorClasses = [MembersFailed, RunStopped, PlanError, NoCallError, MisuseError, ClusterError, HostError] as const;
 
 interface SentResult {
   readonly result: CommandResult;

@@ -108,7 +108,7 @@ class PackageBuild {
   }
 
   async #overlayFlag(): Promise<string> {
-    const overlay = packageOverlay({ goRoot: this.#workshop.go.goRoot, work: this.#workshop.work });
+    const overlay = packageOverlay({ goRoot: this.#workshop.go.goRoot, work: this.#workshop.work }, this.#source);
     const files = [...this.asOnLinux, ...this.#own.changes];
     const wanted = new Set([...this.#changed, ...files.map(([path]) => path)]);
     const known = [...this.#own.packages, ...this.packages].filter(({ ImportPath: path }) => wanted.has(path));

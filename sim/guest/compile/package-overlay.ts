@@ -48,7 +48,22 @@ const libraryEdits: readonly Edit[] = [
   { file: "time/zoneinfo_wasip1.go", pattern: /\[\]string\{\}/, replacement: '[]string{"/usr/share/zoneinfo/"}' },
 ];
 
-/** Changes with everything that the overlay adds or edits. Each table of edits must be a part of it. */
+/** Only for tests, which no cache keeps. The numbers are positions in `testEvents` of `../host/invocation.ts`. */
+const testEdits: readonly Edit[] = [
+  ...["testing/testing.go", "testing/fuzz.go", "testing/benchmark.go"].map((file) => ({
+    file,
+    pattern: /(defer )?(\w)\.simEnd\(\)/,
+    replacement:
+      "$1func() { $2.simEnd(); if $2.parent == nil {} else if $2.failed { simTest($2.name, 4) } else { simTest($2.name, 3) } }()",
+  })),
+  {
+    file: "testing/example.go",
+    pattern: /simTest\(eg\.Name, simBegan\)/,
+    replacement: "$&; defer func() { if passed { simTest(eg.Name, 3) } }()",
+  },
+];
+
+/** Changes with everything that the overlay adds or edits for a command. Each such table must be a part of it. */
 export const packageOverlayHash = (): string =>
   overlayHash() + hashOfChanges(folder, [...libraryEdits, ...storageEdits]) + storagePackages.source;
 
@@ -64,9 +79,9 @@ export const changedPackages = (hasAssertions: boolean): ReadonlySet<string> =>
     ),
   );
 
-export function packageOverlay(place: OverlayPlace): Overlay {
+export function packageOverlay(place: OverlayPlace, { isTest }: { readonly isTest: boolean }): Overlay {
   const overlay = Overlay.forGuest(place);
-  overlay.changeLibrary(join(folder, "std"), libraryEdits);
+  overlay.changeLibrary(join(folder, "std"), [...libraryEdits, ...(isTest ? testEdits : [])]);
   return overlay;
 }
 

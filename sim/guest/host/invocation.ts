@@ -2,12 +2,12 @@
  * The calls with which a user's program asks for its arguments, its variables and its identity, and reports its
  * tests. See `package-overlay/std`.
  */
+import type { TestEvent } from "../../../scenarios/program/go/go-tests.ts";
 import type { Guest } from "./guest.ts";
 import type { HostCalls } from "./wasm.ts";
 
-/** See `package-overlay/std/testing`. */
-const testEvents = ["began", "skipped", "hadSubtests"] as const;
-export type TestEvent = (typeof testEvents)[number];
+/** See `package-overlay/std/testing`, and `testEdits` in `../compile/package-overlay.ts`. */
+const testEvents = ["began", "skipped", "hadSubtests", "passed", "failed"] as const satisfies readonly TestEvent[];
 
 export interface Invocation {
   /** The name of the program comes first. */
@@ -30,7 +30,7 @@ export function invocationCalls({ words, variables, onTest }: Invocation, { memo
     host_name: (at: number, size: number) => memory.copyText(machine.name, at, size),
     own_ip: () => machine.ip,
     process_id: () => processId,
-    test: (nameAt: number, nameLength: number, event: 0 | 1 | 2) =>
+    test: (nameAt: number, nameLength: number, event: 0 | 1 | 2 | 3 | 4) =>
       onTest(memory.text(nameAt, nameLength), testEvents[event]),
   };
 }

@@ -1,7 +1,8 @@
 /*
  * Describes a call that Linux has and the host lacks. The program is not to blame, so its run has no verdict.
  */
-import { type Frame, placeOf } from "./stalls.ts";
+import type { Frame } from "../../../scenarios/program/go/stacks.ts";
+import { placeOf } from "./stalls.ts";
 
 export interface MissingCall {
   /** A system call such as "execve", or an import of the WebAssembly module. */
@@ -13,15 +14,6 @@ export interface MissingCall {
 /** Go's library, the wrappers of system calls, and the imports. A module without a dot in its path is none of these. */
 const systemFunction =
   /^(?:(?:bufio|context|crypto|internal|io|log|net|os|path|runtime|sync|syscall|testing|time)[./]|golang\.org\/x\/(?:net|sys|term)[./])/;
-
-/** @param lines the stack of one goroutine, as Go prints it */
-export function framesIn(lines: readonly string[]): readonly Frame[] {
-  return [...lines.join("\n").matchAll(/^(\S+)\([^()]*\)\n\t(.+):(\d+)/gm)].map(([, name = "", file = "", line]) => ({
-    function: name,
-    file,
-    line: Number(line),
-  }));
-}
 
 /** `n1 needs execve (for os/exec.(*Cmd).Run), which the simulator lacks, in main.backUp (main.go:12), called by …` */
 export function describeMissing(process: string, { name, stack }: MissingCall): string {

@@ -2,8 +2,10 @@
  * One Go process: a WebAssembly instance that runs in slices of virtual time. Computation costs a fixed time for each
  * switch of goroutines and each reading of a clock, so a run does not depend on the speed of the machine.
  */
+
 import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
+import { framesIn } from "../../../scenarios/program/go/stacks.ts";
 import { bsdCalls } from "./bsd-calls.ts";
 import { Descriptors } from "./descriptors.ts";
 import { errno } from "./errno.ts";
@@ -13,8 +15,9 @@ import { failedCall, isTrap } from "./host-errors.ts";
 import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
 import type { Memory } from "./memory.ts";
-import { framesIn, type MissingCall } from "./missing-call.ts";
+import type { MissingCall } from "./missing-call.ts";
 import { SocketCalls } from "./socket-calls.ts";
+import { countedSite, SpinWatch } from "./spin-watch.ts";
 import { nsPerUs } from "./timeline.ts";
 import type { HostCalls, Imports } from "./wasm.ts";
 
@@ -40,6 +43,8 @@ export interface ProcessOptions {
   onMissingCall?(call: MissingCall): void;
   /** Runs once for each place and outcome of the program's own assertions. Undefined: a process that has some starts. */
   onAssertion?(assertion: Assertion | undefined): void;
+  /** The process has computed for so long without waiting that it seems to spin. Absent: that is not watched. */
+  onSpin?(): void;
   /** Runs before each call that sends bytes or changes a file. It may kill the process. */
   onEffect?(): void;
   /** The process has ended, and its instance is free. */
@@ -80,13 +85,17 @@ export class GuestProcess {
   /** The time up to which it has computed. */
   #ownNs = 0;
   #sliceEndNs = 0;
+  /** The slice has ended although a goroutine can run. */
+  #isBusy = false;
+  readonly #spin: SpinWatch | undefined;
   #unfinishedLine = "";
-  #onLine: (line: string) => void;
+  /** Receives the output while the host asks for stacks. */
+  #stackText: string[] | undefined;
 
   constructor(options: ProcessOptions) {
     const { machine, image, instance } = options;
     this.#options = options;
-    this.#onLine = options.onLine;
+    this.#spin = options.onSpin && new SpinWatch();
     this.#memory = instance.memory;
     this.#layout = image;
     instance.connect(this.#imports(), this.#lacking);
@@ -143,14 +152,20 @@ export class GuestProcess {
     if (!isOnStack) this.#options.onRelease();
   }
 
-  /** The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. */
+  /**
+   * The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. Asking changes
+   * neither the time nor the digest.
+   */
   stacks(): readonly string[] {
-    const lines: string[] = [];
-    this.#onLine = (line) => lines.push(line);
+    const { timeline } = this.#options.machine;
+    const { nowNs } = timeline;
+    const pieces: string[] = [];
+    this.#stackText = pieces;
     if (!this.isRunning) this.#set("printsStacks", 1);
     this.#options.instance.resume();
-    this.#onLine = this.#options.onLine;
-    return lines;
+    this.#stackText = undefined;
+    timeline.nowNs = nowNs;
+    return pieces.join("").split("\n").slice(0, -1);
   }
 
   #set(field: keyof typeof control, value: number): void {
@@ -172,7 +187,8 @@ export class GuestProcess {
     if (this.#state === "ended" || this.#isPaused) return;
     timeline.nowNs = Math.max(timeline.nowNs, this.#ownNs);
     this.#sliceEndNs = timeline.nowNs + sliceNs;
-    this.#set("hasStalls", stalls.isActive ? 1 : 0);
+    this.#set("hasStalls", stalls.isActive || this.#spin?.counts ? 1 : 0);
+    this.#isBusy = false;
     this.#state = "running";
     try {
       this.#options.instance.resume();
@@ -183,6 +199,8 @@ export class GuestProcess {
     if (this.isRunning) this.#state = "suspended";
     else this.#options.onRelease();
     this.#ownNs = timeline.nowNs;
+    this.#spin?.endSlice(this.#isBusy);
+    if (this.#spin?.spins && this.#isBusy) this.#options.onSpin?.();
   }
 
   readonly #lacking = (name: string): number => {
@@ -203,7 +221,7 @@ export class GuestProcess {
   }
 
   #openStreams(): void {
-    const { machine, input = "", onOutput } = this.#options;
+    const { machine, input = "", onOutput, onLine } = this.#options;
     let unread = Buffer.from(input);
     const read = (target: Uint8Array): number => {
       const count = unread.copy(target);
@@ -211,10 +229,15 @@ export class GuestProcess {
       return count;
     };
     const write = (bytes: Uint8Array): number => {
+      if (this.#stackText !== undefined) {
+        this.#stackText.push(`${Buffer.from(bytes)}`);
+        return bytes.length;
+      }
+      this.#spin?.noteWrite();
       machine.timeline.note(`print ${machine.name}`, bytes);
       const lines = `${this.#unfinishedLine}${Buffer.from(bytes)}`.split("\n");
       this.#unfinishedLine = lines.pop() ?? "";
-      for (const line of lines) this.#onLine(line);
+      for (const line of lines) onLine(line);
       this.#unwindIfEnded();
       return bytes.length;
     };
@@ -305,12 +328,15 @@ export class GuestProcess {
         if (timeline.nowNs < this.#sliceEndNs) {
           return queued > 0 && random.below(shuffleEvery) === 0 ? 1 + random.below(queued) : 0;
         }
+        this.#isBusy = true;
         this.#wakeAt(timeline.nowNs);
         return -1;
       },
       site: (nameAt: number, nameLength: number, goroutineAt: number, goroutineLength: number) =>
-        stalls.siteOf(this.#memory.text(nameAt, nameLength), this.#memory.text(goroutineAt, goroutineLength)),
+        stalls.siteOf(this.#memory.text(nameAt, nameLength), this.#memory.text(goroutineAt, goroutineLength)) ||
+        (this.#spin === undefined ? 0 : countedSite),
       stall: (site: number) => {
+        this.#spin?.noteStep();
         const durationNs = stalls.pass(site, timeline.nowNs);
         this.#unwindIfEnded();
         return durationNs;

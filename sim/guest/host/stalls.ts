@@ -5,18 +5,13 @@
  * same in all releases that have these names. The sites of one kind of goroutine are neighbours. A stall selects a range
  * of numbers, so narrowing the range finds the goroutine, and then the function that matters.
  */
-import { posix } from "node:path";
+
 import type { Random } from "../../../core/index.ts";
 import { lastSite } from "../../../scenarios/plan/fault-fields.ts";
+import { type Frame, frameText } from "../../../scenarios/program/go/stacks.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 import { hashName } from "../../random.ts";
 import { nsPerMs, nsPerUs } from "./timeline.ts";
-
-export interface Frame {
-  readonly function: string;
-  readonly file: string;
-  readonly line: number;
-}
 
 export interface Stall {
   readonly firstSite: number;
@@ -114,10 +109,5 @@ const framesMax = 3;
 /** `backend.(*batchTx).Lock (batch_tx.go:57), called by …` */
 export function placeOf(stack: readonly Frame[]): string {
   const own = stack.filter((frame) => !/^(?:sync|runtime)\./.test(frame.function)).slice(0, framesMax);
-  return own
-    .map(({ function: name, file, line }) => `${withoutPath(name)} (${posix.basename(file)}:${line})`)
-    .join(", called by ");
+  return own.map(frameText).join(", called by ");
 }
-
-/** Keeps the name of the package. The last folder of a module's top package is its major version. */
-const withoutPath = (name: string): string => name.replace(/\/v\d+\./, ".").replace(/^[^[(]*\//, "");

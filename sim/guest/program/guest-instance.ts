@@ -1,6 +1,7 @@
 /*
  * One instance of a user's Go program, as faults see it: its machine, its endpoints, and its process.
  */
+
 import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import type { ProgramEvent } from "../../../scenarios/history/history.ts";
@@ -16,6 +17,7 @@ import { heapBytesMax } from "../host/instance.ts";
 import type { Invocation } from "../host/invocation.ts";
 import { describeMissing, type MissingCall } from "../host/missing-call.ts";
 import { type GuestProcess, sigterm } from "../host/process.ts";
+import { busyStepsMax } from "../host/spin-watch.ts";
 import { placeOf } from "../host/stalls.ts";
 import { Endpoint } from "./endpoint.ts";
 import { invocationOf, programOf, type Variables } from "./go-program.ts";
@@ -31,6 +33,9 @@ export interface InstanceOptions {
   readonly onEvent: (kind: ProgramEvent["kind"], text: string) => void;
   /** Receives the standard output. The bytes change afterwards. */
   readonly onOutput?: (bytes: Uint8Array) => void;
+  readonly onTest: Invocation["onTest"];
+  /** Called when the process was ended because it spins. */
+  readonly onSpin: (what: string, stacks: readonly string[]) => void;
   /** Called when the program ends by itself. `failure` is undefined for exit code 0. */
   readonly onExit: (failure: string | undefined) => void;
 }
@@ -99,6 +104,7 @@ export class GuestInstance implements TargetProcess {
       onLine: this.#print,
       onAssertion: this.#onAssertion,
       onMissingCall: this.#lacks,
+      onSpin: this.#spins,
     };
     this.#process = programOf(built).start({ machine, invocation, random, ...events }, 0);
   }
@@ -154,6 +160,11 @@ export class GuestInstance implements TargetProcess {
     for (const endpoint of this.#endpoints) endpoint.close(endOfProgram);
   }
 
+  /** Of all goroutines. Empty if no process runs. */
+  stacks(): readonly string[] {
+    return this.#process?.stacks() ?? [];
+  }
+
   interrupted(): string | undefined {
     return this.#process?.isRunning ? [`${this.#options.name}:`, ...this.#process.stacks()].join("\n") : undefined;
   }
@@ -166,6 +177,12 @@ export class GuestInstance implements TargetProcess {
   readonly #lacks = (call: MissingCall): void => {
     this.#end();
     this.problem = `${describeMissing(this.#options.name, call)}; run its binary in real time`;
+  };
+
+  readonly #spins = (): void => {
+    const stacks = this.stacks();
+    this.#end();
+    this.#options.onSpin(`spins (${busyStepsMax / 1e6} million locks, sends or selects without a wait)`, stacks);
   };
 
   #end(): void {

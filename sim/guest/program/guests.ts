@@ -7,6 +7,7 @@ import { messageOf } from "../../../core/text.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { type Assertion, Assertions } from "../../../scenarios/drive/assertions.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { GoTests, type TestEvent } from "../../../scenarios/program/go/go-tests.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import type { BuiltPackage } from "../compile/build-package.ts";
@@ -19,7 +20,6 @@ import { nsPerUs, Timeline } from "../host/timeline.ts";
 import { portOf } from "./endpoint.ts";
 import { GuestInstance, type InstanceOptions } from "./guest-instance.ts";
 import { HostFiles } from "./host-files.ts";
-import { TestTally } from "./test-tally.ts";
 
 const firstIp = 0x0a00_0201;
 const link = { minDelayNs: 50 * nsPerUs, maxDelayNs: 300 * nsPerUs, lossPpm: 0, bytesPerSecond: 0 };
@@ -40,7 +40,7 @@ export class Guests {
   readonly #disk: Disk;
   readonly #all: GuestInstance[] = [];
   readonly #packages = new Set<BuiltPackage>();
-  readonly #tests = new Map<string, TestTally>();
+  readonly #tests = new Map<string, GoTests>();
 
   constructor({ seed, members }: { readonly seed: number; readonly members: readonly string[] }) {
     const { timeline } = this;
@@ -79,7 +79,11 @@ export class Guests {
     this.#network.addHost(name, ip);
     machine.clock.skew(this.#random.fork(`clock/${options.name}`), ip);
     const random = this.#random.fork(`process/${options.name}`);
-    const onTest = this.#tallyOf(options).note;
+    const tests = this.#testsOf(options);
+    const onTest = (test: string, event: TestEvent): void => {
+      tests.note(test, event);
+      options.onTest(test, event);
+    };
     const onAssertion = (assertion: Assertion | undefined): void => this.assertions.note(options.name, assertion);
     const surroundings = { machine, random, members: this.#members, urls: this.urls, onTest, onAssertion };
     const guest = new GuestInstance(options, surroundings);
@@ -90,7 +94,10 @@ export class Guests {
 
   /** The files, flags and tests of the packages that this run has left out. */
   get untested(): readonly Untested[] {
-    return [...this.#packages, ...this.#tests.values()].flatMap(({ untested }) => untested);
+    return [
+      ...[...this.#packages].flatMap(({ untested }) => untested),
+      ...[...this.#tests].flatMap(([command, tests]) => tests.untestedOf(command)),
+    ];
   }
 
   /** Why the simulator cannot run a guest further. */
@@ -122,11 +129,11 @@ export class Guests {
     for (const guest of this.#all) guest.remove();
   }
 
-  /** Instances of one command share a tally, because a fault may kill one before its first test. */
-  #tallyOf({ built, args }: InstanceOptions): TestTally {
+  /** Instances of one command share their tests, because a fault may kill one before its first test. */
+  #testsOf({ built, args }: InstanceOptions): GoTests {
     const command = [built.written, ...args].join(" ");
-    const tally = this.#tests.get(command) ?? new TestTally(command);
-    if (built.isTest) this.#tests.set(command, tally);
-    return tally;
+    const tests = this.#tests.get(command) ?? new GoTests();
+    if (built.isTest) this.#tests.set(command, tests);
+    return tests;
   }
 }

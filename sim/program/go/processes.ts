@@ -2,7 +2,7 @@
  * Starts the Go packages that a program spawns.
  */
 import type { Later } from "../../../scenarios/later.ts";
-import { CommandOutput } from "../../../scenarios/program/command-output.ts";
+import { CommandOutput, type Mishap } from "../../../scenarios/program/command-output.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
 import type { Clients } from "../client/clients.ts";
 import type { Processes } from "../process/processes.ts";
@@ -58,14 +58,18 @@ export class GoProcesses {
     const result = new Promise<void>((settle) => {
       resolve = settle;
     });
+    const failWith = (mishap: Omit<Mishap, "subject">): void =>
+      fail(new Error(lines.failureOf(name, { subject: `the process ${name}`, ...mishap }).message));
     const onExit = (failure: string | undefined): void => {
       const { incarnation } = guest;
       if (failure === undefined) resolve();
       else if (restartAfterMs !== undefined)
         later(restartAfterMs, () => guest.incarnation === incarnation && guest.restart());
       else {
-        const remedy = built.isTest ? "" : "; if a supervisor would restart it, give spawn the option restartAfterMs";
-        fail(new Error(`the process ${name} ended with ${failure}${remedy}${lines.quote(name)}`));
+        const remedy = built.isTest
+          ? undefined
+          : "if a supervisor would restart it, give spawn the option restartAfterMs";
+        failWith({ what: `ended with ${failure}`, remedy });
       }
     };
     const guest = guests.add({
@@ -74,6 +78,8 @@ export class GoProcesses {
       env: { ...process.env, ...Object.fromEntries(own.map(([variable, value]) => [variable, fill(value)])) },
       isSilent: (member) => network.isCutOff || cluster.isPaused(member),
       onEvent: (kind, text) => lines.record(name, kind, text),
+      onTest: (test, event) => lines.noteTest(name, test, event),
+      onSpin: (what, stacks) => failWith({ what, stacks, spins: true }),
       onOutput: (bytes) => output.push(Uint8Array.from(bytes)),
     });
     processes.all.set(name, guest);

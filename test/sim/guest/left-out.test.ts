@@ -2,11 +2,11 @@
  * What a Go package lacks in virtual time, decided without Go: flags, tests and files.
  */
 import { expect, test } from "vitest";
+import { GoTests } from "../../../scenarios/program/go/go-tests.ts";
 import { goFlagsOf } from "../../../sim/guest/compile/go-flags.ts";
 import type { Listed } from "../../../sim/guest/compile/listed-packages.ts";
 import type { ModuleCopy } from "../../../sim/guest/compile/module-copy.ts";
 import { OwnFiles } from "../../../sim/guest/compile/own-files.ts";
-import { TestTally } from "../../../sim/guest/program/test-tally.ts";
 
 test("tags and the linker's flags are passed on, and each flag that changes something else is named", () => {
   const { tags, linker, dropped } = goFlagsOf("-mod=mod -tags=a,b '-ldflags=-X main.version=1' -race --run=One");
@@ -23,10 +23,10 @@ test.each([
   ["all subtests skip", "A began, A/1 began, A/1 skipped, A hadSubtests", ["A/1"]],
   ["no subtest matches", "A began, A hadSubtests", [". required"]],
 ])("the tests that are listed if %s", (_name, events, listed) => {
-  const tally = new TestTally(".");
+  const tally = new GoTests();
   for (const [name = "", event] of events.split(", ").map((each) => each.split(" ")))
     tally.note(name, event as "began");
-  expect(tally.untested.map(({ name, isRequired }) => (isRequired ? `${name} required` : name))).toEqual(listed);
+  expect(tally.untestedOf(".").map(({ name, isRequired }) => (isRequired ? `${name} required` : name))).toEqual(listed);
 });
 
 function ownFiles(onLinux: Partial<Listed>, onWasm: Partial<Listed>): Promise<OwnFiles> {

@@ -1,0 +1,40 @@
+/*
+ * The results of a program's own tests, summed over runs.
+ */
+import type { RunResult, TestResult } from "../../../scenarios/run.ts";
+import { amountText } from "../../html.ts";
+import { groupBy } from "../groups.ts";
+
+export interface SummedTest extends TestResult {
+  readonly scenario: string;
+  /** For example "1 of 5 runs": those with that outcome, and those that have begun the test. */
+  readonly runs: string;
+}
+
+const worstFirst: readonly TestResult["outcome"][] = ["failed", "passed", "skipped", "unfinished"];
+
+/** Each test has its most telling outcome. */
+export function summedTests(runs: readonly Pick<RunResult, "scenario" | "tests">[]): SummedTest[] {
+  const all = runs.flatMap(({ scenario, tests = [] }) => tests.map((test) => ({ ...test, scenario })));
+  return groupBy(all, ({ scenario, name }) => `${scenario}\n${name}`).map(([, results]) => {
+    const rankOf = ({ outcome }: TestResult): number => worstFirst.indexOf(outcome);
+    const told = results.reduce((worst, result) => (rankOf(result) < rankOf(worst) ? result : worst));
+    const count = results.filter(({ outcome }) => outcome === told.outcome).length;
+    return { ...told, runs: `${count < results.length ? `${count} of ` : ""}${amountText(results.length, "run")}` };
+  });
+}
+
+/** For a terminal. A subtest that has passed gets no line. */
+export const linesOfTests = (tests: readonly SummedTest[]): string[] =>
+  tests
+    .filter(({ name, outcome }) => outcome !== "passed" || !name.includes("/"))
+    .map(({ name, outcome, runs }) => `test     ${name}: ${outcome} in ${runs}`);
+
+/** For example ", tests: 1 failed, 13 passed". Empty without tests. */
+export function testCountsText(tests: readonly TestResult[] = []): string {
+  const counts = worstFirst.flatMap((outcome) => {
+    const { length } = tests.filter((test) => test.outcome === outcome);
+    return length === 0 ? [] : `${length} ${outcome}`;
+  });
+  return counts.length === 0 ? "" : `, tests: ${counts.join(", ")}`;
+}

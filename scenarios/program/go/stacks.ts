@@ -1,0 +1,91 @@
+/*
+ * Reads the stacks that Go's runtime prints, and finds the user's code in them.
+ */
+
+export interface Frame {
+  readonly function: string;
+  readonly file: string;
+  readonly line: number;
+}
+
+export interface Goroutine {
+  /** For example "select" or "runnable". */
+  readonly state: string;
+  /** The innermost first. */
+  readonly frames: readonly Frame[];
+}
+
+const goroutinesMax = 6;
+const framesMax = 8;
+
+/** The top folders of Go's library. A module without a dot in its path looks alike, so they are listed. */
+const ofLibrary =
+  /^(?:archive|bufio|bytes|cmp|compress|container|context|crypto|database|debug|embed|encoding|errors|expvar|flag|fmt|go|hash|html|image|index|internal|io|iter|log|maps|math|mime|net|os|panic|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode|unique|vendor|weak)(?:\/|$|\.[^/]*$)/;
+
+export const isOfGo = ({ function: name, file }: Frame): boolean =>
+  ofLibrary.test(name) || file.endsWith("_testmain.go");
+
+/** The path of a dependency has its version, also with -trimpath. */
+export const isOwn = (frame: Frame): boolean => !isOfGo(frame) && !/@v\d|\/vendor\//.test(frame.file);
+
+/** @param lines the stack of one goroutine */
+export function framesIn(lines: readonly string[]): readonly Frame[] {
+  return [...lines.join("\n").matchAll(/^(\S+)\([^()]*\)\n\t(.+):(\d+)/gm)].map(([, name = "", file = "", line]) => ({
+    function: name,
+    file,
+    line: Number(line),
+  }));
+}
+
+export function goroutinesIn(lines: readonly string[]): readonly Goroutine[] {
+  const [, ...blocks] = `\n${lines.join("\n")}`.split(/\ngoroutine \d+ [^[\n]*\[/);
+  return blocks.map((block) => ({ state: block.replace(/[,\]].*/s, ""), frames: framesIn([block]) }));
+}
+
+/** `backend.(*batchTx).Lock (batch_tx.go:57)` */
+export const frameText = ({ function: name, file, line }: Frame): string =>
+  `${withoutPath(name)} (${file.replace(/.*\//, "")}:${line})`;
+
+/** Keeps the name of the package. The last folder of a module's top package is its major version. */
+const withoutPath = (name: string): string => name.replace(/\/v\d+\./, ".").replace(/^[^[(]*\//, "");
+
+/** The top-level test that the goroutine runs. A test that waits for its turn is not to blame for anything. */
+export function testOf({ frames }: Goroutine): string | undefined {
+  if (frames.some((frame) => frame.function === "testing.(*T).Parallel")) return undefined;
+  const runner = frames.findLastIndex((frame) => frame.function === "testing.tRunner");
+  return /\.((?:Test|Fuzz)[^./]*)(?:\.[^/]*)?$/.exec(frames[runner - 1]?.function ?? "")?.[1];
+}
+
+export interface OwnStacks {
+  /** The innermost place of the first goroutine. */
+  readonly place: string;
+  readonly lines: readonly string[];
+}
+
+/**
+ * Describes the goroutines that are in the user's module, or else those in its dependencies. Equal ones are counted.
+ * Undefined: all are in Go's library.
+ */
+export function ownStacksOf(all: readonly Goroutine[]): OwnStacks | undefined {
+  const isWanted = all.some(({ frames }) => frames.some(isOwn)) ? isOwn : (frame: Frame) => !isOfGo(frame);
+  const chosen = all.filter(({ frames }) => frames.some(isWanted)).sort((a, b) => rankOf(a) - rankOf(b));
+  const first = chosen[0]?.frames.find(isWanted);
+  if (first === undefined) return undefined;
+  const counts = new Map<string, number>();
+  for (const { state, frames } of chosen) {
+    const callee = frames[frames.findIndex(isWanted) - 1];
+    const shown = [...(callee ? [callee] : []), ...frames.filter(isWanted).slice(0, framesMax)];
+    const text = [`[${state}]`, ...shown.map((frame) => `    ${frameText(frame)}`)].join("\n");
+    counts.set(text, (counts.get(text) ?? 0) + 1);
+  }
+  const texts = [...counts].map(([text, count]) => `${count === 1 ? "goroutine" : `${count} goroutines`} ${text}`);
+  const more = texts.length > goroutinesMax ? [`and ${texts.length - goroutinesMax} further stacks`] : [];
+  return { place: frameText(first), lines: [...texts.slice(0, goroutinesMax), ...more].join("\n").split("\n") };
+}
+
+/** A goroutine that runs comes first, then a test that waits for something other than its subtests. */
+function rankOf(goroutine: Goroutine): number {
+  if (goroutine.state === "running") return 0;
+  if (goroutine.frames.some((frame) => /^testing\.\(\*T\)\.(?:Run|Parallel)$/.test(frame.function))) return 3;
+  return goroutine.frames.some((frame) => frame.function === "testing.tRunner") ? 1 : 2;
+}
