@@ -2,6 +2,7 @@
  * Prepares `faultline run` for a Go package in virtual time (sim/guest/program/README.md): refuses what cannot work there,
  * and compiles the packages and the members.
  */
+
 import { type RunFlags, runTargetOf } from "../../chaos/program/commands/options.ts";
 import type { Job } from "../../chaos/program/processes/job.ts";
 import { helperLinesOf, whyNoShell, wordsOf } from "../../chaos/program/virtual/go-commands.ts";
@@ -11,7 +12,8 @@ import { faultlineLine } from "../../reports/command-line.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
 import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "../../sim/guest/compile/build-package.ts";
-import { type GoPackage, goPackageOf, nativeBuildOf } from "../../sim/guest/compile/go-package.ts";
+import { type GoPackage, goPackageOf, meantTestsOf, nativeBuildOf } from "../../sim/guest/compile/go-package.ts";
+import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
 import type { Build } from "../../sim/guest/world/target.ts";
 
 /** By the words that name them. */
@@ -21,8 +23,8 @@ interface GoJob {
   readonly main: GoPackage;
   readonly job: Job;
   readonly flags: RunFlags;
-  /** After `faultline run`. */
-  readonly argv: readonly string[];
+  /** The words between `faultline run` and the package. */
+  readonly before: readonly string[];
   readonly signal: AbortSignal;
 }
 
@@ -37,6 +39,20 @@ export async function prepareGo(
   };
   const objection = objectionTo(flags);
   if (objection !== undefined) refuse(objection);
+  const args = job.words.slice(1);
+  const { refused } = sortTestArguments(main.isTest ? [...(main.buildFlags ?? []), ...args] : []);
+  if (refused.length > 0) {
+    const buildFlags = [
+      ...new Set([...(main.buildFlags ?? []), ...(refused.includes("-coverprofile") ? ["-cover"] : [])]),
+    ];
+    const problem = `${refused.join(" and ")} of go test ${refused.length > 1 ? "work" : "works"} only in real time`;
+    throw new UsageError(`${problem}\n${advice(nativeBuildOf({ ...main, buildFlags }))}`);
+  }
+  if (main.isTest && args.includes("-json") && !args.includes("-args"))
+    throw new UsageError("-json of go test is not taken; give --json before --, whose runs have the field tests");
+  const tests = meantTestsOf(main, args);
+  if (tests !== undefined)
+    process.stderr.write(`note     ${main.written} is a program, and gets these arguments; ${tests} runs its tests\n`);
   const helpers = helperLinesOf(job.helpers).flatMap(([flag, line]) => {
     const helper = goPackageOf(wordsOf(line)?.[0] ?? "");
     const problem = helper === undefined ? whyNoShell(flag) : undefined;
@@ -70,13 +86,13 @@ function objectionTo({ target, tls, user, memberFlag }: RunFlags): string | unde
 }
 
 /** The same command line, with binaries in place of the packages and of a compiled etcd. */
-function adviceOf({ job, argv }: GoJob): RealTimeAdvice {
+function adviceOf({ job, before }: GoJob): RealTimeAdvice {
   const lines = helperLinesOf(job.helpers).map(([, line]) => line);
   const inRealTime = (word: string): string =>
     lines.includes(word) && goPackageOf(wordsOf(word)?.[0] ?? "")
       ? `go run ${word}`
       : word.replace(/^(--target=)?etcd@.*/, "$1etcd");
-  const options = argv.slice(0, -job.words.length).map(inRealTime);
+  const options = before.map(inRealTime);
   return ({ build, binary, argumentsOf }) => {
     const line = faultlineLine(["run", ...options, binary, ...argumentsOf(job.words.slice(1))]);
     return `To run it in real time:\n  ${build.map(shellWord).join(" ")} && ${line}`;

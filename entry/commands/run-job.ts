@@ -2,6 +2,7 @@
  * faultline run: runs any command against real members under faults, or a Go package in virtual time
  * (chaos/program/README.md). It is in this folder because both need the simulator, if only for the seeds.
  */
+
 import { makeCertificates } from "../../chaos/cluster/certificates.ts";
 import { ClusterError } from "../../chaos/cluster/cluster-error.ts";
 import { Interruption } from "../../chaos/cluster/process/interruption.ts";
@@ -36,11 +37,13 @@ import { noDemands, ProgramTally } from "../../scenarios/program/program-tally.t
 import { programRuleNames } from "../../scenarios/program/rules/concern.ts";
 import { hidesWrites } from "../../scenarios/program/seeds/seed-plans.ts";
 import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
-import { goPackageOf } from "../../sim/guest/compile/go-package.ts";
+import { type GoPackage, goPackageOf, patternsIn } from "../../sim/guest/compile/go-package.ts";
+import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
 import type { Build } from "../../sim/guest/world/target.ts";
 import { onBuilds, type Settings, settingsOf } from "../../sim/program/options.ts";
 import { seedsMax } from "../../sim/program/seeds.ts";
 import type { Packages } from "./run-go.ts";
+import type { Ended } from "./run-packages.ts";
 
 /** A situation waits for leases with this time to live, or with that of --faults-s. */
 const ttlMsMax = 120_000;
@@ -50,13 +53,38 @@ const jobsDefaultMax = 8;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
-  return runVerb(runCommand(), argv, (words: readonly string[], flags: RunFlags) =>
-    runJob(words, applyNoShrink(flags), argv),
-  );
+  return runVerb(runCommand(), argv, async (words: readonly string[], given: RunFlags) => {
+    const line = { flags: applyNoShrink(given), before: argv.slice(0, -words.length) };
+    const patterns = patternsIn(words);
+    if (patterns.length === 0) return (await runJob(words, line)).code;
+    const { runPackages } = await import("./run-packages.ts");
+    const args = words.slice(patterns.length);
+    const runOne = (written: string): Promise<Ended> =>
+      runJob([written, ...args], { ...line, name: written.replace(/\/[^/]*\.go$/, "") });
+    return runPackages({ patterns, args, flags: line.flags, runOne });
+  });
 }
 
-async function runJob(words: readonly string[], flags: RunFlags, argv: readonly string[]): Promise<number> {
-  const main = goPackageOf(words[0] ?? "");
+interface CommandLine {
+  readonly flags: RunFlags;
+  /** The words between `faultline run` and the command. */
+  readonly before: readonly string[];
+  /** Of the runs in reports. Default: from the command. */
+  readonly name?: string;
+}
+
+/** The flags of `go test` that belong to the compiler leave the arguments. */
+function commandOf(written: readonly string[]): { readonly main?: GoPackage; readonly words: readonly string[] } {
+  const [first = "", ...args] = written;
+  const main = goPackageOf(first);
+  if (!main?.isTest) return { ...(main && { main }), words: written };
+  const { build, rest } = sortTestArguments(args);
+  return { main: { ...main, buildFlags: build }, words: [first, ...rest] };
+}
+
+async function runJob(written: readonly string[], line: CommandLine): Promise<Ended> {
+  const { flags, before } = line;
+  const { main, words } = commandOf(written);
   const options: WorldOptions = main === undefined ? realOptionsOf(flags) : { target: "sim", faults: flags.faults };
   const target = main === undefined ? parseTarget(flags.target) : undefined;
   if (target !== undefined && "problem" in target) throw new UsageError(target.problem);
@@ -67,9 +95,14 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
   const uncaught = new UncaughtErrors();
   const supervisor = new Supervisor();
   let threads: TrialThreads<Packages> | undefined;
-  const name = nameOf(main === undefined ? words : [main.folder, ...words.slice(1)]);
-  const printer = new RunPrinter(flags, { name, command: faultlineLine(["run", ...argv]) });
+  const name = line.name ?? nameOf(main === undefined ? words : [main.folder, ...words.slice(1)]);
+  const printer = new RunPrinter(flags, { name, command: faultlineLine(["run", ...before, ...written]) });
   const tally = new ProgramTally(checksOf(flags));
+  const ended = (code: number): Ended => ({
+    code,
+    campaign: printer.campaign,
+    wasInterrupted: interruption.signal.aborted,
+  });
   try {
     const scratch = supervisor.temporaryDirectory("faultline-run-");
     const job = await jobOf(words, flags, scratch);
@@ -88,23 +121,23 @@ async function runJob(words: readonly string[], flags: RunFlags, argv: readonly 
       return runCampaign({ ...parts, settings: onBuilds(settings, builds) });
     };
     if (main === undefined)
-      return await runWith(confirming(realRunner(await realWorld(settings), settings.randomOf)), flags.jobs);
+      return ended(await runWith(confirming(realRunner(await realWorld(settings), settings.randomOf)), flags.jobs));
     const { prepareGo } = await import("./run-go.ts");
-    const { packages, builds } = await prepareGo({ main, job, flags, argv, signal });
+    const { packages, builds } = await prepareGo({ main, job, flags, before, signal });
     const cores = flags.jobs ?? defaultJobs();
     threads = new TrialThreads(packages, cores);
     // Results come in order, so each thread has a second run to go on with.
-    return await runWith(threads.run, 2 * cores, builds);
+    return ended(await runWith(threads.run, 2 * cores, builds));
   } catch (error) {
     if (interruption.signal.aborted) {
       const work = tally.workOf(noDemands);
-      return printer.printEnd({ ...work, reached: tally.reached, wasInterrupted: true });
+      return ended(printer.printEnd({ ...work, reached: tally.reached, wasInterrupted: true }));
     }
     uncaught.signal.throwIfAborted();
-    if (error instanceof MisuseError) throw new UsageError(error.message);
+    if (error instanceof MisuseError) throw new UsageError(error.message, { cause: error });
     if (!(error instanceof ClusterError) || error.name === "OptionError") throw error;
     process.stderr.write(`faultline: ${error.message}\n`);
-    return exitCodes.broken;
+    return ended(exitCodes.broken);
   } finally {
     printer.flush();
     await threads?.close();

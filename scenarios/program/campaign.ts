@@ -267,6 +267,8 @@ export class Campaign<Result> {
 function misuseOf({ run: { untested = [] }, text, cause }: Failure): unknown {
   const omissions = untested.filter(({ kind }) => kind === "test" || kind === "file");
   const lines = omissions.map(({ kind, name, reason }) => `untested ${kind} ${name}: ${reason}`);
-  const Misuse = cause instanceof NoCallError ? NoCallError : MisuseError;
+  // A file that is left out may have the tests that call the store.
+  const lacksFile = omissions.some(({ kind, isRequired }) => kind === "file" && isRequired);
+  const Misuse = cause instanceof NoCallError && !lacksFile ? NoCallError : MisuseError;
   return lines.length === 0 ? cause : new Misuse([text, ...lines].join("\n"));
 }

@@ -96,7 +96,8 @@ arguments, {endpoints}, {endpoint}, {host}, {port}, {instance} and {dir} are rep
 of each instance as instance-1.out, instance-2.out, and so on.
 
 The folder of a Go package in place of the program runs in virtual time: it waits for
-nothing, and a failure repeats exactly. If it is not a package main, its tests run.
+nothing, and a failure repeats exactly. If it is not a package main, its tests run,
+with the flags of go test. ./... runs the tests of all packages.
 
 A seed fails if a check does not hold, if an instance ends with another exit code
 than 0, or if the command of --beside, --during or --then does.

@@ -38,6 +38,8 @@ export interface Ending extends Pick<Work, "faultsMade" | "untested" | "wasInter
 const note = (text: string): void => void process.stderr.write(`${text}\n`);
 
 export class RunPrinter {
+  /** Undefined before the end. */
+  campaign: JudgedCampaign | undefined;
   readonly #flags: RunFlags;
   readonly #test: TestName;
   readonly #counted: ListedRun[] = [];
@@ -86,7 +88,10 @@ export class RunPrinter {
     if (failure !== undefined) this.#count(failure.run, failure.selection, undefined);
     const campaign = judgeCampaign({ ...work, runs: this.#counted });
     const { judgement } = campaign;
-    const message = failure && this.#printFailure(failure, campaign);
+    const { message, report } = failure === undefined ? {} : this.#printFailure(failure, campaign);
+    const last = this.#counted.at(-1);
+    const runs = last && report ? this.#counted.with(-1, { ...last, directory: dirname(report) }) : this.#counted;
+    this.campaign = { ...campaign, runs };
     // The repeat of a warning has no run that counts.
     const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
     for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
@@ -113,14 +118,13 @@ export class RunPrinter {
     this.#pending = undefined;
   }
 
-  /** Returns its explanation. */
-  #printFailure(failure: ProgramFailure, { judgement: { untested } }: JudgedCampaign): string {
+  #printFailure(failure: ProgramFailure, { judgement: { untested } }: JudgedCampaign): ReturnType<typeof explain> {
     const { run, aimed } = failure;
     const { message, report } = explain({ ...failure, run: { ...run, untested } }, this.#flags.out, this.#test);
     discardLogs(run);
     this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
     const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
-    return `${message}${run.world === "real" ? caveat : ""}`;
+    return { message: `${message}${run.world === "real" ? caveat : ""}`, report };
   }
 
   #printWarnings(): void {

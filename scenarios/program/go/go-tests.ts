@@ -34,6 +34,8 @@ export class GoTests {
 
   /** With -count, a test runs several times, and one failure decides. */
   readonly note = (name: string, event: TestEvent): void => {
+    // The parent of all tests has no name.
+    if (name === "") return;
     const test = this.#testNamed(name);
     if (event === "hadSubtests") test.hadSubtests = true;
     else if (test.outcome === "failed") return;

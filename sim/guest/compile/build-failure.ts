@@ -19,7 +19,13 @@ export function explainFailure(
     written,
     packages,
     advice,
-  }: { readonly written: string; readonly packages: readonly Listed[]; readonly advice: string },
+    laterGo,
+  }: {
+    readonly written: string;
+    readonly packages: readonly Listed[];
+    readonly advice: string;
+    readonly laterGo?: string | undefined;
+  },
 ): BuildError {
   const output = failure.message;
   if (failedDownload.test(output)) {
@@ -28,7 +34,7 @@ export function explainFailure(
   }
   const blamed = blamedIn(output, packages);
   const withC = blamed.find(usesCgo);
-  const reason = withC === undefined ? reasonOf(output) : `, because ${withC.ImportPath} uses cgo`;
+  const reason = withC === undefined ? reasonOf(output, laterGo) : `, because ${withC.ImportPath} uses cgo`;
   const { message } = failure.explainedAs(`the Go package ${written} does not compile for virtual time${reason}`);
   const culprit = withC ?? blamed[0];
   const chain = culprit === undefined ? [] : importChainTo(culprit.ImportPath, packages);
@@ -40,8 +46,9 @@ const usesCgo = ({ Dir: folder = "", IgnoredGoFiles: files = [] }: Listed): bool
   files.some((file) => /^\s*(?:import )?"C"/m.test(textOf(join(folder, file))));
 
 /** Returns the end of a sentence, or nothing if Go's output shows no usual cause. */
-function reasonOf(output: string): string {
+function reasonOf(output: string, laterGo: string | undefined): string {
   if (/(?:undefined:|type(?: \*)?) ?"?(?:syscall|unix)\b/.test(output))
     return ", because it makes calls that only Linux has";
-  return /requires go >= /.test(output) ? `, because it needs a later Go than ${goRelease}` : "";
+  if (/requires go >= /.test(output)) return `, because it needs a later Go than ${goRelease}`;
+  return laterGo === undefined ? "" : `; its module asks for Go ${laterGo}, and virtual time has ${goRelease.slice(2)}`;
 }

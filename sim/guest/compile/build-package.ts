@@ -34,7 +34,7 @@ export async function buildPackage(
   const advice = (): string => adviceOf(nativeBuildOf(source));
   try {
     const workshop = await workshopIn(work, observer);
-    const module = await copyModule(workshop.go, { folder: source.folder, work });
+    const module = await copyModule(workshop.go, { ...source, work });
     source = await withTrueKind(guessed, module);
     const untested = await compileGuest({ source, module, workshop, isServer: false, advice });
     return { ...source, bytes: readWholeProgram(workshop.output), untested };

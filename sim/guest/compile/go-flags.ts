@@ -13,6 +13,7 @@ export interface GoFlags {
   readonly hasAssertions: boolean;
   /** The value of `-ldflags`. */
   readonly linker: string;
+  readonly trimsPaths: boolean;
   /** For a build for this machine, beside the tags. */
   readonly native: readonly string[];
   readonly dropped: readonly Untested[];
@@ -36,6 +37,7 @@ export function goFlagsOf(text: string): GoFlags {
     tags: [`-tags=${[...tags, ...(hasAssertions ? ["enable_antithesis_sdk"] : [])].join(",")}`],
     hasAssertions,
     linker: givenFor("ldflags"),
+    trimsPaths: flags.some((flag) => nameOf(flag) === "trimpath") && givenFor("trimpath") !== "false",
     native: flags.filter((flag) => nameOf(flag) === "ldflags" || ![...accepted, ...ofTests].includes(nameOf(flag))),
     dropped: flags
       .filter((flag) => !accepted.includes(nameOf(flag)))

@@ -1,10 +1,12 @@
 /*
  * Recognizes a Go package where a command could stand. Nothing that the system can execute counts as one.
  */
+
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, relative, resolve } from "node:path";
 import { BuildError } from "./build-error.ts";
+import { sortTestArguments } from "./test-flags.ts";
 
 export interface GoPackage {
   /** As the user has written it. */
@@ -12,6 +14,8 @@ export interface GoPackage {
   readonly folder: string;
   /** True: its tests run. */
   readonly isTest: boolean;
+  /** They follow those of GOFLAGS. */
+  readonly buildFlags?: readonly string[];
 }
 
 /** How a package runs in real time. */
@@ -22,8 +26,19 @@ export interface NativeBuild {
   readonly argumentsOf: (args: readonly string[]) => readonly string[];
 }
 
-/** The flags of `go test` that a test binary takes with a prefix. */
-const testFlag = /^--?(run|skip|v|count|short|timeout|failfast|parallel|shuffle|list)(?==|$)/;
+export const isPattern = (written: string): boolean => written.endsWith("/...");
+
+/**
+ * Returns the first words if they name the tests of several packages, as they do for `go test`. Empty: the command is
+ * one package, or none.
+ */
+export function patternsIn(words: readonly string[]): readonly string[] {
+  const end = words.findIndex((word) => !isPattern(word) && !(/^\.{0,2}\/|^\.$/.test(word) && goPackageOf(word)));
+  const named = end < 0 ? words : words.slice(0, end);
+  const [first] = named;
+  if (first === undefined || isPattern(first)) return named;
+  return named.length > 1 && goPackageOf(first)?.isTest ? named : [];
+}
 
 /**
  * A package is a folder with Go files, or one of these files. Its tests run if it is not the package `main`, or if the
@@ -32,7 +47,7 @@ const testFlag = /^--?(run|skip|v|count|short|timeout|failfast|parallel|shuffle|
  * @throws BuildError for a pattern of several packages
  */
 export function goPackageOf(written: string): GoPackage | undefined {
-  if (written.endsWith("/...")) {
+  if (isPattern(written)) {
     throw new BuildError(`${written} stands for several Go packages; give the folder of one, such as ./cmd/service`);
   }
   const isInPath = (process.env["PATH"] ?? "").split(delimiter).some((folder) => isExecutable(join(folder, written)));
@@ -53,15 +68,25 @@ export function goPackageOf(written: string): GoPackage | undefined {
 const declaresMain = (text: string): boolean =>
   /^package main\b/m.test(text) && !/^\/\/ ?(?:go:build|\+build) ignore/m.test(text);
 
-/** Tests also take the flags of `go test`. */
-export const argumentsFor = ({ isTest }: GoPackage, args: readonly string[]): readonly string[] =>
-  isTest ? args.map((word) => word.replace(testFlag, "-test.$1")) : args;
+/** Tests also take the flags of `go test`. A binary refuses those of the compiler. */
+export function argumentsFor({ isTest }: GoPackage, args: readonly string[]): readonly string[] {
+  if (!isTest) return args;
+  const { build, forBinary } = sortTestArguments(args);
+  return [...build, ...forBinary];
+}
+
+/** The file that runs the tests of a program's package, if these arguments seem to be meant for them. */
+export function meantTestsOf({ written, folder, isTest }: GoPackage, args: readonly string[]): string | undefined {
+  const isMeant = args.some((word) => /^--?(?:test\.)?(?:run|skip|bench|count|short|failfast|race)(?:=|$)/.test(word));
+  const file = isTest || !isMeant ? undefined : readdirSync(folder).find((name) => name.endsWith("_test.go"));
+  return file && `${(written.endsWith(".go") ? dirname(written) : written).replace(/\/$/, "")}/${file}`;
+}
 
 export function nativeBuildOf(source: GoPackage): NativeBuild {
-  const { folder, isTest } = source;
+  const { folder, isTest, buildFlags = [] } = source;
   const binary = join(tmpdir(), `${basename(folder)}${isTest ? ".test" : ".bin"}`);
   const place = relative(".", folder) === "" ? [] : ["-C", relative(".", folder)];
-  const build = ["go", ...(isTest ? ["test", ...place, "-c"] : ["build", ...place]), "-o", binary, "."];
+  const build = ["go", ...(isTest ? ["test", ...place, "-c"] : ["build", ...place]), ...buildFlags, "-o", binary, "."];
   return { build, binary, argumentsOf: (args) => argumentsFor(source, args) };
 }
 

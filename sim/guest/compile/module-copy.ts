@@ -2,13 +2,16 @@
  * Lets Go work in a user's module without changing it. Go gets a copy of go.mod and go.sum, or of go.work, to which it
  * may add what is missing. With a vendor folder, Go writes nothing.
  */
+
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { BuildError } from "./build-error.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
 import { type GoFlags, goFlagsOf } from "./go-flags.ts";
+import { directivesIn, replacedIn, textOf } from "./go-mod.ts";
 import { type Listed, type ListedModule, listFlags, packagesInOutput } from "./listed-packages.ts";
-import { type GoPlace, goRelease, type Toolchain } from "./toolchain.ts";
+import { Overlay } from "./overlay.ts";
+import { GoFailure, type GoPlace, goRelease, type Toolchain } from "./toolchain.ts";
 
 interface WorkFile {
   readonly Use?: readonly { readonly DiskPath: string }[] | null;
@@ -17,6 +20,10 @@ interface WorkFile {
 
 export interface ModuleCopy {
   readonly flags: GoFlags;
+  /** The release that a module of the user asks for, if it is later than the pinned one. */
+  readonly laterGo: string | undefined;
+  /** Lowers the go lines of the user's other modules. Go takes only one overlay, so each needs that. */
+  lowerGoLines(overlay: Overlay): void;
   /** Runs a command such as `build` in the folder of the package, with the user's build tags. @throws GoFailure */
   run(words: readonly string[], variables?: NodeJS.ProcessEnv): Promise<string>;
   /** @param variables such as another GOOS @throws GoFailure */
@@ -34,16 +41,22 @@ interface ModulePlace {
   readonly work: string;
   /** The module belongs to no workspace, even if it contains a go.work. */
   readonly isPublished?: boolean;
+  /** They follow those of GOFLAGS. */
+  readonly buildFlags?: readonly string[];
 }
 
 /** @throws BuildError, GoFailure */
-export async function copyModule(go: Toolchain, { folder, work, isPublished }: ModulePlace): Promise<ModuleCopy> {
+export async function copyModule(go: Toolchain, place: ModulePlace): Promise<ModuleCopy> {
+  const { folder, work, isPublished, buildFlags = [] } = place;
   const asUser = {
     folder,
     variables: { GOWORK: isPublished ? "off" : process.env["GOWORK"], GOFLAGS: process.env["GOFLAGS"] },
   };
   const lines = (await go.ask(asUser, "env", "GOMOD", "GOWORK", "GOMODCACHE", "GOFLAGS")).split("\n");
-  const [goMod = "", workSetting = "", moduleCache = "", userFlags = ""] = lines;
+  const [goMod = "", workSetting = "", moduleCache = "", ofVariable = ""] = lines;
+  const userFlags = [ofVariable, ...buildFlags.map((flag) => (flag.includes("'") ? `"${flag}"` : `'${flag}'`))].join(
+    " ",
+  );
   if (!goMod.endsWith("go.mod")) throw new BuildError(`${folder} belongs to no Go module; run "go mod init" there`);
   const goWork = ["", "off"].includes(workSetting) ? undefined : workSetting;
   const [kind, original] = goWork === undefined ? ["mod", goMod] : ["work", goWork];
@@ -59,13 +72,26 @@ export async function copyModule(go: Toolchain, { folder, work, isPublished }: M
   if (goWork !== undefined) await edit(...absolutePaths(JSON.parse(await edit("-json")), dirname(goWork)));
   const mode = isVendored ? ["-mod=vendor"] : goWork === undefined ? ["-mod=mod"] : [];
   const given = goFlagsOf(userFlags);
-  const flags = [...given.tags, ...mode, ...(goWork ? [] : [`-modfile=${copy}`])];
+  const later = ownModulesOf(original).filter((file) => withKnownGoLine(textOf(file)) !== textOf(file));
+  const others = later.filter((file) => file !== original || (goWork !== undefined && isVendored));
+  const lowerGoLines = (overlay: Overlay): void => {
+    for (const file of others) overlay.set(file, `${hashOf(file)}.mod`, withKnownGoLine(textOf(file)));
+  };
+  const lowered = new Overlay({ goRoot: go.goRoot, work: join(work, "_lowered") });
+  lowerGoLines(lowered);
+  // A later -overlay replaces this one.
+  const overlay = others.length === 0 ? [] : [`-overlay=${lowered.write()}`];
+  const flags = [...given.tags, ...overlay, ...mode, ...(goWork ? [] : [`-modfile=${copy}`])];
   const GOWORK = goWork === undefined ? "off" : isVendored ? goWork : copy;
   const run = ([command = "", ...args]: readonly string[], variables: NodeJS.ProcessEnv = {}): Promise<string> =>
-    go.ask({ folder, variables: { GOWORK, ...variables } }, command, ...flags, ...args);
+    go.ask({ folder, variables: { GOWORK, ...variables } }, command, ...flags, ...args).catch((error: unknown) => {
+      throw error instanceof GoFailure ? new GoFailure(error.message.replaceAll(copy, original)) : error;
+    });
   const moved = new Set<string>();
   return {
     flags: given,
+    laterGo: later.map((file) => directivesIn(textOf(file), "go")[0]?.[0]).find(isLater),
+    lowerGoLines,
     run,
     list: async (args, variables) => packagesInOutput(await run(["list", ...listFlags, ...args], variables)),
     async moveOutOfCache({ Path: path, Version: version, Dir: cached }) {
@@ -78,13 +104,25 @@ export async function copyModule(go: Toolchain, { folder, work, isPublished }: M
   };
 }
 
-/** Most code for a later release of Go also compiles with the pinned one. The compiler names what does not. */
-function withKnownGoLine(text: string): string {
-  const known = goRelease.replace("go", "");
-  return text.replace(/^go (\S+)/m, (line, version: string) =>
-    version.localeCompare(known, "en", { numeric: true }) > 0 ? `go ${known}` : line,
-  );
+/** The file itself, and go.mod of each module that it uses or replaces by a folder. */
+function ownModulesOf(file: string): readonly string[] {
+  const used = directivesIn(textOf(file), "use").map(([path = ""]) => resolve(dirname(file), path, "go.mod"));
+  const replaced = [file, ...used].flatMap((each) => replacedIn(textOf(each), dirname(each)));
+  return [
+    ...new Set([file, ...used, ...replaced.flatMap(([, path]) => (isAbsolute(path) ? join(path, "go.mod") : []))]),
+  ];
 }
+
+const knownGo = goRelease.replace("go", "");
+const isLater = (version = ""): boolean => version.localeCompare(knownGo, "en", { numeric: true }) > 0;
+
+/** Most code for a later release of Go also compiles with the pinned one. The compiler names what does not. */
+export const withKnownGoLine = (text: string): string =>
+  text
+    .replace(/^go (\S+)/m, (line, version: string) => (isLater(version) ? `go ${knownGo}` : line))
+    .replace(/^((?:godebug)?\s+default=go)(\S+)/m, (line, before: string, version: string) =>
+      isLater(version) ? `${before}${knownGo.replace(/\.\d+$/, "")}` : line,
+    );
 
 /** Returns the changes with which a copy of go.work names the same folders. */
 function absolutePaths({ Use: uses, Replace: replacements }: WorkFile, base: string): readonly string[] {

@@ -14,6 +14,7 @@ export async function openForOverlay(
   overlay: Overlay,
 ): Promise<ReadonlyMap<string, string>> {
   const folders = new Map<string, string>();
+  module.lowerGoLines(overlay);
   for (const { ImportPath: path, Dir: folder, Module: owner } of packages) {
     if (folder === undefined || owner === undefined) continue;
     const root = await module.moveOutOfCache(owner);

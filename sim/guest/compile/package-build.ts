@@ -1,12 +1,14 @@
 /*
  * Compiles a package of any module to WebAssembly: chooses its files, and adds the overlay.
  */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { BuildError } from "./build-error.ts";
 import { explainFailure } from "./build-failure.ts";
 import type { Workshop } from "./builder.ts";
+import { hashOf } from "./cache.ts";
 import { storagePackages } from "./file-edits.ts";
 import type { GoPackage } from "./go-package.ts";
 import { changeOf, type LinuxFiles, onPortableLinux, useLinuxFiles } from "./linux-files.ts";
@@ -45,7 +47,12 @@ export async function compileGuest(job: GuestJob): Promise<readonly Untested[]> 
     ];
   } catch (error) {
     if (!(error instanceof GoFailure)) throw error;
-    throw explainFailure(error, { written: source.written, packages: build?.packages ?? [], advice: job.advice() });
+    throw explainFailure(error, {
+      written: source.written,
+      packages: build?.packages ?? [],
+      advice: job.advice(),
+      laterGo: module.laterGo,
+    });
   }
 }
 
@@ -81,7 +88,7 @@ class PackageBuild {
       if (await this.#takeLinuxFiles(this.packages.filter(({ ImportPath }) => storagePackages.test(ImportPath))))
         continue;
       try {
-        const flags = [await this.#overlayFlag(), "-trimpath", withoutFolders(work), linker];
+        const flags = [await this.#overlayFlag(), "-trimpath", ...this.#truePaths(), withoutFolders(work), linker];
         await this.#module.run([...command, ...flags, "-o", output, "."]);
         return;
       } catch (error) {
@@ -91,6 +98,16 @@ class PackageBuild {
         if (!this.#own.retreat(error.message) || !this.#own.keepsTests) throw first;
       }
     }
+  }
+
+  /**
+   * Tests find their data through `runtime.Caller`, so the user's packages keep their paths. The compiler takes its last
+   * -trimpath, and this one matches nothing. Its hash keeps Go's cache from mixing up two copies of a module.
+   */
+  #truePaths(): readonly string[] {
+    if (!this.#source.isTest || this.#module.flags.trimsPaths) return [];
+    const own = new Map(this.#own.packages.map(({ ImportPath: path, Dir: folder = "" }) => [path, folder]));
+    return [...own].map(([path, folder]) => `-gcflags=${path}=-trimpath=/_kept/${hashOf(folder)}`);
   }
 
   /** Returns false if Linux has no further file for any of these packages. */
@@ -122,10 +139,14 @@ class PackageBuild {
 /**
  * Returns a flag of `go build`. Despite -trimpath, Go writes the folder of each replaced module into the program, so its
  * bytes would depend on the paths of the cache and of the workspace. A script removes them from the linker's input.
+ * It also lets Go trim the temporary path of the tests' generated main.
  */
 function withoutFolders(work: string): string {
   const script = String.raw`case "$1 $4" in *"/link -importcfg")
   LC_ALL=C sed -E '/^modinfo /s,=>\\t/([^\\]|\\[^t])*,=>\\t.,g' "$5" > "$5.new" && mv "$5.new" "$5" || exit
+esac
+case "$*" in *_testmain.go)
+  for word do shift; case "$word" in -trimpath=/_kept/*) ;; *) set -- "$@" "$word"; esac; done
 esac
 exec "$@"`;
   const path = join(work, "_tool.sh");

@@ -4,7 +4,7 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { goPackageOf } from "../../../sim/guest/compile/go-package.ts";
+import { goPackageOf, meantTestsOf } from "../../../sim/guest/compile/go-package.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 import { copyOfPrograms, historyOf } from "./go-programs.ts";
 
@@ -32,6 +32,18 @@ test.for([
   expect(stderr).toContain(reason);
   expect(stderr).toMatch(/go build -C \S+ -o (\S+) \. && .*faultline run .* -- \1 put\n/);
   expect(code).toBe(2);
+});
+
+test("a flag of go test that needs real time is refused by its name", async () => {
+  const { code, stderr } = await runWith("--seeds 1", "--", join(module, "etcd"), "-race", "-run", "Wrong");
+  expect(stderr).toMatch(/^faultline: -race of go test works only in real time\n.*\n.* -c -race .* -test\.run Wrong\n/);
+  expect(code).toBe(2);
+});
+
+test("a program that gets the flags of tests is told the file of its tests", () => {
+  const program = { written: "./etcd/", folder: join(module, "etcd"), isTest: false };
+  expect(meantTestsOf(program, ["-run", "Wrong"])).toBe("./etcd/etcd_test.go");
+  expect(meantTestsOf(program, ["-v"])).toBeUndefined();
 });
 
 test.for(["--faults stalls", "--target etcd@3.7.5"])("%s is refused for another command", async (options) => {

@@ -1,12 +1,14 @@
 /*
  * What a Go package lacks in virtual time, decided without Go: flags, tests and files.
  */
+
 import { expect, test } from "vitest";
 import { GoTests } from "../../../scenarios/program/go/go-tests.ts";
 import { goFlagsOf } from "../../../sim/guest/compile/go-flags.ts";
 import type { Listed } from "../../../sim/guest/compile/listed-packages.ts";
 import type { ModuleCopy } from "../../../sim/guest/compile/module-copy.ts";
 import { OwnFiles } from "../../../sim/guest/compile/own-files.ts";
+import { sortTestArguments } from "../../../sim/guest/compile/test-flags.ts";
 
 test("tags and the linker's flags are passed on, and each flag that changes something else is named", () => {
   const { tags, linker, dropped } = goFlagsOf("-mod=mod -tags=a,b '-ldflags=-X main.version=1' -race --run=One");
@@ -15,6 +17,14 @@ test("tags and the linker's flags are passed on, and each flag that changes some
     { name: "-race" },
     { name: "--run=One", reason: expect.stringMatching(/after the package/) },
   ]);
+});
+
+test("the flags of go test go to the compiler or to the binary, and the words after -args stay", () => {
+  expect(sortTestArguments("-tags a -run -race --count=2 -own 1 -cover -args -v".split(" "))).toMatchObject({
+    build: ["-tags=a", "-cover"],
+    forBinary: ["-test.run", "-race", "-test.count=2", "-own", "1", "-v"],
+    refused: ["-cover"],
+  });
 });
 
 test.each([

@@ -96,6 +96,52 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(none).toMatchObject({ code: 2, stderr: expect.stringContaining("no test ran, because none matches") });
   });
 
+  test("./... runs each package with its flags, names each test, and writes one JUnit file", async () => {
+    const other = (name: string, body: string, imports = ""): string =>
+      `package ${name}\nimport ("testing"; ${imports})\nfunc TestIt(t *testing.T) { ${body} }\n`;
+    const put = 'etcd.New().Put("key", "", 0)';
+    const ofEtcd = 'etcd "a.test/lib"';
+    const folder = moduleOf({
+      "data_test.go": `//go:build slow\n\n${testFile("Data", "_, file, _, _ := runtime.Caller(0); if _, err := os.Stat(file); err != nil { t.Fatal(err) }", '"os"; "runtime"')}`,
+      "cmd/main.go": "package main\nfunc main() {}\n",
+      "cmd/main_test.go": other("main", 't.Run("sub", func(t *testing.T) { t.Fatal("too early") })'),
+      "panics/x_test.go": other("panics", `${put}; var m map[int]int; m[0] = 1`, ofEtcd),
+      "stuck/x_test.go": other("stuck", `${put}; time.Sleep(time.Hour)`, `"time"; ${ofEtcd}`),
+      "spins/x_test.go": other(
+        "spins",
+        `${put}; a, b := make(chan int), make(chan int); close(a); for { select { case <-a: case <-b: } }`,
+        ofEtcd,
+      ),
+      "unit/x_test.go": other("unit", ""),
+    });
+    const { code, stdout, stderr } = await runIn(folder, [], `${folder}/...`, "-tags", "slow", "-count=1");
+    expect(stdout).toContain("test     TestData: passed in 1 run");
+    expect(stdout).toMatch(/^no call +\S+unit$/m);
+    expect(stderr).toContain("TestIt/sub failed in instance 1: main_test.go:3: too early");
+    expect(stderr).toContain("panic: assignment to entry in nil map, in panics.TestIt (x_test.go:3)");
+    expect(stderr).toContain("did not end within 20 s after healing, in stuck.TestIt (x_test.go:3)");
+    expect(stderr).toMatch(/instance 1 spins .* in spins\.TestIt \(x_test\.go:3\)/);
+    expect(readFileSync(join(folder, "out", "junit.xml"), "utf8")).toMatch(
+      /name="TestData .*\/>.*name="TestIt\/sub [^>]*>\s*<failure message="main_test.go:3: too early"/s,
+    );
+    expect(code).toBe(1);
+  });
+
+  test("all modules of the user may ask for a later Go, and an error then names both releases", async () => {
+    const later = (main: string): string =>
+      moduleOf({
+        "go.mod":
+          "module a.test/lib\ngo 1.99.0\ngodebug default=go1.99\nrequire b.test/b v0.0.0\nreplace b.test/b => ./b\n",
+        "b/go.mod": "module b.test/b\ngo 1.99.0\n",
+        "b/b.go": 'package b\nconst Key = "key"\n',
+        "main/main.go": `package main\nimport (etcd "a.test/lib"; "b.test/b")\nfunc main() { etcd.New().${main}(b.Key, "", 0) }\n`,
+      });
+    const [works, lacks] = [later("Put"), later("Unknown")];
+    expect(await runIn(works, [], join(works, "main"))).toMatchObject({ code: 0 });
+    const { stderr } = await runIn(lacks, [], join(lacks, "main"));
+    expect(stderr).toContain("its module asks for Go 1.99.0, and virtual time has 1.26.8");
+  });
+
   test.for([
     ["offsets", 0, /^tested/],
     ["hoard", 3, /instance 1 needs more than 512 MiB/],

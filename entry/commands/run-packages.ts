@@ -1,0 +1,119 @@
+/*
+ * `faultline run -- ./...`: runs the tests of several Go packages, each as a command of its own. As under `go test`, a
+ * failed package does not stop the others. One page and one JUnit file tell all results.
+ */
+import { Interruption } from "../../chaos/cluster/process/interruption.ts";
+import type { RunFlags } from "../../chaos/program/commands/options.ts";
+import { exitCodeOf, exitCodes, UsageError } from "../../reports/exit-code.ts";
+import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
+import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
+import { exitCodeOfJudgement, linesOfProblems } from "../../reports/explain/verdict.ts";
+import { writeCampaign } from "../../reports/files/campaign.ts";
+import { requireWritableDirectory } from "../../reports/files/output.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
+import { NoCallError } from "../../scenarios/program/misuse.ts";
+import { BuildError } from "../../sim/guest/compile/build-error.ts";
+import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
+import { testedPackagesOf } from "../../sim/guest/compile/tested-packages.ts";
+
+export interface Ended {
+  readonly code: number;
+  /** Undefined: the machine has failed. */
+  readonly campaign: JudgedCampaign | undefined;
+  readonly wasInterrupted: boolean;
+}
+
+interface PackagesJob {
+  readonly patterns: readonly string[];
+  readonly args: readonly string[];
+  readonly flags: RunFlags;
+  /** @throws UsageError, with a `NoCallError` as its cause if the tests do not use the store */
+  readonly runOne: (written: string) => Promise<Ended>;
+}
+
+interface PackageResult {
+  readonly code: number;
+  readonly word: string;
+  readonly wasInterrupted?: boolean;
+  readonly runs: readonly ListedRun[];
+  readonly untested: readonly Untested[];
+}
+
+/** @returns the exit code */
+export async function runPackages(job: PackagesJob): Promise<number> {
+  const { patterns, flags } = job;
+  const say = (line: string): void => void (flags.json ? process.stderr : process.stdout).write(`${line}\n`);
+  requireWritableDirectory("--out", flags.out);
+  const packages = await packagesOf(job);
+  if (packages === undefined) return exitCodes.interrupted;
+  const results = new Map<string, PackageResult>();
+  for (const written of packages) {
+    say(`package  ${written}`);
+    const result = await resultOf(written, job);
+    results.set(written, result);
+    if (result.wasInterrupted) break;
+  }
+  const all = [...results.values()];
+  const campaign = judgeCampaign({
+    runs: all.flatMap(({ runs }) => runs),
+    untested: all.flatMap(({ untested }) => untested),
+    wasInterrupted: all.some(({ wasInterrupted }) => wasInterrupted),
+  });
+  say("");
+  for (const [written, { word }] of results) say(`${word.padEnd(8)} ${written}`);
+  for (const line of linesOfProblems(campaign.judgement)) say(line);
+  say(`overview ${writeCampaign(flags.out, campaign)}`);
+  if (all.length > 0 && all.every(({ word }) => word === noCall))
+    throw new UsageError(`no test of ${patterns.join(" ")} has called the store; tests find it in $ETCD_ENDPOINTS`);
+  if (all.some(({ word }) => word === "violated")) return exitCodes.failed;
+  return Math.max(exitCodeOfJudgement(campaign.judgement), ...all.map(({ code }) => code));
+}
+
+const noCall = "no call";
+
+/** Undefined after Ctrl-C. */
+async function packagesOf({ patterns, args }: PackagesJob): Promise<ReadonlySet<string> | undefined> {
+  const interruption = new Interruption();
+  const observer = { signal: interruption.signal, onNote: () => {}, onProgress: () => {} };
+  const { build } = sortTestArguments(args);
+  const found: string[] = [];
+  try {
+    for (const pattern of patterns) found.push(...(await testedPackagesOf(pattern, build, observer)));
+  } catch (error) {
+    if (interruption.signal.aborted) return undefined;
+    throw error;
+  } finally {
+    interruption.close();
+  }
+  if (found.length > 0) return new Set(found);
+  throw new UsageError(`${patterns.join(" ")} has no package with tests; for tests behind a build tag, add -tags NAME`);
+}
+
+/** A wrong option would fail each package alike, so it ends the command. */
+async function resultOf(name: string, { runOne }: PackagesJob): Promise<PackageResult> {
+  const entryOf = (reason: string): Untested => ({ kind: "test", name, reason });
+  const required = (reason: string): Untested => ({ ...entryOf(reason), isRequired: true });
+  try {
+    const { code, campaign, wasInterrupted } = await runOne(name);
+    if (campaign === undefined)
+      return { code, word: "unknown", runs: [], untested: [required("the machine has failed")] };
+    const { runs, untested = [], judgement } = campaign;
+    const own = untested
+      .filter(({ isRequired }) => !isRequired)
+      .map((it) => ({ ...it, reason: `${it.reason}, in ${name}` }));
+    return {
+      code,
+      wasInterrupted,
+      word: judgement.verdict,
+      runs,
+      untested: [...own, ...judgement.problems.map(({ text }) => required(text))],
+    };
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    const [reason = ""] = error.message.split("\n", 1);
+    if (error.cause instanceof NoCallError)
+      return { code: exitCodes.passed, word: noCall, runs: [], untested: [entryOf(reason)] };
+    if (!(error instanceof BuildError) && error.name !== "HostError" && error.cause === undefined) throw error;
+    return { code: exitCodeOf(error), word: "unknown", runs: [], untested: [required(reason.replace(/:$/, ""))] };
+  }
+}

@@ -1,0 +1,47 @@
+/*
+ * Finds the packages with tests that a pattern such as `./...` stands for. Go decides, so build tags, `testdata` and
+ * further modules count as under `go test` on Linux.
+ */
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative, resolve } from "node:path";
+import { type BuildObserver, workshopIn } from "./builder.ts";
+import { goPackageOf, isPattern } from "./go-package.ts";
+import { onLinux } from "./linux-files.ts";
+import { copyModule } from "./module-copy.ts";
+import { failedAs } from "./toolchain.ts";
+
+/**
+ * Returns a word for each package with which `faultline run` runs its tests.
+ *
+ * @param written a pattern, or the word of one package
+ * @throws BuildError
+ */
+export async function testedPackagesOf(
+  written: string,
+  buildFlags: readonly string[],
+  observer: BuildObserver,
+): Promise<readonly string[]> {
+  const root = written.replace(/\/\.\.\.$/, "");
+  if (written.endsWith(".go")) return [written];
+  const [folder, pattern] = existsSync(root)
+    ? [resolve(root), isPattern(written) ? "./..." : "."]
+    : [resolve(), written];
+  const work = mkdtempSync(join(tmpdir(), "faultline-go-"));
+  try {
+    const { go } = await workshopIn(work, observer);
+    const module = await copyModule(go, { folder, work, buildFlags });
+    const all = await module.list(["-find", pattern], { ...onLinux, CGO_ENABLED: "1" });
+    return all.flatMap(({ Dir: found = "", TestGoFiles = [], XTestGoFiles = [] }) => {
+      const [file] = [...TestGoFiles, ...XTestGoFiles];
+      const path = relative(".", found)
+        .replace(/^(?!\.\.(?:\/|$))/, "./")
+        .replace(/^\.\/$/, ".");
+      return file === undefined ? [] : goPackageOf(path)?.isTest ? path : `${path}/${file}`;
+    });
+  } catch (error) {
+    return failedAs(`Go cannot list the packages of ${written}`)(error);
+  } finally {
+    rmSync(work, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
