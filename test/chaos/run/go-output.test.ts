@@ -6,7 +6,7 @@ import { CommandOutput, type Mishap } from "../../../scenarios/program/command-o
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 
 function outputOf(text: string) {
-  const output = new CommandOutput({ recorder: new Recorder(), nowMs: () => 0 });
+  const output = new CommandOutput({ recorder: new Recorder({ plan: { clients: [], watches: [] } }), nowMs: () => 0 });
   for (const line of text.split("\n")) output.record("a", "output", line);
   const failure = (more?: Partial<Mishap>) => output.failureOf("a", { subject: "a", what: "ended", ...more });
   return { failure, outcomes: () => output.tests.map(({ name, outcome }) => `${name} ${outcome}`) };
