@@ -19,11 +19,14 @@ const goroutinesMax = 6;
 const framesMax = 8;
 
 /** The top folders of Go's library. A module without a dot in its path looks alike, so they are listed. */
-const ofLibrary =
-  /^(?:archive|bufio|bytes|cmp|compress|container|context|crypto|database|debug|embed|encoding|errors|expvar|flag|fmt|go|hash|html|image|index|internal|io|iter|log|maps|math|mime|net|os|panic|path|reflect|regexp|runtime|slices|sort|strconv|strings|sync|syscall|testing|text|time|unicode|unique|vendor|weak)(?:\/|$|\.[^/]*$)/;
+const ofLibrary = new Set(
+  `archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go
+  hash html image index internal io iter log maps math mime net os panic path reflect regexp runtime
+  slices sort strconv strings sync syscall testing text time unicode unique vendor weak`.split(/\s+/),
+);
 
 export const isOfGo = ({ function: name, file }: Frame): boolean =>
-  ofLibrary.test(name) || file.endsWith("_testmain.go");
+  ofLibrary.has(name.replace(name.includes("/") ? /\/.*/ : /\..*/, "")) || file.endsWith("_testmain.go");
 
 /** The path of a dependency has its version, also with -trimpath. */
 export const isOwn = (frame: Frame): boolean => !isOfGo(frame) && !/@v\d|\/vendor\//.test(frame.file);
