@@ -18,9 +18,9 @@ export interface Goroutine {
 const goroutinesMax = 6;
 const framesMax = 8;
 
-/** The top folders of Go's library. A module without a dot in its path looks alike, so they are listed. */
+/** The usual top folders of Go's library in stacks. A module without a dot in its path looks alike, so they are listed. */
 const ofLibrary = new Set(
-  `archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go
+  `archive bufio bytes cmp compress container context database debug embed encoding errors expvar flag fmt go
   hash html image index internal io iter log maps math mime net os panic path reflect regexp runtime
   slices sort strconv strings sync syscall testing text time unicode unique vendor weak`.split(/\s+/),
 );
