@@ -34,6 +34,8 @@ interface Run {
   /** The members that have had no failing disk since a healing. */
   readonly healed: Set<string>;
   readonly damaged: Set<string>;
+  /** The members whose disks have had errors since their last repair. */
+  readonly failing: Set<string>;
   /** Membership changes and operations. The first one is in progress. */
   readonly turns: ((next: () => void) => void)[];
 }
@@ -50,7 +52,7 @@ export class Faults {
       record: (interrupt, { member, ...result }) => log.record(interrupt, { members: [member], ...result }),
     });
     this.#world = world;
-    this.#run = { machines, log, interrupts, healed: new Set(), damaged: new Set(), turns: [] };
+    this.#run = { machines, log, interrupts, healed: new Set(), damaged: new Set(), failing: new Set(), turns: [] };
   }
 
   /** The faults of a plan come one after the other. Those of interrupts come at any time. */
@@ -149,8 +151,9 @@ const slowDisk = onMember<FaultOf<"slowDisk" | "slowFile">>((name, fault, { mach
   after(machines.slowDisk(name, fault), () => `each ${callText(fault)} takes ${fault.byMs} ms longer`),
 );
 
-const failDisk = onMember<FaultOf<"failSync" | "failFile">>((name, fault, { machines, healed }) => {
+const failDisk = onMember<FaultOf<"failSync" | "failFile">>((name, fault, { machines, healed, failing }) => {
   healed.delete(name);
+  failing.add(name);
   const error = "error" in fault ? ` with ${fault.error}` : "";
   const detail = `${fault.persistent ? "each" : "the next"} ${callText(fault)} fails${error}`;
   return after(machines.failDisk(name, fault), () => detail);
@@ -204,11 +207,20 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   slowFile: slowDisk,
   failSync: failDisk,
   failFile: failDisk,
-  fillDisk: onMember((name, _, { machines, healed }) => {
+  fillDisk: onMember((name, _, { machines, healed, failing }) => {
     healed.delete(name);
+    failing.add(name);
     return machines.fillDisk(name);
   }),
-  mendDisk: onMember((name, _, { machines }) => after(machines.repairDisk(name), () => "its disk works again")),
+  mendDisk: onMember((name, _, run) =>
+    after(run.machines.repairDisk(name), () =>
+      after(killIfStuck(name, run), (isKilled) =>
+        isKilled
+          ? after(run.machines.start([name], { isHealing: false }), () => "its disk works again, and it is restarted")
+          : "its disk works again",
+      ),
+    ),
+  ),
   damageDisk: onMember(damageDisk),
   copyDisk: onMember((name, fault, { machines }) => machines.own.copyDisk?.(name, fault) ?? lacking),
   restoreDisk,
@@ -428,6 +440,13 @@ function cancel({ machines, interrupts, log }: Run): Soon<void> {
   return machines.endWaits();
 }
 
+/** Returns true if the member must be started again. A paused one waits for the healing. */
+function killIfStuck(name: string, { machines, failing }: Run): Soon<boolean> {
+  const state = machines.stateOf(name);
+  const isStuck = state !== "paused" && failing.delete(name) && state === "running";
+  return isStuck && machines.restartsAfterDiskError ? after(machines.kill([name]), () => true) : false;
+}
+
 /** Every disk gets space, because one full disk stops the writes of all members. */
 function heal(members: readonly string[], run: Run): Soon<FaultResult> {
   const { machines } = run;
@@ -437,6 +456,7 @@ function heal(members: readonly string[], run: Run): Soon<FaultResult> {
       run.healed.add(name);
       machines.restorePace(name);
       if (machines.resume(name)) woken.push(name);
+      return after(killIfStuck(name, run), () => undefined);
     });
   const steps = [
     () => cancel(run),

@@ -38,6 +38,8 @@ export interface Machines extends Roster {
   readonly shutdownMsPerPeer: number;
   /** True: while no member leads, a fault of the leader hits a follower. A store may need seconds for an election. */
   readonly replacesLeader?: boolean;
+  /** True: the repair of a failing or full disk restarts its member. */
+  readonly restartsAfterDiskError?: boolean | undefined;
   /** Returns undefined if this world can make the fault. */
   whyNot(fault: Fault): string | undefined;
   stateOf(name: string): "running" | "paused" | "down";

@@ -28,12 +28,19 @@ const lagMs = 1_000;
 /** Members need some time to serve again, but a read that comes this long after a repair is unrelated to its fault. */
 const recoveryMs = 10_000;
 
+/** These faults have no end, and can change stored data. */
+const wordsOfSteps: { readonly [fault: string]: string } = {
+  operation: "after an operation",
+  damageDisk: "after the damage of a disk",
+};
+
 /** The times of the calls of a history, and its faults. */
 export class FaultEvidence {
   readonly #calledMs = new Map<number | undefined, number>();
   readonly #returnedMs = new Map<number | undefined, number>();
   readonly #crashes: readonly Crash[];
   readonly #periods: readonly FaultPeriod[];
+  readonly #steps: readonly { readonly atMs: number; readonly words: string }[];
 
   constructor(history: readonly HistoryEvent[]) {
     for (const event of history) {
@@ -42,6 +49,15 @@ export class FaultEvidence {
     }
     this.#crashes = crashesIn(history);
     this.#periods = faultPeriodsOf(history).filter(({ name }) => isFaultName(name));
+    this.#steps = history.flatMap((event) => {
+      const words = event.type === "fault" && event.result === "done" ? wordsOfSteps[event.fault] : undefined;
+      return words === undefined || event.type !== "fault" ? [] : { atMs: event.atMs, words };
+    });
+  }
+
+  #stepsBetween(fromMs: number, toMs: number): string[] {
+    const steps = this.#steps.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
+    return [...new Set(steps.map(({ words }) => words))].sort(compareText);
   }
 
   /** Undefined unless the violation is the first of an episode. */
@@ -61,10 +77,12 @@ export class FaultEvidence {
       return overlaps && period.fromMs - slackMs <= firstMs && lastMs <= period.toMs + slackMs;
     });
     const follows = (period: FaultPeriod): boolean => fromMs <= period.fromMs && period.fromMs <= keptMs;
-    const next = crashes.length + during.length === 0 ? this.#periods.find(follows) : undefined;
+    const steps = this.#stepsBetween(fromMs, Math.max(keptMs, lastMs + lagMs));
+    const next = crashes.length + during.length + steps.length === 0 ? this.#periods.find(follows) : undefined;
     const words = [
       ...during.map((it) => `during ${kindOf(it)}`).sort(compareText),
       crashTextOf(crashes),
+      ...steps,
       next && `after ${kindOf(next)}`,
     ];
     const circumstance = [...new Set(words)].filter((it) => it !== undefined).join(" and ");
@@ -81,9 +99,10 @@ export class FaultEvidence {
     const toMs = this.#returnedMs.get(calls.wrong) ?? calledMs;
     const crashesSince = (ms: number): Crash[] =>
       this.#crashes.filter(({ event }) => ms <= event.atMs && event.atMs <= toMs);
-    const crash = crashTextOf(crashesSince(this.#calledMs.get(calls.right) ?? calledMs));
+    const rightMs = this.#calledMs.get(calls.right) ?? calledMs;
+    const since = [crashTextOf(crashesSince(rightMs)) ?? [], this.#stepsBetween(rightMs, toMs)].flat().join(" and ");
     const latest = this.#periods.findLast((period) => period.fromMs <= toMs && calledMs <= period.toMs + recoveryMs);
-    if (crash !== undefined || latest === undefined) return crash ?? "";
+    if (since !== "" || latest === undefined) return since;
     const ended = isOutage(latest) ? crashTextOf(crashesSince(latest.fromMs)) : undefined;
     return ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`;
   }

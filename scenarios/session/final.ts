@@ -108,6 +108,8 @@ export class FinalSession {
   readonly #boundMs: number;
   /** Members that have failed the read of one key. They are not asked for the others. */
   readonly #givenUp = new Set<number>();
+  /** By key and member: the acknowledged call that the last read lacked, after the time to catch up. */
+  readonly #lacking = new Map<string, Map<number, number | undefined>>();
   /** The member that is taken for the leader; undefined: each member is read. */
   #leader: number | undefined;
   #catchUpEndsMs: number | undefined;
@@ -185,6 +187,7 @@ export class FinalSession {
     const step = this.#step();
     if (step === undefined) {
       this.#finished = true;
+      this.#noteLaggingMembers();
       outputs.push({ type: "finished", missing: this.#missing });
       return;
     }
@@ -251,14 +254,26 @@ export class FinalSession {
   /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
   #handleValue(step: Step, key: string, answer: OperationAnswer, nowMs: number): void {
     const missed = this.#awaitedWrite(step, key, answer);
+    const lacking = (this.#lacking.get(key) ?? new Map()).set(step.member, undefined);
+    this.#lacking.set(key, lacking);
     this.#advance();
     if (missed === undefined) return;
     this.#catchUpEndsMs ??= nowMs + this.#boundMs;
     if (nowMs < this.#catchUpEndsMs) {
       this.#position -= this.#leader === undefined ? step.member + 1 : 1;
       this.#notBeforeMs = nowMs + pauseMs;
-    } else if (!this.#missing.some(({ member }) => member === this.#nameOf(step))) {
-      this.#noteMissing(step, `the acknowledged call ${missed.id} is still missing after ${this.#boundMs} ms`);
+    } else lacking.set(step.member, missed.id);
+  }
+
+  /** A write that all members lack is lost, which the check `durable` reports. */
+  #noteLaggingMembers(): void {
+    for (const [key, lacking] of this.#lacking) {
+      if (new Set(lacking.values()).size === 1) continue;
+      for (const [member, id] of lacking) {
+        const step: Step = { kind: "read", member, key };
+        if (id === undefined || this.#missing.some((noted) => noted.member === this.#nameOf(step))) continue;
+        this.#noteMissing(step, `the acknowledged call ${id} is still missing after ${this.#boundMs} ms`);
+      }
     }
   }
 

@@ -126,14 +126,17 @@ test.each<[string, Part[]]>([
     "lists: duplicate-item after a crash of one of several members",
     [a, fault("kill"), set("aa"), fault("isolate"), b, set("aabb")],
   ],
+  ["lists: duplicate-item after an operation", [a, fault("operation"), set("aa")]],
+  ["lists: duplicate-item after the damage of a disk", [a, fault("damageDisk"), set("aa")]],
 ])("the cause is %s", (cause, parts) => {
   const history = historyOf(parts);
   expect(findingsOf({ history, checks: checkHistory(history).checks }).map((it) => it.cause)).toEqual([cause]);
 });
 
 test.each([
-  ["catches up", 3_000, []],
-  ["never gets it", 60_000, ["read through n2: the acknowledged call 1 is still missing after 5000 ms"]],
+  ["catches up", [0, 3_000], []],
+  ["never gets it", [0, 60_000], ["read through n2: the acknowledged call 1 is still missing after 5000 ms"]],
+  ["has lost it like all others, which only the check durable reports", [60_000, 60_000], []],
 ])("the final reads wait for an item at a node that %s", (_case, arrivesMs, missing) => {
   const recorder = new Recorder({ plan: { clients: [], watches: [] } });
   recorder.freshCall();
@@ -143,7 +146,7 @@ test.each([
   let outputs = session.step({ type: "wake", nowMs: 0 });
   for (let nowMs = 500; outputs[0]?.type !== "finished"; nowMs += 500) {
     const sent = outputs.find((output) => output.type === "call");
-    const answer = { op: "readAll", items: sent?.member === 0 || nowMs > arrivesMs ? ["a"] : [] } as const;
+    const answer = { op: "readAll", items: nowMs > (arrivesMs[sent?.member ?? 0] ?? 0) ? ["a"] : [] } as const;
     outputs = session.step(sent ? { type: "answer", nowMs, callId: sent.callId, answer } : { type: "wake", nowMs });
   }
   expect(outputs[0].missing.map(({ text }) => text)).toEqual(missing);

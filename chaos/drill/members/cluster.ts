@@ -57,6 +57,7 @@ export class Cluster {
   readonly logFileOf: KnownMembers["logFileOf"];
   /** Only a store file defines them. */
   operations: Operations | undefined;
+  restartsAfterDiskError: boolean | undefined;
   readonly #members: KnownMembers;
   readonly #connections: Connections;
   readonly #options: ClusterOptions;

@@ -71,6 +71,7 @@ const storeShape = objectOf(
   },
   {
     atLeastOnce: trueOrFalse,
+    needsRestartAfterDiskError: trueOrFalse,
     readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(storeFaults)),
     survivesDamage: listOf(oneOfTexts(damageKinds)),

@@ -60,6 +60,8 @@ export interface Store<Port extends string = string, Client = unknown> {
   readonly readsAt?: "each" | "leader";
   /** The faults that the store does not promise to survive. The drill leaves them out. */
   readonly exceptFaults?: readonly StoreFault[];
+  /** True: after an error of its disk, a node may refuse its work until it is restarted. The repair then restarts it. */
+  readonly needsRestartAfterDiskError?: boolean;
   /** The damage to the files of a minority of the nodes that loses no data. A damaged node may refuse to run. */
   readonly survivesDamage?: readonly DamageKind[];
   /** About how long the store needs to replace a failed node. Faults and time limits grow with it. Default: 1,000. */

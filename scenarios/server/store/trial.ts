@@ -35,7 +35,8 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
     // The second leaves time for reads that lag, and for a slow machine.
     plans: [planOf(store, randomOf, 1_500), planOf(store, randomOf, 3_000 + 2 * failoverMsOf(store))],
     judge({ checks, history, plan }) {
-      const [broken, ...others] = checks.filter(({ verdict }) => verdict === "violated");
+      // No file can cause a broken assertion of the server. The runs report it, where it can also be excused.
+      const [broken, ...others] = checks.filter((check) => check.verdict === "violated" && check.name !== "assertions");
       // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
       const isOfReads =
         store.nodes > 1 &&
@@ -46,7 +47,7 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
         );
       if (broken !== undefined && !isOfReads) {
         return {
-          problem: `${name} breaks the check ${broken.name} without any fault; correct its calls or its promises\n  ${broken.detail}`,
+          problem: `${name} breaks the check ${broken.name} without any fault; correct its calls or its promises\n  ${broken.detail}${others.map((it) => `\n  also ${it.name}: ${it.detail}`).join("")}`,
         };
       }
       const missing = missingEffectOf(history, store);

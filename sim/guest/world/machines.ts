@@ -69,6 +69,7 @@ class GuestMachines implements Machines {
   readonly shutdownMsPerPeer = etcdShutdownMsPerPeer;
   readonly keepsUnsyncedData = true;
   readonly replacesLeader: boolean;
+  readonly restartsAfterDiskError: boolean | undefined;
   readonly operator: Machines["operator"];
   readonly operations: Machines["operations"];
   /** The stalls that no goroutine has met so far. */
@@ -87,6 +88,7 @@ class GuestMachines implements Machines {
     this.#links = new Links(stage, server.nodes);
     this.names = server.nodes.map(({ name }) => name);
     this.replacesLeader = server.operator === undefined;
+    this.restartsAfterDiskError = server.restartsAfterDiskError;
     this.operator = server.operator;
     this.operations = server.operations;
   }

@@ -29,6 +29,7 @@ export interface Server {
   readonly operations?: Operations | undefined;
   /** Absent: no fault damages its files. */
   readonly survivesDamage?: readonly DamageKind[] | undefined;
+  readonly restartsAfterDiskError?: boolean | undefined;
   /** What its builds lack. */
   readonly untested?: readonly Untested[];
   /** Starts the initial nodes, and calls `onServing` when all of them serve. Otherwise it gives the run up. */

@@ -11,7 +11,7 @@ import {
   foreignMeta,
   foundAnswer,
 } from "../../../scenarios/check/formats/foreign.ts";
-import { unknownResult } from "../../../scenarios/check/verdict.ts";
+import { resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
 import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
@@ -101,6 +101,15 @@ test.each<[string, StoreFacts["has"], Partial<Calls>, string]>([
 ])("a store whose %s is refused", (_case, has, changes, problem) => {
   const { judge, run } = trialRun(has, changes);
   expect(judge(run)).toMatchObject({ problem: expect.stringContaining(problem) });
+});
+
+test("a broken assertion of the server does not blame the file, and each other broken check is named", () => {
+  const { judge, run } = trialRun(all);
+  const broken = (name: string) => resultOf(name, [{ rule: name, text: "wrong", calls: [], watches: [] }], 1, "");
+  expect(judge({ ...run, checks: [broken("assertions")] })).toBeUndefined();
+  expect(judge({ ...run, checks: [broken("durable"), broken("lists")] })).toEqual({
+    problem: expect.stringMatching(/check durable without.*also lists: wrong/s),
+  });
 });
 
 test("a trial with an undecided check does not pass", () => {

@@ -110,6 +110,23 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     expect(calls).toEqual(["start n1"]);
   });
 
+  test("a member that needs a restart after a disk error gets it from the repair, or else from the healing", () => {
+    const { make, calls } = worldOf(3, () => ({ restartsAfterDiskError: true }));
+    make(now.fillDisk("n1"), now.fillDisk("n2"), now.pause("n2"), now.slowDisk("n3", 5));
+    expect(make(now.mendDisk("n1"), now.mendDisk("n2"), now.mendDisk("n3"))).toEqual([
+      "mendDisk n1 done: its disk works again, and it is restarted",
+      "mendDisk n2 done: its disk works again",
+      "mendDisk n3 done: its disk works again",
+    ]);
+    make(now.healAll());
+    expect(calls.filter((call) => /^(?:kill|start)/.test(call))).toEqual([
+      "kill n1",
+      "start n1",
+      "kill n2",
+      "start n2",
+    ]);
+  });
+
   test("while a store has no leader, a fault of the leader hits a follower", () => {
     const { make } = worldOf(3, () => ({ replacesLeader: true }));
     expect(make(now.kill("leader"), now.kill("leader"))).toEqual([

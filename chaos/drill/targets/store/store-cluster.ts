@@ -63,6 +63,7 @@ export class StoreCluster extends Cluster {
     this.#clients = place.nodes.map((_, node) => (broken) => storeClient(this.#callOr(broken), node, this.#keyOf));
     const clock = { nowMs: () => performance.now(), later: this.#timers.later };
     this.operations = storeOperations(store, { names: this.names, call: this.host.call, ...clock });
+    this.restartsAfterDiskError = store.needsRestartAfterDiskError;
   }
 
   /** After a failure of the file, `broken` gets that failure instead of each result. That ends the run. */

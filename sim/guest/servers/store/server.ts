@@ -37,6 +37,7 @@ export class StoreServer implements Server {
   readonly untested: StoreParts["untested"];
   readonly operations: Server["operations"];
   readonly survivesDamage: Server["survivesDamage"];
+  readonly restartsAfterDiskError: boolean | undefined;
   readonly call: StoreCall;
   readonly #stage: Stage;
   readonly #parts: StoreParts;
@@ -57,6 +58,7 @@ export class StoreServer implements Server {
     this.finalReads = finalReadsOf(facts);
     this.untested = parts.untested;
     this.survivesDamage = facts.survivesDamage;
+    this.restartsAfterDiskError = facts.needsRestartAfterDiskError;
     const names = this.nodes.map(({ name }) => name);
     this.operations = storeOperations(facts, { names, call, nowMs: stage.nowMs, later: stage.timeline.later });
     this.#clients = this.nodes.map((_, position) => storeClient(call, position));

@@ -22,6 +22,8 @@ export default store({
   nodes: 3,
   ports: ["client", "route"],
   promises: ["linearizable-writes", "durable"],
+  // A server whose disk fails switches JetStream off, or stops its Raft groups.
+  needsRestartAfterDiskError: true,
   failoverMs: 5_000,
   startMs: 30_000,
 
