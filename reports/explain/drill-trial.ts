@@ -18,7 +18,7 @@ export type DrillTrial =
 export function drillTrialText(trial: DrillTrial): string {
   if ("problem" in trial) return `no drill ran: ${trial.problem}`;
   const { attempts, isShown, skipped } = trial;
-  const without = skipped.length === 0 ? "" : `, without the faults ${skipped.join(", ")}`;
+  const without = skipped.length === 0 ? "" : `, in which faults of these kinds were skipped: ${skipped.join(", ")}`;
   if (isShown) return `real processes broke the same rule in drill ${attempts}${without}`;
   const drills = attempts === 1 ? "1 drill" : `${attempts} drills`;
   return `real processes did not break this rule in ${drills}${without}; their timing differs, so this refutes nothing`;

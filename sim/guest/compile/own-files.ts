@@ -144,8 +144,9 @@ export class OwnFiles {
     const used = this.#dependencies.filter(({ listed }) =>
       packages.some(({ ImportPath }) => ImportPath === listed.ImportPath),
     );
+    // Faultline has its own assertions in place of those that load a C library.
     const withC = used.flatMap(({ listed: { ImportPath: path, CgoFiles } }) =>
-      CgoFiles === undefined
+      CgoFiles === undefined || path === "github.com/antithesishq/antithesis-sdk-go/internal"
         ? []
         : entryOf(path, `it runs without its cgo (${importChainTo(path, packages).join(" imports ")})`),
     );
