@@ -1,5 +1,4 @@
 import type { Attempts, SmallestPlan } from "../scenarios/findings/smallest-plan.ts";
-import type { HistoryEvent } from "../scenarios/history/history.ts";
 import type { MemberSnapshot, TraceEvent } from "../scenarios/history/trace.ts";
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
 import type { Plan } from "../scenarios/plan/plan.ts";
@@ -18,9 +17,9 @@ export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
   /**
    * The attempts depend only on the plan and on their results.
    *
-   * @param historyOfSmallest returns the history of the smallest plan so far
+   * @param failedRun returns the run of the smallest plan so far
    */
-  shrink(smallest: SmallestPlan<Kind>, historyOfSmallest: () => readonly HistoryEvent[]): Attempts<Kind>;
+  shrink(smallest: SmallestPlan<Kind>, failedRun: () => RunResult<Kind>): Attempts<Kind>;
   /** As {@link run}, but the result also has what only the simulator can tell about a failure. */
   explain(plan: Kind, mode?: RunMode): RunResult<Kind> | Promise<RunResult<Kind>>;
   /** Runs the plan and describes each of its events. */
@@ -75,6 +74,8 @@ export interface RunMode {
   readonly verify: boolean;
   /** Check the internal state of members as well. Small scopes always do. */
   readonly invariants: boolean;
+  /** A run on a Go server ends at this time. It can show a violation, but it cannot hold. */
+  readonly untilMs?: number | undefined;
 }
 export const defaultMode: RunMode = { verify: false, invariants: true };
 

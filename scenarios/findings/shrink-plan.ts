@@ -6,7 +6,7 @@
 import { memberConfigFields } from "../../core/index.ts";
 import { compareText } from "../history/operations.ts";
 import { isRepair } from "../plan/faults.ts";
-import type { Plan, PlannedClient, PlannedMember, PlannedOperation } from "../plan/plan.ts";
+import type { Plan, PlannedMember, PlannedOperation } from "../plan/plan.ts";
 import { checkPlan } from "../plan/plan-format.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
@@ -33,7 +33,7 @@ export const shrinkPlan = (smallest: SmallestPlan<Plan>): Attempts<Plan> =>
  */
 export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   if (smallest.plan.faults.length > 0) yield* smallest.offer({ ...smallest.plan, faults: [] });
-  while (yield* smallest.offer(firstPart(smallest.plan, 1 / 2)));
+  while (yield* smallest.offer(firstHalf(smallest.plan)));
   yield* smallest.removeKinds(
     ({ faults }) => faults.flatMap(({ fault }) => (isRepair(fault) ? [] : fault.fault)),
     (plan, kind) => readable({ ...plan, faults: plan.faults.filter(({ fault }) => fault.fault !== kind) }),
@@ -54,16 +54,6 @@ export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
     );
   while (loadOf(smallest.plan).length > 1 && (yield* smallest.offer(thinned(smallest.plan))));
   yield* smallest.removeItems([faultList]);
-}
-
-/**
- * Removes the end of the fault phase, then the faults, watches and clients. It suits a world whose runs are exact but slow.
- * The end comes first, because its removal changes no earlier event.
- */
-export function* cutPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
-  for (const share of [1 / 2, 3 / 4, 7 / 8]) while (yield* smallest.offer(firstPart(smallest.plan, share, 100)));
-  if (smallest.plan.faults.length > 0) yield* smallest.offer({ ...smallest.plan, faults: [] });
-  yield* smallest.removeItems([watchList, loadClientList]);
 }
 
 /** The fault of a program, or of a plan. */
@@ -97,18 +87,6 @@ const clientList: PlanList<Plan> = {
   without: (plan, from, count) => ({ ...plan, clients: plan.clients.toSpliced(from, count) }),
 };
 
-const hasLoad = ({ phases }: Plan, { calls }: PlannedClient): boolean =>
-  calls.some(({ atMs }) => atMs < phases.safetyMs);
-
-/** The clients that call during the faults. */
-const loadClientList: PlanList<Plan> = {
-  length: (plan) => plan.clients.filter((client) => hasLoad(plan, client)).length,
-  without: (plan, from, count) => {
-    const removed = plan.clients.filter((client) => hasLoad(plan, client)).slice(from, from + count);
-    return { ...plan, clients: plan.clients.filter((client) => !removed.includes(client)) };
-  },
-};
-
 const faultList: PlanList<Plan> = {
   length: ({ faults }) => faults.length,
   without: (plan, from, count) => readable({ ...plan, faults: plan.faults.toSpliced(from, count) }),
@@ -129,11 +107,11 @@ function withoutCalls(plan: Plan, calls: ReturnType<typeof callsOf>): Plan {
 /** The calls of the fault phase. */
 const loadOf = ({ clients, phases }: Plan) => callsOf(clients).filter(({ atMs }) => atMs < phases.safetyMs);
 
-const callsOf = (clients: Plan["clients"]) =>
+export const callsOf = (clients: Plan["clients"]) =>
   clients.flatMap(({ calls }) => calls).sort((a, b) => a.atMs - b.atMs || a.id - b.id);
 
 /** Undefined for a plan that could not be read again, such as one that restores a disk without its copy. */
-const readable = (plan: Plan): Plan | undefined => (checkPlan({ ...plan, clients: [] }).ok ? plan : undefined);
+export const readable = (plan: Plan): Plan | undefined => (checkPlan({ ...plan, clients: [] }).ok ? plan : undefined);
 
 /** Halves the fault phase repeatedly, and removes the faults after its end. */
 function* shortenFaultPhase(smallest: SmallestPlan<Plan>): Attempts<Plan> {
@@ -144,23 +122,29 @@ function* shortenFaultPhase(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   }
 }
 
-/** Keeps this share of the fault phase with its calls, unless less than `msMin` would remain. */
-function firstPart(plan: Plan, share: number, msMin = 1_000): Plan | undefined {
-  const safetyMs = Math.floor(share * plan.phases.safetyMs);
-  const cutMs = plan.phases.safetyMs - safetyMs;
-  const clients = withoutCalls(
-    plan,
-    loadOf(plan).filter(({ atMs }) => atMs >= safetyMs),
-  ).clients.map((client) => ({
-    ...client,
-    calls: client.calls.map((call) => (call.atMs < safetyMs ? call : { ...call, atMs: call.atMs - cutMs })),
-  }));
-  const faults = plan.faults.filter(({ atMs }) => atMs < safetyMs);
-  return safetyMs < msMin ? undefined : readable({ ...plan, faults, clients, phases: { ...plan.phases, safetyMs } });
+/** Keeps the first half of the fault phase with its calls, unless less than a second would remain. */
+export function firstHalf(plan: Plan): Plan | undefined {
+  const { safetyMs } = plan.phases;
+  return safetyMs < 2_000 ? undefined : withoutSpan(plan, { fromMs: safetyMs >> 1, toMs: safetyMs });
+}
+
+/** Removes a span of the fault phase with its faults and calls. All that follows happens so much earlier. */
+export function withoutSpan(plan: Plan, { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number }) {
+  const earlierMs = (atMs: number): number => (atMs < fromMs ? atMs : Math.max(fromMs, atMs - (toMs - fromMs)));
+  const moved = <Timed extends { readonly atMs: number }>(it: Timed): Timed => ({ ...it, atMs: earlierMs(it.atMs) });
+  const isKept = ({ atMs }: { readonly atMs: number }): boolean => atMs < fromMs || atMs >= toMs;
+  const safetyMs = earlierMs(plan.phases.safetyMs);
+  return readable({
+    ...plan,
+    faults: plan.faults.filter((it) => isKept(it) && it.atMs < plan.phases.safetyMs).map(moved),
+    watches: plan.watches.map(moved),
+    clients: plan.clients.map((client) => ({ ...client, calls: client.calls.filter(isKept).map(moved) })),
+    phases: { ...plan.phases, safetyMs },
+  });
 }
 
 /** Tries a network without loss, copies and reordering and with a constant delay, then each of these alone. */
-function* simplifyLinks(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+export function* simplifyLinks(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   const calm = { lossPpm: 0, duplicatePpm: 0, reorderPpm: 0, maxDelayMs: smallest.plan.link.minDelayMs };
   for (const fields of [calm, ...Object.entries(calm).map(([name, value]) => ({ [name]: value }))]) {
     const { plan } = smallest;
@@ -170,7 +154,7 @@ function* simplifyLinks(smallest: SmallestPlan<Plan>): Attempts<Plan> {
 }
 
 /** Gives the calls of a client to another client of the same user. */
-function* mergeClients(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+export function* mergeClients(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   for (let position = smallest.plan.clients.length - 1; position >= 0; position--) {
     const { plan } = smallest;
     const [giver, others] = [plan.clients.slice(position, position + 1), plan.clients.toSpliced(position, 1)];
@@ -187,7 +171,7 @@ function* mergeClients(smallest: SmallestPlan<Plan>): Attempts<Plan> {
 const thresholds = ["snapshotCatchUpEntries", "snapshotEntries"] as const;
 
 /** Halves these settings and the start revisions of watches, so that the next round can remove calls. */
-function* lowerThresholds(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+export function* lowerThresholds(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   for (const field of thresholds) {
     const { min } = memberConfigFields[field];
     for (let value = Number(smallest.plan.members[0]?.config[field]) >> 1; value >= Math.max(1, min); value >>= 1) {
@@ -203,7 +187,7 @@ function* lowerThresholds(smallest: SmallestPlan<Plan>): Attempts<Plan> {
 }
 
 /** Replaces each transaction by one of its operations, and each read by a plain read of its first key. */
-function* simplifyCalls(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+export function* simplifyCalls(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   for (const call of callsOf(smallest.plan.clients)) {
     const { plan } = smallest;
     const withOperation = (operation: PlannedOperation): Plan => ({
@@ -225,7 +209,7 @@ function simplerOperations(operation: PlannedOperation): readonly PlannedOperati
 }
 
 /** Resets configuration fields to their defaults: all at once, or else one by one. */
-function* resetOptions(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+export function* resetOptions(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   const fields = [...new Set(smallest.plan.members.flatMap(({ config }) => Object.keys(config)))].sort(compareText);
   if (fields.length === 0 || (yield* smallest.offer(withConfig(smallest.plan, () => ({}))))) return;
   for (const field of fields) {

@@ -12,6 +12,8 @@ export interface Attempt<Kind> {
   plan: Kind;
   /** The caller sets it before it takes the next attempt. */
   fails: boolean;
+  /** The run may end at this time, because the failure is expected before it. */
+  untilMs?: number | undefined;
 }
 
 export type Attempts<Kind, Result = void> = Generator<Attempt<Kind>, Result, undefined>;
@@ -65,7 +67,7 @@ export class SmallestPlan<Kind> {
   }
 
   /** A removal can make other parts removable, so the passes are repeated until none of them changes the plan. */
-  *repeat(...passes: readonly ((smallest: SmallestPlan<Kind>) => Attempts<Kind>)[]): Attempts<Kind> {
+  *repeat(...passes: readonly ((smallest: SmallestPlan<Kind>) => Attempts<Kind, unknown>)[]): Attempts<Kind> {
     for (let before: Kind | undefined; this.plan !== before; ) {
       before = this.plan;
       for (const pass of passes) yield* pass(this);

@@ -231,6 +231,7 @@ export const planShape = objectOf(
     exercises: plannedExercises,
     builds: listOf(objectOf({ source: name, version: name, hash: name, members: listOf(name) }, { command: name })),
     store: objectOf({ target: name, hash: name }),
+    schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     features: listOf(name),
     requires: listOf(oneOfTexts(checkNames)),
     leftOut: listOf(objectOf({ kind: oneOfTexts(["fault", "check"]), name, reason: name })),

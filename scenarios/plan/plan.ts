@@ -177,6 +177,8 @@ export interface Plan {
   readonly builds?: readonly PlannedBuild[];
   /** Describes the programs of `builds`. Absent: they are etcd. A drill takes it as its default target. */
   readonly store?: PlannedStore;
+  /** Gives a simulated Go server other random numbers for its restarts and power losses. Only shrinking sets it. */
+  readonly schedule?: number;
   /** The names of the features that the run combines. They describe the plan, and have no effect. */
   readonly features?: readonly string[];
   readonly phases: {

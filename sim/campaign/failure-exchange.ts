@@ -68,7 +68,7 @@ export class FailureExchange {
       onStart(name);
       const failed = await this.#runSmallest(name);
       if (failed === undefined || signatureOf(failed) !== signature) continue;
-      this.#known.offer(name, (await shrinkFailure(failed, { mode: this.#mode, mayGoOn })).plan);
+      this.#known.offer(name, (await shrinkFailure(failed, { mode: this.#mode, mayGoOn, signal })).plan);
     }
   }
 

@@ -8,7 +8,7 @@ import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
-import type { RunMode } from "../scope.ts";
+import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import type { Pool } from "./pool.ts";
 
@@ -19,7 +19,9 @@ export interface FailureShrinking {
   readonly mayGoOn: (tries: number) => boolean;
   /** Receives the smallest plan so far, before each run. */
   readonly onProgress?: (plan: AnyPlan) => void;
-  /** Its threads run the attempts for etcd members. Absent: this thread does. */
+  /** After its abort, no run starts. */
+  readonly signal?: AbortSignal | undefined;
+  /** Its threads run the attempts for Go servers. Absent: this thread does. */
   readonly pool?: Pick<Pool, "runOnGuests"> | undefined;
 }
 
@@ -38,26 +40,44 @@ export function shrinkFailure<Kind extends AnyPlan>(
 ): Promise<Shrunk<Kind>>;
 export async function shrinkFailure(
   failed: RunResult<AnyPlan>,
-  { mode, mayGoOn, onProgress, pool }: FailureShrinking,
+  { mode = defaultMode, mayGoOn, onProgress, pool, signal }: FailureShrinking,
 ): Promise<Shrunk<AnyPlan>> {
   const scope = scopeOf(failed.plan);
-  const run = (plan: AnyPlan) =>
-    pool !== undefined && isGuestPlan(plan) ? pool.runOnGuests(plan) : unlessInterrupted(() => scope.run(plan, mode));
+  const run = (plan: AnyPlan, untilMs?: number) =>
+    pool !== undefined && isGuestPlan(plan)
+      ? pool.runOnGuests(plan, { untilMs })
+      : unlessInterrupted(() => scope.run(plan, { ...mode, untilMs }));
   let tries = 0;
   let lastFailed: RunResult<AnyPlan> | undefined;
+  /** The last run that was not ended early, and the plans that have failed since. */
+  let whole = { run: lastFailed, since: [] as AnyPlan[] };
+  const first = showingCauseOf(failed, failed) ?? failed;
   const smallest = new SmallestPlan(failed.plan);
-  for (const attempt of scope.shrink(smallest, () => (lastFailed ?? failed).history)) {
+  for (const attempt of scope.shrink(smallest, () => lastFailed ?? first)) {
     onProgress?.(smallest.plan);
-    const result = mayGoOn(tries) ? await run(attempt.plan) : undefined;
+    const result = mayGoOn(tries) ? await run(attempt.plan, attempt.untilMs) : undefined;
     if (result === undefined) break;
     tries += 1;
+    const shown = showingCauseOf(failed, result);
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-    attempt.fails =
-      showingCauseOf(failed, result) !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
-    if (attempt.fails) lastFailed = result;
+    attempt.fails = shown !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+    if (!attempt.fails) continue;
+    lastFailed = shown;
+    whole =
+      attempt.untilMs === undefined ? { run: shown, since: [] } : { ...whole, since: [...whole.since, attempt.plan] };
   }
-  return { plan: smallest.plan, tries, run: lastFailed };
+  if (whole.since.length === 0 || signal?.aborted) return { plan: smallest.plan, tries, run: lastFailed };
+  // The rest of a run can reveal another cause behind the violation. An earlier plan must then take its place.
+  for (const plan of whole.since.toReversed().filter(isFirstLastOrPowerOfTwo)) {
+    const result = await run(plan);
+    if (result === undefined) return { plan: smallest.plan, tries, run: lastFailed };
+    if (showingCauseOf(failed, result) !== undefined) return { plan, tries, run: result };
+  }
+  return { plan: (whole.run ?? failed).plan, tries, run: whole.run };
 }
+
+const isFirstLastOrPowerOfTwo = (_: unknown, position: number, all: readonly unknown[]): boolean =>
+  position === all.length - 1 || (position & (position - 1)) === 0;
 
 /** Returns the other run with the cause of the failed one first, or undefined if it lacks that cause. */
 export function showingCauseOf(failed: RunResult<AnyPlan>, other: RunResult<AnyPlan>): RunResult<AnyPlan> | undefined {
@@ -67,8 +87,8 @@ export function showingCauseOf(failed: RunResult<AnyPlan>, other: RunResult<AnyP
   return focus(other, (cause) => (cause === wanted ? 0 : Number.POSITIVE_INFINITY));
 }
 
-/** Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. */
-function stalledWritesOf({ checks }: RunResult<AnyPlan>): number {
+/** Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. A plan for a Go server keeps late writes instead. */
+function stalledWritesOf({ checks, plan }: RunResult<AnyPlan>): number {
   const first = checks.find(({ verdict }) => verdict === "violated");
-  return first?.name === "progress" ? first.judged : 0;
+  return first?.name === "progress" && !isGuestPlan(plan) ? first.judged : 0;
 }

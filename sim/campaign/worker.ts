@@ -36,6 +36,8 @@ export interface RunTask extends ScenarioRecipe {
   readonly plan?: Plan;
   /** With `guest`: the result also has the messages and logs of the members. */
   readonly isExplained?: true;
+  /** With `guest`: see {@link RunMode}. */
+  readonly untilMs?: number | undefined;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
@@ -100,7 +102,7 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
   const plan = task.plan ?? generate();
   const reached = { points: [], moments: [] };
   if (task.isExplained) return { result: await guestScope.explain(plan), reached };
-  const { result, reached: met } = await runOnGuests(plan, mode);
+  const { result, reached: met } = await runOnGuests(plan, { ...mode, untilMs: task.untilMs });
   const feedback = { features: plan.features ?? [], ...met };
   return { result: resultToSend(task, mode, result), reached, feedback };
 }

@@ -35,12 +35,11 @@ export const replayLine = (path: string, mode: RunMode, target?: string): string
   faultlineLine(["replay", path, ...(target === undefined ? [] : ["--target", target]), ...flagsOfMode(mode)]);
 
 /** How a failed run is shrunk before it is explained. */
-export interface Shrinking extends Pick<FailureShrinking, "pool"> {
+export interface Shrinking extends Pick<FailureShrinking, "pool" | "signal"> {
   readonly mode: RunMode;
   /** Empty: the plan is explained as it is. */
   readonly budget: Budget;
   readonly progress: Progress;
-  readonly signal?: AbortSignal;
   /** The command that the report names. Undefined: the replay of the shrunk plan. */
   readonly repeat?: string | undefined;
 }
@@ -86,6 +85,7 @@ export async function shrunkRunOf(
   const { plan, tries, run } = await shrinkFailure(failed, {
     mode,
     pool,
+    signal,
     mayGoOn: spending(budget, signal),
     onProgress: (smaller) => progress.show(`shrinking: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`),
   });

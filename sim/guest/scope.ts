@@ -30,14 +30,18 @@ export const guestScope = {
 } satisfies PlanScope<Plan>;
 
 /** @returns also the situations and the places in the server's code that the run has reached */
-export async function runOnGuests(plan: Plan, { verify }: RunMode = defaultMode) {
+export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = defaultMode) {
   const [first, second] = [new Effects(), new Effects()];
-  const { result, seen: reached } = await checkedRunOf(plan, verify ? { onEffect: first.add } : {}, (world) => ({
-    situations: [...reachedIn(world.recorder.history), ...world.reached, ...world.assertions.met],
-    points: world.assertions.met,
-  }));
+  const { result, seen: reached } = await checkedRunOf(
+    plan,
+    { untilMs, ...(verify && { onEffect: first.add }) },
+    (world) => ({
+      situations: [...reachedIn(world.recorder.history), ...world.reached, ...world.assertions.met],
+      points: world.assertions.met,
+    }),
+  );
   if (!verify) return { result, reached };
-  await withWorld(plan, { onEffect: second.add }, () => undefined);
+  await withWorld(plan, { untilMs, onEffect: second.add }, () => undefined);
   const checks = [...result.checks, checkRepetition(first, second)];
   return { result: { ...result, ...verdictOfRun({ ...result, checks }) }, reached };
 }

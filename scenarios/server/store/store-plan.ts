@@ -64,7 +64,7 @@ export function planOnStore(
     };
   }
   if (!store.has.includes("append") && hasLists(plan)) return { problem: withoutLists };
-  const { format, version, scenario, seed, link, syncMs, phases, features, builds } = plan;
+  const { format, version, scenario, seed, link, syncMs, phases, features, builds, schedule } = plan;
   const { safetyMs, awaitsRestarts } = phases;
   const { promises } = store;
   const checks = [
@@ -77,6 +77,7 @@ export function planOnStore(
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     ...(features && { features }),
+    ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
     clients: clientsOf(plan, store, randomOf, pace).map((client) => ({

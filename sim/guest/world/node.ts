@@ -95,7 +95,7 @@ export abstract class GuestNode {
     this.#lines = [];
     this.process = this.launch({
       machine: this.machine,
-      random: stage.random.fork(`process/${name}/${++this.#starts}`),
+      random: (this.#starts === 0 ? stage.random : this.#laterRandom).fork(`process/${name}/${++this.#starts}`),
       onLine: (line) => {
         if (this.#lines.push(line) > 2 * linesMax) this.#lines.splice(0, linesMax);
         this.read(line);
@@ -127,7 +127,7 @@ export abstract class GuestNode {
       this.#ended(powerLoss ? "power lost" : "SIGKILL");
     }
     if (!powerLoss) return undefined;
-    const random = this.stage.random.fork(`power/${this.name}/${++this.#powerLosses}`);
+    const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
     return describeLoss(this.machine.disk.tree.losePower(random));
   }
 
@@ -162,6 +162,12 @@ export abstract class GuestNode {
     this.times.resumed();
     if (this.belief !== undefined) this.#recordRole(this.belief);
     return true;
+  }
+
+  /** Another schedule leaves the start of the cluster as it is, and with it the first leader. */
+  get #laterRandom(): Stage["random"] {
+    const { random, plan } = this.stage;
+    return plan.schedule === undefined ? random : random.fork(`schedule/${plan.schedule}`);
   }
 
   #reasonOfExit(code: number): ExitReason {

@@ -32,11 +32,15 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   };
 }
 
-/** The history of an incomplete run lacks answers that could not arrive any more, so it is not checked. */
+/** The history of an incomplete run lacks answers that could not arrive any more, so it is not checked unless the run was only stopped. */
 function checksOf(world: GuestWorld, met: SituationCounts): readonly CheckResult[] {
   const { plan, recorder, faults, outcome, obstacle } = world;
   const ofNodes = world.checkNodes();
-  if (outcome === undefined) return [...ofNodes, unknownResult("run-complete", 0, obstacle ?? "the run ended early")];
+  if (outcome === undefined) {
+    const soFar = world.isStopped && obstacle === undefined ? checkRun(recorder.history, plan) : [];
+    const violated = soFar.filter(({ verdict }) => verdict === "violated");
+    return [...violated, ...ofNodes, unknownResult("run-complete", 0, obstacle ?? "the run ended early")];
+  }
   return [
     ...checkRun(recorder.history, plan),
     ...ofNodes,

@@ -54,9 +54,10 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   obstacle: string | undefined;
   /** Of all nodes together. */
   installedSnapshots = 0;
+  /** It has reached `untilMs`. */
+  isStopped = false;
   readonly #untilMs: number | undefined;
   readonly #crashes: Violation[] = [];
-  #isStopped = false;
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
 
@@ -92,7 +93,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     Math.round((this.timeline.nowMs - (this.#zeroMs ?? this.timeline.nowMs)) * 1_000) / 1_000;
 
   get isOver(): boolean {
-    return this.outcome !== undefined || this.obstacle !== undefined || this.#isStopped;
+    return this.outcome !== undefined || this.obstacle !== undefined || this.isStopped;
   }
 
   step(): boolean {
@@ -135,7 +136,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     }).begin();
     if (this.#untilMs === undefined) return;
     this.timeline.later(this.#untilMs, () => {
-      this.#isStopped = true;
+      this.isStopped = true;
     });
   }
 

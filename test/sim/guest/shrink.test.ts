@@ -1,36 +1,146 @@
 /*
- * Shrinks a plan for etcd against a stand-in for its runs.
+ * Shrinks plans for etcd against stand-ins for their runs.
  */
 import { expect, test } from "vitest";
-import { SmallestPlan } from "../../../scenarios/findings/smallest-plan.ts";
+import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { callsOf, sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
+import { withoutBeginning, withPromptInterrupt } from "../../../scenarios/findings/time-cuts.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import { shrinkOnGuests } from "../../../sim/guest/world/shrink.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { shrinkFailure } from "../../../sim/campaign/shrink-failure.ts";
 import { putsPlan } from "./puts-plan.ts";
 
+const builds = [{ source: "3.5.2", version: "3.5.2", hash: "0123456789abcdef" }];
 const sites = Array.from({ length: 100 }, (_, number) => 1 + number ** 3);
 const stalledIn = ({ faults }: Plan): number[] =>
   sites.filter((site) =>
     faults.some(({ fault }) => fault.fault === "stall" && site >= fault.firstSite && site <= fault.lastSite),
   );
-const historyOf = (plan: Plan): HistoryEvent[] =>
-  stalledIn(plan).map((site) => ({
-    type: "fault",
-    atMs: 0,
-    fault: "stall",
-    members: [],
-    result: "done",
-    detail: "",
-    site,
-  }));
 
-test.each([[[27_001]], [[1_001, 1_729]]])("a stall is narrowed to the sites %j that the failure needs", (needed) => {
-  const smallest = new SmallestPlan(putsPlan([], [at(0).stall("all", { byMs: 10 }), at(50).kill("n1")]));
-  for (const attempt of shrinkOnGuests(smallest, () => historyOf(smallest.plan))) {
-    attempt.fails = needed.every((site) => stalledIn(attempt.plan).includes(site));
-  }
-  expect(smallest.plan.faults).toMatchObject([{ fault: { firstSite: needed[0], lastSite: needed.at(-1) } }]);
+function historyOf(plan: Plan): HistoryEvent[] {
+  const made = { type: "fault", members: [], result: "done", detail: "" } as const;
+  return [
+    ...stalledIn(plan).map((site) => ({ ...made, atMs: 0, fault: "stall", site })),
+    ...plan.faults.map(({ atMs, fault }) => ({ ...made, atMs, fault: fault.fault })),
+    ...callsOf(plan.clients).map(({ id, atMs }) => {
+      return {
+        type: "call",
+        id,
+        atMs,
+        client: id,
+        member: "n1",
+        operation: { op: "put", key: "k", value: `${id}` },
+      } as const;
+    }),
+  ];
+}
+
+/** Returns what a member's crash has besides its rule, or undefined if the run holds. */
+type Bug = (plan: Plan, untilMs: number | undefined) => Partial<Violation> | undefined;
+
+async function shrink(plan: Plan, bug: Bug, runsMax = 100) {
+  const ends: (number | undefined)[] = [];
+  const runOf = (of: Plan, untilMs?: number): RunResult => {
+    const found = bug(of, untilMs);
+    const violations = found ? [{ rule: "crash", text: "", calls: [], watches: [], ...found }] : [];
+    const check = resultOf("members-stay-up", violations, 3, "");
+    const origin = { scenario: "puts", seed: 1, world: "sim", target: "etcd@3.5.2", wallMs: 1, operations: 0 } as const;
+    return { ...origin, plan: of, history: historyOf(of), checks: [check], verdict: check.verdict };
+  };
+  const runOnGuests = async (of: Plan, { untilMs }: { readonly untilMs?: number | undefined } = {}) => {
+    ends.push(untilMs);
+    return runOf(of, untilMs);
+  };
+  const shrunk = await shrinkFailure(runOf(plan), { mayGoOn: (tries) => tries < runsMax, pool: { runOnGuests } });
+  return { ...shrunk, ends };
+}
+
+/** 200 puts and 24 restarts. Only n2 is killed once, at 7,250 ms. */
+function busyPlan(): Plan {
+  const faults = Array.from({ length: 24 }, (_, turn) => [
+    at(250 + 500 * turn).kill(turn === 14 ? "n2" : "n1"),
+    at(300 + 500 * turn).restart("all"),
+  ]);
+  const plan = putsPlan(builds, faults.flat());
+  return { ...plan, phases: { ...plan.phases, safetyMs: 12_000, progressBoundMs: 8_000 } };
+}
+
+/** n2 crashes 200 ms after its kill if call 71 came before it. */
+const crashOfN2: Bug = ({ faults, clients }) => {
+  const kill = faults.find(({ fault }) => fault.fault === "kill" && fault.target === "n2");
+  const isPrepared = kill !== undefined && callsOf(clients).some(({ id, atMs }) => id === 71 && atMs < kill.atMs);
+  return isPrepared ? { endedAtMs: kill.atMs + 200 } : undefined;
+};
+
+test("a failure shrinks in 25 runs, which end at their violation, and a whole run confirms it", async () => {
+  const { plan, ends } = await shrink(busyPlan(), crashOfN2, 25);
+  expect(plan.faults.filter(({ fault }) => fault.fault === "kill")).toMatchObject([{ fault: { target: "n2" } }]);
   // The writes after the faults stay, so that the plan can hold on a repaired release.
-  expect(smallest.plan.clients.flatMap(({ calls }) => calls)).toHaveLength(12);
+  expect(callsOf(plan.clients).map(({ atMs }) => atMs >= plan.phases.safetyMs)).toEqual([
+    false,
+    true,
+    true,
+    true,
+    true,
+  ]);
+  expect([ends[0], ends.indexOf(undefined)]).toEqual([8_650, ends.length - 1]);
+});
+
+test("a cut that loses the failure by chance is tried with other schedules, which a plan file keeps", async () => {
+  const isLucky = (plan: Plan): boolean => plan.faults.length > 28 || (plan.schedule ?? 0) % 3 === 2;
+  const { plan } = await shrink(busyPlan(), (of, untilMs) => (isLucky(of) ? crashOfN2(of, untilMs) : undefined));
+  expect(sizeOf(plan)).toBeLessThan(10);
+  expect(parsePlan(serialisePlan(plan))).toMatchObject({ plan: { schedule: plan.schedule } });
+});
+
+test("a plan whose whole run shows another cause gives way to an earlier one", async () => {
+  const bug: Bug = (plan, untilMs) => {
+    const crash = crashOfN2(plan, untilMs);
+    return crash && untilMs === undefined && sizeOf(plan) < 12 ? { ...crash, rule: "other" } : crash;
+  };
+  const { plan } = await shrink(busyPlan(), bug);
+  expect(bug(plan, undefined)).toEqual({ endedAtMs: expect.any(Number) });
+  expect(sizeOf(plan)).toBeLessThan(sizeOf(busyPlan()));
+});
+
+test.each([[[27_001]], [[1_001, 1_729]]])(
+  "a stall is narrowed to the sites %j that the failure needs",
+  async (needed) => {
+    const bug: Bug = (plan) => (needed.every((site) => stalledIn(plan).includes(site)) ? {} : undefined);
+    const { plan } = await shrink(putsPlan(builds, [at(0).stall("all", { byMs: 10 }), at(50).kill("n1")]), bug);
+    expect(plan.faults).toMatchObject([{ fault: { firstSite: needed[0], lastSite: needed.at(-1) } }]);
+  },
+);
+
+test("a plan without its beginning keeps the faults that last, and gives each role to the member that has it then", () => {
+  const faults = [at(100).kill("n1"), at(200).restart("all"), at(300).isolate("n1"), at(1_500).kill("n2")];
+  const history = (["n1", "n2"] as const).map((member, turn) => {
+    return { type: "role", atMs: 900 * turn, member, role: "leader", term: turn + 1 } as const;
+  });
+  const plan = withoutBeginning(putsPlan(builds, faults), { history, violation: undefined, shownMs: 1_600 }, 500);
+  expect(plan).toMatchObject({ faults: [at(0).isolate("n2"), at(400).kill("n1")], clients: [{ home: 1 }] });
+});
+
+test("an interrupt that counted many calls waits only for the one at which it fired", () => {
+  const fault = {
+    fault: "interrupt",
+    after: "hostCalled",
+    count: 32,
+    by: "kill",
+    target: "self",
+    delayMs: 0,
+    forMs: 9,
+  } as const;
+  const history = [
+    { type: "fault", atMs: 700.4, fault: "interrupt", members: ["n1"], result: "done", detail: "" },
+  ] as const;
+  const [first] = withPromptInterrupt(putsPlan(builds, [{ atMs: 5, fault }]), 0, {
+    history,
+    violation: undefined,
+    shownMs: 0,
+  });
+  expect(first?.faults).toEqual([{ atMs: 700, fault: { ...fault, count: 1 } }]);
 });

@@ -1,0 +1,38 @@
+/*
+ * Finds the time from which a run shows its cause. Later faults and calls cannot be needed, and a run of a similar plan
+ * may end there.
+ */
+import { checkRun } from "../check/check-run.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import type { RunResult } from "../run.ts";
+import { findingsOf } from "./causes.ts";
+import type { Failure } from "./plan-parts.ts";
+
+const precisionMs = 100;
+
+/** @param run has the finding in question first, as `focusedOn` returns it */
+export function failureOf(run: RunResult): Failure {
+  const violation = run.checks.find(({ verdict }) => verdict === "violated")?.violations[0];
+  return { history: run.history, violation, shownMs: violation?.endedAtMs ?? firstSignMs(run) };
+}
+
+/** Bisects the history before the final reads. */
+function firstSignMs(run: RunResult): number | undefined {
+  const { history, plan, causes } = run;
+  const timeOf = (event: HistoryEvent | undefined): number =>
+    event === undefined || event.type === "meta" ? 0 : event.atMs;
+  const shows = (untilMs: number): boolean => {
+    const known = history.filter((event) => timeOf(event) < untilMs);
+    const findings = findingsOf({ ...run, history: known, checks: checkRun(known, plan) });
+    return findings.some(({ cause }) => cause === causes?.[0]?.cause);
+  };
+  const final = history.find((event) => event.type === "phase" && event.phase === "final");
+  let [earlyMs, lateMs] = [0, final === undefined ? Math.ceil(timeOf(history.at(-1))) + 1 : Math.floor(timeOf(final))];
+  if (history.length === 0 || !shows(lateMs)) return undefined;
+  while (lateMs - earlyMs > precisionMs) {
+    const middleMs = (earlyMs + lateMs) >> 1;
+    if (shows(middleMs)) lateMs = middleMs;
+    else earlyMs = middleMs;
+  }
+  return lateMs;
+}

@@ -1,0 +1,128 @@
+/*
+ * The parts of a failed plan, each with an estimate of the probability that the failure needs it. The estimates come
+ * from the violation: its calls, their keys, and their times. They decide only which cut is tried first.
+ */
+import type { Violation } from "../check/verdict.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { type Fault, isRepair, type PlannedFault, repairOf } from "../plan/faults.ts";
+import type { Plan, PlannedCall, PlannedOperation } from "../plan/plan.ts";
+import { readable } from "./shrink-plan.ts";
+
+/** It stays the same when other parts are removed or times change. */
+export type PartId = string | Fault;
+
+export interface Part {
+  readonly id: PartId;
+  readonly family: "fault" | "call" | "watch";
+  readonly atMs: number;
+  /** Parts of one group tend to be needed together, such as the calls of one client. */
+  readonly groups: readonly string[];
+  /** Relative to the other parts of its family. */
+  readonly suspicion: number;
+  /** "evidence": the violation names it. "unused": the run has not made it. */
+  readonly role?: "evidence" | "unused" | undefined;
+}
+
+export interface Failure {
+  readonly history: readonly HistoryEvent[];
+  readonly violation: Violation | undefined;
+  /** The earliest time at which the history shows the violation. Undefined: only at the end of the run. */
+  readonly shownMs: number | undefined;
+}
+
+export const callIdOf = ({ id }: Pick<PlannedCall, "id">): PartId => `call ${id}`;
+
+export function partsOf(plan: Plan, failure: Failure): Part[] {
+  return [...faultParts(plan, failure), ...callParts(plan, failure), ...watchParts(plan, failure)];
+}
+
+export function evidenceTimesOf({ history, violation, shownMs }: Failure): number[] {
+  const called = history.flatMap((it) => (it.type === "call" && violation?.calls.includes(it.id) ? it.atMs : []));
+  return shownMs === undefined ? called : [...called, shownMs];
+}
+
+/** From 1 at the time of an evidence to almost 0 far from all. @param nearMs the distance at which it is a quarter */
+function nearnessTo(evidenceMs: readonly number[], atMs: number, nearMs: number): number {
+  return 0.01 + 1 / (1 + Math.min(...evidenceMs.map((ms) => Math.abs(ms - atMs))) / nearMs) ** 2;
+}
+
+function faultParts({ faults }: Plan, failure: Failure): Part[] {
+  const { history } = failure;
+  const evidenceMs = evidenceTimesOf(failure);
+  const made = history.filter((it) => it.type === "fault").filter(({ result }) => result === "done");
+  return faults.map(({ atMs, fault }) => {
+    // A stall lasts, so its time says nothing.
+    const suspicion = fault.fault === "stall" ? 0.3 : nearnessTo(evidenceMs, atMs, 1_500);
+    const isMade = made.some((it) => it.fault === fault.fault && it.atMs >= atMs);
+    const groups = isRepair(fault) ? [] : [fault.fault];
+    const role = isMade ? undefined : "unused";
+    return { id: fault, family: "fault", atMs, groups, suspicion, role };
+  });
+}
+
+const keyOf = (operation: PlannedOperation): string | undefined => {
+  if (operation.op === "txn") return operation.compares[0]?.key;
+  return "key" in operation ? operation.key : "list" in operation ? operation.list : undefined;
+};
+
+/** A read seldom changes what follows. A rare call, such as a compaction, often does. */
+function callParts({ clients }: Plan, failure: Failure): Part[] {
+  const { history, violation } = failure;
+  const evidenceMs = evidenceTimesOf(failure);
+  const made = new Set(history.flatMap((it) => (it.type === "call" ? it.id : [])));
+  const calls = clients.flatMap(({ client, calls }) => calls.map((call) => ({ ...call, client })));
+  const isEvidence = ({ id }: PlannedCall): boolean => violation?.calls.includes(id) === true;
+  const keys = new Set(calls.filter(isEvidence).flatMap(({ operation }) => keyOf(operation) ?? []));
+  const counts = new Map<string, number>();
+  for (const { operation } of calls) counts.set(operation.op, (counts.get(operation.op) ?? 0) + 1);
+  return calls.map((call) => {
+    const { op } = call.operation;
+    const key = keyOf(call.operation);
+    const ofKind = (op === "range" || op === "readAll" ? 0.25 : 1) / Math.sqrt(counts.get(op) ?? 1);
+    const ofKey = key === undefined || keys.size === 0 || keys.has(key) ? 1 : 0.25;
+    return {
+      ...{ id: callIdOf(call), family: "call", atMs: call.atMs },
+      groups: [op, `client ${call.client}`, `key ${key}`],
+      suspicion: ofKind * ofKey * nearnessTo(evidenceMs, call.atMs, 400),
+      role: isEvidence(call) ? "evidence" : made.has(call.id) ? undefined : "unused",
+    };
+  });
+}
+
+function watchParts({ watches }: Plan, { history, violation }: Failure): Part[] {
+  const clients = history.flatMap((it) =>
+    it.type === "watchOpen" && violation?.watches.includes(it.watch) ? it.client : [],
+  );
+  return watches.map(({ client, atMs }) => {
+    const role = clients.includes(client) ? "evidence" : undefined;
+    return { id: `watch ${client}`, family: "watch", atMs, groups: [], suspicion: 1, role };
+  });
+}
+
+/** A client goes with its last call, and a repair with the last fault that it ends. Undefined if the plan would be invalid. */
+export function withoutParts(plan: Plan, ids: ReadonlySet<PartId>): Plan | undefined {
+  const isLeft = (repair: PlannedFault): boolean => {
+    const ended = faultsEndedBy(repair, plan.faults);
+    return ended.length === 0 || ended.some(({ fault }) => !ids.has(fault));
+  };
+  return readable({
+    ...plan,
+    faults: plan.faults.filter((planned) => !ids.has(planned.fault) && isLeft(planned)),
+    watches: plan.watches.filter(({ client }) => !ids.has(`watch ${client}`)),
+    clients: plan.clients
+      .map((client) => ({ ...client, calls: client.calls.filter((call) => !ids.has(callIdOf(call))) }))
+      .filter(({ calls }) => calls.length > 0),
+  });
+}
+
+/** The faults of its kind since the last repair that has certainly ended them. */
+function faultsEndedBy({ atMs, fault: repair }: PlannedFault, faults: readonly PlannedFault[]): PlannedFault[] {
+  if (!isRepair(repair)) return [];
+  const earlier = faults.filter((it) => it.atMs <= atMs && it.fault !== repair);
+  const covers = ({ fault }: PlannedFault): boolean =>
+    fault.fault === repair.fault && ["all", targetOf(repair)].includes(targetOf(fault));
+  const sinceMs = Math.max(-1, ...earlier.filter((it) => it.atMs < atMs && covers(it)).map((it) => it.atMs));
+  return earlier.filter((it) => it.atMs >= sinceMs && repairOf(it.fault)?.fault === repair.fault);
+}
+
+const targetOf = (fault: Fault): string => ("target" in fault ? fault.target : "all");

@@ -1,0 +1,101 @@
+/*
+ * Changes the times of a failed plan. A shorter plan has fewer parts, and each of its runs is faster.
+ */
+
+import type { PlannedFault } from "../plan/faults.ts";
+import { repairOf } from "../plan/faults.ts";
+import type { Plan } from "../plan/plan.ts";
+import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
+import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
+
+/** They cover the phases of a timer of 100 ms. */
+const delaysMs = [0, 37, 71, 13, 53, 89, 23, 61];
+
+/**
+ * The plan with other schedules: all calls and faults come a little later, while heartbeats and other timers keep their
+ * times, and restarts and power losses get other random numbers. Any removal changes the schedule too, and can lose a failure by chance.
+ */
+export function schedulesOf(plan: Plan | undefined, { first = 0, count }: { first?: number; count: number }): Plan[] {
+  if (plan === undefined) return [];
+  return Array.from({ length: count }, (_, turn) => {
+    const byMs = delaysMs[(first + turn) % delaysMs.length] ?? 0;
+    const later = <Timed extends { readonly atMs: number }>(it: Timed): Timed => ({ ...it, atMs: it.atMs + byMs });
+    return {
+      ...plan,
+      ...(first + turn > 0 && { schedule: (plan.schedule ?? 0) + first + turn }),
+      faults: plan.faults.map(later),
+      watches: plan.watches.map(later),
+      clients: plan.clients.map((client) => ({ ...client, calls: client.calls.map(later) })),
+      phases: { ...plan.phases, safetyMs: plan.phases.safetyMs + byMs },
+    };
+  });
+}
+
+/**
+ * Begins the plan so long before its first evidence. Faults that last until then stay. The member that led then changes
+ * places with the first leader. Undefined if that would remove little.
+ */
+export function withoutBeginning(plan: Plan, failure: Failure, leadMs: number): Plan | undefined {
+  const { safetyMs } = plan.phases;
+  const firstMs = Math.min(...evidenceTimesOf(failure));
+  // Multiples of 100 ms keep the phases of most timers.
+  const toMs = Math.floor((Math.min(firstMs, safetyMs) - leadMs) / 100) * 100;
+  const rest = Number.isFinite(firstMs) && toMs > safetyMs / 3 ? withoutSpan(plan, { fromMs: 0, toMs }) : undefined;
+  if (rest === undefined) return undefined;
+  const lasting = plan.faults.filter((it) => lastsUntil(it, toMs, plan)).map((it) => ({ ...it, atMs: 0 }));
+  const leaderAt = (ms: number) =>
+    failure.history.filter((it) => it.type === "role").findLast((it) => it.role === "leader" && it.atMs <= ms)?.member;
+  return readable(withSwapped({ ...rest, faults: [...lasting, ...rest.faults] }, [leaderAt(0), leaderAt(toMs)]));
+}
+
+function lastsUntil(planned: PlannedFault, untilMs: number, { faults }: Plan): boolean {
+  const { atMs, fault } = planned;
+  if (atMs >= untilMs) return false;
+  if (fault.fault === "stall") return atMs + fault.forMs > untilMs;
+  const repairs = [repairOf(fault)?.fault, "healAll"];
+  const later = faults.filter((it) => it !== planned && it.atMs >= atMs && it.atMs < untilMs);
+  return repairs[0] !== undefined && !later.some((it) => repairs.includes(it.fault.fault));
+}
+
+function withSwapped(plan: Plan, [one, other]: readonly (string | undefined)[]): Plan {
+  if (one === undefined || other === undefined || one === other) return plan;
+  const names = plan.members.map(({ name }) => name);
+  const swap = <Value>(name: Value) => (name === one ? other : name === other ? one : name);
+  const moved = <Homed extends { readonly home: number }>(it: Homed): Homed => {
+    const name = names[it.home];
+    return name === undefined ? it : { ...it, home: names.indexOf(swap(name)) };
+  };
+  // Faults name members in many fields.
+  const faults: Plan["faults"] = JSON.parse(JSON.stringify(plan.faults), (_, value: unknown) => swap(value));
+  return { ...plan, faults, clients: plan.clients.map(moved), watches: plan.watches.map(moved) };
+}
+
+/** Leaves time for an election. */
+const idleMsMax = 2_500;
+
+/** Shortens the longest time without a planned call or fault. Undefined if that would gain little. */
+export function withoutIdleTime(plan: Plan): Plan | undefined {
+  const { safetyMs } = plan.phases;
+  const planned = [...plan.faults, ...plan.watches, ...callsOf(plan.clients)].map(({ atMs }) =>
+    Math.min(atMs, safetyMs),
+  );
+  const times = [0, ...planned, safetyMs].sort((a, b) => a - b);
+  const spans = times.slice(1).map((toMs, at) => ({ fromMs: (times[at] ?? 0) + idleMsMax, toMs }));
+  const [longest] = spans.sort((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs));
+  const isLong = longest !== undefined && longest.toMs - longest.fromMs > Math.max(1_000, safetyMs / 5);
+  return isLong ? withoutSpan(plan, longest) : undefined;
+}
+
+/** Lets the interrupt at that position begin to wait just before its moment, so that it counts no earlier calls. */
+export function withPromptInterrupt(plan: Plan, position: number, { history }: Failure): Plan[] {
+  const { atMs = 0, fault } = plan.faults[position] ?? {};
+  if (fault?.fault !== "interrupt" || fault.count <= 2) return [];
+  const met = history
+    .filter((it) => it.type === "fault")
+    .find((it) => it.fault === "interrupt" && it.result === "done" && it.members.length > 0 && it.atMs >= atMs);
+  if (met === undefined) return [];
+  return [1, 2].map((count) => {
+    const prompt = { atMs: Math.max(atMs, Math.floor(met.atMs) - count + 1), fault: { ...fault, count } };
+    return { ...plan, faults: plan.faults.with(position, prompt).sort((a, b) => a.atMs - b.atMs) };
+  });
+}
