@@ -109,7 +109,7 @@ test("the steps of a small scope are merged, their amounts are lowered, and no p
   const plan = { ...runSeed(raftScope, 1).plan, steps: Array.from({ length: 30 }, () => ({ step: "run", ticks: 1 })) };
   const smallest = shrunk<AnyPlan>(
     plan,
-    (sofar) => scopes.raft.shrink(sofar, () => []),
+    (sofar) => scopes.raft.shrink(sofar, () => scopes.raft.run(sofar.plan)),
     (it) => "steps" in it && fails(it),
   );
   expect(smallest).toHaveProperty("steps", [{ step: "run", ticks: 20 }]);
