@@ -3,6 +3,7 @@
  * own code in place of that package (sim/guest/compile/package-overlay), which reports them as JSON.
  */
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
+import type { Untested } from "../findings/untested.ts";
 
 export const assertionsCheck = "assertions";
 
@@ -40,6 +41,7 @@ export class Assertions {
   #isInUse = false;
   readonly #evaluated = new Set<string>();
   readonly #broken = new Map<string, Violation>();
+  readonly #setAside = new Set<string>();
   readonly #met = new Set<string>();
 
   /** @param assertion undefined: a process that has assertions starts */
@@ -51,9 +53,12 @@ export class Assertions {
       if (condition) this.#met.add(`${kind}: ${message}`);
       return;
     }
-    // Some servers assert that their disk never fails. That tells nothing about a disk that a fault has broken.
-    if (hasDiskFailed === true && diskError.test(`${message} ${details}`)) return;
     const key = `${file}:${line} ${message}`;
+    // Some servers mark their handling of disk errors as unreachable, but a fault must reach it.
+    if (kind === "Unreachable" && hasDiskFailed === true && diskError.test(`${message} ${details}`)) {
+      this.#setAside.add(message);
+      return;
+    }
     this.#evaluated.add(key);
     if (condition || this.#broken.has(`${node} ${key}`)) return;
     const when = atMs === undefined ? "" : ` after ${Math.round(atMs)} ms`;
@@ -76,6 +81,14 @@ export class Assertions {
   /** The points Sometimes and Reachable that the run has met, such as `Sometimes: a follower installs a snapshot`. */
   get met(): readonly string[] {
     return [...this.#met];
+  }
+
+  get untested(): readonly Untested[] {
+    return [...this.#setAside].map((message) => ({
+      kind: "check",
+      name: assertionsCheck,
+      reason: `Unreachable "${message}" was reached, but only reports the error of a disk that a fault has broken`,
+    }));
   }
 
   /** Empty if no process has assertions. `judged` counts the different assertions that could have been broken. */

@@ -69,7 +69,7 @@ export class Faults {
         next();
         done();
       });
-    return after(made, (result) => after(turn, () => after(run.machines.operations?.afterHealing(), () => result)));
+    return after(made, (result) => after(turn, () => after(restore(run), () => result)));
   }
 
   /** A member has reached a moment that the world does not watch for one interrupt. */
@@ -94,6 +94,8 @@ export class Faults {
   refusesDamage(name: string): boolean {
     return this.#refusing.has(name) && this.#run.machines.stateOf(name) === "down";
   }
+
+  readonly isDamaged = (name: string): boolean => this.#run.damaged.has(name);
 
   /** Drops the faults that wait for a moment, and their repairs. */
   cancel(): Soon<void> {
@@ -426,6 +428,11 @@ function besideOthers(fault: Fault, run: Run, make: () => Soon<FaultResult>): un
   );
   return undefined;
 }
+
+const restore = ({ machines, log }: Run): Soon<void> =>
+  machines.operations?.afterHealing((target, result) =>
+    log.record({ fault: "operation", target, name: "restore" }, result),
+  );
 
 function inTurn({ turns }: Run, work: (next: () => void) => void): void {
   const next = (): void => {

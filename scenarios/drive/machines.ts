@@ -115,7 +115,7 @@ export interface Operations {
   /** The member runs. */
   run(operation: string, name: string): Soon<FaultResult>;
   /** All members have been started, and no operation is in progress. */
-  afterHealing(): Soon<void>;
+  afterHealing(onFailure: (name: string, result: FaultResult) => void): Soon<void>;
 }
 
 /** A fault without a result records its results itself. */

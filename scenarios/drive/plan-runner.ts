@@ -22,6 +22,8 @@ export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "cl
   readonly members: readonly string[];
   /** Whether the final reads include the member at that position. */
   readonly servesClients: (member: number) => boolean;
+  /** Whether a fault has damaged the member's files. It may then refuse the final reads, but not lack a write. */
+  readonly isDamaged?: (name: string) => boolean;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
@@ -73,7 +75,7 @@ export class PlanRunner {
         dueMsOf: (plannedMs) => this.#schedule.dueMsOf(plannedMs, nowMs()),
         wakeAt: (caller, atMs) => this.#later(atMs - nowMs(), () => this.#sessions.wake(caller)),
         finalFinished: (missing) => {
-          this.#missing = missing;
+          this.#missing = missing.filter(({ member = "", calls }) => calls.length > 0 || !world.isDamaged?.(member));
           // Watches have nothing to catch up with at a member that is broken.
           this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
         },

@@ -9,6 +9,7 @@ import { type CheckResult, type Violation, withoutValues } from "../check/verdic
 import type { RunCause } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
+import { FaultEvidence } from "./fault-evidence.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 
 export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
@@ -54,7 +55,7 @@ export function findingsOf(run: CheckedRun): Finding[] {
       const continues = check === "watch" && told.some((earlier) => continuesWatch(violation, earlier));
       told.push(violation);
       if (continues) continue;
-      others.push({ check, violation, circumstance: check === "watch" ? watchCircumstanceOf(run, violation) : "" });
+      others.push({ check, violation, circumstance: circumstanceOf(run, check, violation) });
     }
   }
   const findings = new Map<string, Finding>();
@@ -63,6 +64,15 @@ export function findingsOf(run: CheckedRun): Finding[] {
     if (!findings.has(cause)) findings.set(cause, { ...evidence, cause });
   }
   return [...findings.values()];
+}
+
+function circumstanceOf(run: CheckedRun, check: string, violation: Violation): string {
+  if (check === "watch") return watchCircumstanceOf(run, violation);
+  const [lastCall] = violation.calls;
+  if (check !== "final-reads" || lastCall === undefined) return "";
+  // One member lacks this write, so it has the faults of a loss.
+  const losses = { total: 1, isFirst: true, count: 1, lastCall };
+  return new FaultEvidence(run.history).ofLosses({ ...violation, losses })?.circumstance ?? "";
 }
 
 /**

@@ -272,7 +272,7 @@ export class FinalSession {
       for (const [member, id] of lacking) {
         const step: Step = { kind: "read", member, key };
         if (id === undefined || this.#missing.some((noted) => noted.member === this.#nameOf(step))) continue;
-        this.#noteMissing(step, `the acknowledged call ${id} is still missing after ${this.#boundMs} ms`);
+        this.#noteMissing(step, `the acknowledged call ${id} is still missing after ${this.#boundMs} ms`, [id]);
       }
     }
   }
@@ -309,12 +309,13 @@ export class FinalSession {
     this.#advance();
   }
 
-  #noteMissing(step: Step, error: string): void {
+  /** @param calls the write that the member lacks. Empty: it gives no answer */
+  #noteMissing(step: Step, error: string, calls: readonly number[] = []): void {
     const member = this.#nameOf(step);
     const text = `${step.kind} through ${member}: ${error}`;
     // The errors of other stores are not known, so a slow machine may explain each.
     const late = (step.key !== undefined || lateErrors.includes(error)) && ({ isLate: true } as const);
-    this.#missing.push({ rule: "final-reads", text, calls: [], watches: [], member, message: error, ...late });
+    this.#missing.push({ rule: "final-reads", text, calls, watches: [], member, message: error, ...late });
   }
 
   /**

@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { compareAndSet, foreignMeta, foundAnswer } from "../../scenarios/check/formats/foreign.ts";
+import { resultOf } from "../../scenarios/check/verdict.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import type { HistoryEvent, ListPromises, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -150,6 +151,18 @@ test.each([
     outputs = session.step(sent ? { type: "answer", nowMs, callId: sent.callId, answer } : { type: "wake", nowMs });
   }
   expect(outputs[0].missing.map(({ text }) => text)).toEqual(missing);
+});
+
+test("the cause of an item that one node lacks names the fault, so that its excuse covers no other bug", () => {
+  const lacking = { rule: "final-reads", text: "", message: "lacks it", calls: [1], watches: [] };
+  const causesOf = (...parts: Parameters<typeof historyOf>[0]) =>
+    findingsOf({ history: historyOf(parts), checks: [resultOf("final-reads", [lacking], 1, "")] }).map(
+      (it) => it.cause,
+    );
+  expect([...causesOf(a, final), ...causesOf(a, fault("kill"), final)]).toEqual([
+    "final-reads: lacks it",
+    "final-reads: lacks it after a crash of one of several members",
+  ]);
 });
 
 test("a stale compare-and-set claims nothing about the value, but must not write", () => {

@@ -37,9 +37,12 @@ function operate(more: Pick<Store, "operations" | "restore" | "isNotDone">) {
     while (clock.step());
   }
   let healingMs = -clock.nowMs();
-  when(operations?.afterHealing(), () => {
-    healingMs += clock.nowMs();
-  });
+  when(
+    operations?.afterHealing((_, result) => results.push(result)),
+    () => {
+      healingMs += clock.nowMs();
+    },
+  );
   while (clock.step());
   return { results, healingMs };
 }
@@ -74,7 +77,12 @@ test("restore runs only where an operation was tried, until it succeeds or the t
   const restored: string[] = [];
   operate({ operations, restore: (_, { name }) => restored.push(name) === 3 });
   expect(restored).toEqual(["n2", "n2", "n2"]);
-  expect(operate({ operations, restore: () => false }).healingMs / 1_000).toBeCloseTo(20, 0);
+  const { healingMs, results } = operate({ operations, restore: fail("unknown command") });
+  expect(healingMs / 1_000).toBeCloseTo(20, 0);
+  expect(results.at(-1)).toMatchObject({
+    skipped: true,
+    detail: expect.stringMatching(/^restore never.*unknown command/),
+  });
 });
 
 test.each<[object, RegExp]>([

@@ -91,6 +91,7 @@ export class DrillFaults {
     return reason === "prematureJoin" ? this.#repeatJoin(end.name, processes) : !isCrash(reason);
   }
 
+  isDamaged = (name: string): boolean => this.#table?.isDamaged(name) === true;
   refusesDamage = (name: string): boolean => this.#table?.refusesDamage(name) === true;
 
   #repeatJoin(target: string, processes: MemberProcesses): boolean {

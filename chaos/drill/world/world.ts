@@ -249,6 +249,7 @@ class DrillRun {
       allServe: () => cluster.allServe(),
       clientsOf: (user) => cluster.clientsOf(user),
       // The end of a member is a violation already, and its final reads would only delay the verdict.
+      isDamaged: (name) => this.#faults?.isDamaged(name) === true,
       servesClients: (member) => cluster.servesClients(member) && !this.#isGone(cluster.names[member] ?? ""),
       ...target.finalReads,
       nowMs: this.#nowMs,

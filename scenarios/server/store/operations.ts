@@ -36,19 +36,29 @@ export function storeOperations(store: StoreFacts, world: OperatorWorld): Operat
       });
     };
 
-  /** A store that refuses until the time limit is left to the checks of progress. */
-  const restore = (node: number, untilMs: number, done: () => void): void =>
+  /** @param done receives the last error if the time limit has passed */
+  const restore = (node: number, untilMs: number, done: (error?: string) => void): void =>
     void call("restore", node, [], (result) => {
-      if ("value" in result || nowMs() >= untilMs) done();
+      if ("value" in result) done();
+      else if (nowMs() >= untilMs) done(result.error.message);
       else later(retryMs, () => restore(node, untilMs, done));
     });
 
   return {
     run,
-    afterHealing() {
+    afterHealing(onFailure) {
       const untilMs = nowMs() + recoveryMsOf(store);
       const nodes = store.has.includes("restore") ? [...used] : [];
-      return inOrder(nodes, (node) => (done) => restore(node, untilMs, done));
+      return inOrder(
+        nodes,
+        (node) => (done) =>
+          restore(node, untilMs, (error) => {
+            const name = names[node] ?? "";
+            const problem = `restore never succeeded at ${name}, so the file may be to blame if that node does not serve: ${error}`;
+            if (error !== undefined) onFailure(name, skipped(problem, [name]));
+            done();
+          }),
+      );
     },
   };
 }

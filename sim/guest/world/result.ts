@@ -22,7 +22,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
       checks,
       history,
       plan: world.outcome === undefined ? withoutChecks(plan) : plan,
-      untested: server.untested ?? [],
+      untested: [...(server.untested ?? []), ...world.assertions.untested],
     }),
     situations,
     digest: timeline.digest,

@@ -126,6 +126,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
         const node = nodes[position];
         return node?.membership === "now" && !node.isLearner && !this.#isGone(node);
       },
+      isDamaged: faults.table.isDamaged,
       makeFault: faults.make,
       skipFault: faults.log.skip,
       allServe: (answer) => server.allServe(answer),

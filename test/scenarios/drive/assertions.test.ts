@@ -32,12 +32,14 @@ test("a place has one cause on all nodes, and one violation for each node", () =
 });
 
 test.for([
-  ['{"err":"sync a: input/output error"}', true, "holds"],
-  ['{"err":"sync a: input/output error"}', false, "violated"],
-  ['{"index":3}', true, "violated"],
-] as const)("with the details %s and a failed disk: %s, the check is %s", ([details, hasDiskFailed, verdict]) => {
+  ["Unreachable", '{"err":"sync a: input/output error"}', true, "holds"],
+  ["Always", '{"err":"sync a: input/output error"}', true, "violated"],
+  ["Unreachable", '{"err":"sync a: input/output error"}', false, "violated"],
+  ["Unreachable", '{"index":3}', true, "violated"],
+] as const)("%s with the details %s and a failed disk: %s gives %s", ([kind, details, hasDiskFailed, verdict]) => {
   const assertions = new Assertions();
-  assertions.note("n1", { ...broken, details }, { hasDiskFailed });
+  assertions.note("n1", { ...broken, kind, details }, { hasDiskFailed });
+  expect(assertions.untested).toHaveLength(verdict === "holds" ? 1 : 0);
   expect(assertions.checks).toMatchObject([{ verdict }]);
 });
 

@@ -75,6 +75,14 @@ const httpServer = (handle: RequestListener) =>
     handle(request, response);
   });
 
+test("a client cannot run a real program, not even synchronously", async () => {
+  const { error, noted } = await simulated(
+    httpServer(() => undefined),
+    async () => process.getBuiltinModule("node:child_process").execSync("true"),
+  );
+  expect([String(error), noted]).toEqual([expect.stringContaining("no real process"), ["starts a real process"]]);
+});
+
 test("an error in a tick is reported once, and the client goes on", async () => {
   const error = new Error("in a tick");
   const { value, noted } = await simulated(

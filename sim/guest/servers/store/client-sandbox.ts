@@ -5,6 +5,7 @@
  * After each event that reaches the client, its promises and ticks run, and no virtual time passes. Where that needs
  * Node's event loop, the world waits for a turn of it. Such turns are rare, because each restarts the world's watchdog.
  */
+import childProcess from "node:child_process";
 import os from "node:os";
 import { format } from "node:util";
 import { detectEscapes } from "../../../sandbox/escapes.ts";
@@ -46,6 +47,7 @@ export class ClientSandbox {
     process.getBuiltinModule("node:http2");
     new Response("");
     const print = (...values: unknown[]): void => observer.onLine(format(...values));
+    const { execSync, execFileSync, spawnSync } = childProcess;
     this.#observer = observer;
     this.#time = new VirtualTime(seed, { clockOffsetMs: () => 0, startMs: () => 0 }, observer.onUncaught);
     this.#restorers = [
@@ -53,10 +55,24 @@ export class ClientSandbox {
       catchUncaught(observer.onUncaught),
       replace(globalThis, { fetch: virtualFetch(observer.onUnsupported) }),
       replace(console, { log: print, info: print, warn: print, error: print, debug: print }),
+      replace(childProcess, {
+        execSync: this.#beforeRun(execSync),
+        execFileSync: this.#beforeRun(execFileSync),
+        spawnSync: this.#beforeRun(spawnSync),
+      }),
       // Many clients tell these to their server.
       replace(os, { hostname: () => "client" }),
       replace(process, { pid: 1, exit: () => observer.onUnsupported("calls process.exit") }),
     ];
+  }
+
+  /** Only `prepare` and `start` may run a real program. Node's hooks do not show these functions. */
+  #beforeRun(original: (...given: never[]) => unknown) {
+    return (...given: never[]): unknown => {
+      if (this.#sockets === undefined) return original(...given);
+      this.#observer.onUnsupported("starts a real process");
+      throw new Error("the simulator starts no real process");
+    };
   }
 
   /** From now on, the client has no input or output but through the simulated network. */
