@@ -29,13 +29,15 @@ export interface CommandTrial extends TrialRequest {
   readonly job: Job;
   /** True: the run looks for ports and files that it would share with another run. */
   readonly probes: boolean;
+  /** The calls and watches whose lines in a Go package are wanted, such as "call 7". */
+  readonly marks?: readonly string[];
   readonly random: Random;
   /** An empty directory for the commands. */
   readonly directory: string;
   readonly signal: AbortSignal;
 }
 
-export type CommandResult = TrialResult<undefined> & Pick<CommandRun, "shares">;
+export type CommandResult = TrialResult<undefined> & Pick<CommandRun, "shares"> & Partial<Pick<Commands, "places">>;
 
 /** The pause before an instance or a repeated helper starts again. */
 const againMs = 1_000;
@@ -64,10 +66,10 @@ export class CommandRun {
   #endedMs = 0;
 
   constructor(trial: CommandTrial, cluster: CommandCluster, launcher: Launcher) {
-    const { job, directory, random, purpose, observing } = trial;
+    const { job, directory, random, purpose, observing, marks = [] } = trial;
     const waits = new Waits(launcher.time);
     const moments = new Moments(cluster.nowMs);
-    const commands = new Commands({ job, directory, cluster, launcher, moments, random, waits });
+    const commands = new Commands({ job, directory, cluster, launcher, moments, random, waits, marks });
     const operator = new Operator(
       commands.recorded(cluster.connect("operator"), operatorCaller),
       cluster.members,
@@ -123,7 +125,15 @@ export class CommandRun {
     const endedMs = this.#endedMs - zeroMs;
     const observed = this.#observer.resultOf(run.history, endedMs);
     const made = observed.made.map((fault) => ({ ...fault, atMs: fault.atMs - zeroMs }));
-    return { ...observed, outcome, run: this.#commands.withTests(run), endedMs, made, shares: this.shares };
+    return {
+      ...observed,
+      outcome,
+      run: this.#commands.withTests(run),
+      endedMs,
+      made,
+      shares: this.shares,
+      places: this.#commands.places,
+    };
   }
 
   #probeRepeatedly(): void {

@@ -1,11 +1,14 @@
 /*
  * Executes the campaign of one `faultline run`: several runs at a time, and shrinking for a limited time.
  */
+
 import { messageOf } from "../../core/text.ts";
+import { marksOf } from "../../reports/files/program-failure.ts";
 import { Campaign, type CampaignSettings, type Task } from "../../scenarios/program/campaign.ts";
+import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { ProgramTally } from "../../scenarios/program/program-tally.ts";
 import { CommandFailed, HostError } from "../../scenarios/program/run-errors.ts";
-import type { ErrorDescription } from "../../scenarios/program/trial.ts";
+import type { ErrorDescription, TrialRequest } from "../../scenarios/program/trial.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import type { RunFlags } from "./commands/options.ts";
 import type { RunPrinter } from "./commands/printer.ts";
@@ -26,6 +29,9 @@ interface CommandCampaign {
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
+
+/** By the history of its run, which all copies of a result share. */
+const requests = new WeakMap<object, TrialRequest>();
 
 /** @returns the exit code @throws MisuseError for a command that cannot be tested */
 export async function runCampaign(parts: CommandCampaign): Promise<number> {
@@ -67,7 +73,25 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
   if (pool.hasOverlapped && failure?.cause !== undefined)
     printer.printNote("runs overlapped; if their commands share a port or a file, give --jobs 1");
   if (failure === undefined) signal.throwIfAborted();
-  return printer.printEnd({ ...work, failure, reached: tally.reached });
+  const located = failure && { ...failure, places: await placesOf(failure, parts) };
+  return printer.printEnd({ ...work, failure: located, reached: tally.reached, remarks: tally.remarks });
+}
+
+/** Reading the stacks at each call would slow all runs down. So a run in virtual time is repeated for its marked calls. */
+async function placesOf(
+  failure: ProgramFailure,
+  { job, runner, scratch, signal, printer }: CommandCampaign,
+): Promise<ProgramFailure["places"]> {
+  const [{ run }, marks] = [failure, marksOf(failure)];
+  const request = requests.get(run.history);
+  if (run.world !== "sim" || request === undefined || marks.length === 0 || signal.aborted) return undefined;
+  try {
+    const again = await runner({ ...request, job, marks, probes: false, directory: scratch }, signal);
+    return again.run.digest === run.digest ? again.places : undefined;
+  } catch (error) {
+    if (!signal.aborted) printer.printNote(`the lines of the calls are missing: ${messageOf(error)}`);
+    return undefined;
+  }
 }
 
 function shrink(campaign: Campaign<undefined>, task: Task, parts: CommandCampaign): Promise<void> {
@@ -92,6 +116,7 @@ async function runTask(
       discardLogs(result.run);
       throw signal.aborted ? signal.reason : obstacle?.error;
     }
+    requests.set(result.run.history, pending.request);
     pending.result = result;
   }
 }

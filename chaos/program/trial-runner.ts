@@ -33,15 +33,17 @@ export function confirming(runner: TrialRunner): TrialRunner {
   return async (request, signal) => {
     const confirmed: PendingRun<undefined> = { request };
     let shares: string | undefined;
+    let places: CommandResult["places"];
     for (const pending of comparison.confirm(confirmed)) {
       const directory = mkdtempSync(join(request.directory, "seed-"));
       const result = await runner({ ...request, ...pending.request, directory }, signal);
       if (obstacleOf(result) !== undefined) return result;
       shares ??= result.shares;
+      if (pending.request.purpose.type !== "comparison") places = result.places;
       pending.result = result;
     }
     assert(confirmed.result !== undefined, "a comparison that has ended has a result");
-    return { ...confirmed.result, shares };
+    return { ...confirmed.result, shares, ...(places && { places }) };
   };
 }
 

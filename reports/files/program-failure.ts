@@ -106,6 +106,23 @@ function notesOf(failure: ProgramFailure): string[] {
   return [...likely, ...(slow === undefined ? [] : [slow])];
 }
 
+const markOfStep = ({ call, watch }: StoryStep): string | undefined =>
+  call !== undefined ? `call ${call}` : watch === undefined ? undefined : `watch ${watch}`;
+
+/** The calls and watches that the explanation marks, as the keys of `places`. */
+export const marksOf = (failure: ProgramFailure): readonly string[] =>
+  storyOf(failure).flatMap((step) => markOfStep(step) ?? []);
+
+/** Only the first step of a watch gets its place. */
+function withPlaces(steps: readonly StoryStep[], places: ProgramFailure["places"]): StoryStep[] {
+  const untold = new Map(places);
+  return steps.map((step) => {
+    const mark = markOfStep(step) ?? "";
+    const place = untold.get(mark);
+    return untold.delete(mark) ? { ...step, text: `${step.text} · in ${place}` } : step;
+  });
+}
+
 function storyOf(failure: ProgramFailure): readonly StoryStep[] {
   const { run, made, endedMs, text, concern } = failure;
   const evidence = concern === undefined ? [] : concernSteps(run, concern);
@@ -120,7 +137,7 @@ function storyOf(failure: ProgramFailure): readonly StoryStep[] {
         : eventSteps(run.history, text).slice(0, 1);
   events.sort((a, b) => (a.programEvent ?? 0) - (b.programEvent ?? 0));
   const operations = concern === undefined ? operationSteps(run, endedMs).slice(0, room - events.length) : evidence;
-  const steps = [...events, ...faultSteps(made, run.history), ...operations];
+  const steps = [...events, ...faultSteps(made, run.history), ...withPlaces(operations, failure.places)];
   if (run.checks[0]?.name === programCheck) {
     const error = breaksRule(failure) ? concern?.text : undefined;
     steps.push({ atMs: endedMs, kind: "error", text: error ?? text.replace(/\n.*/s, " …") });

@@ -15,7 +15,9 @@ const callTimeoutMs = 2_000;
 /** Real members hash passwords slowly. */
 const setupTimeoutMs = 30_000;
 const retryMs = 100;
-const read = requestOf({ op: "range", key: "faultline/revision", countOnly: true });
+/** The only key that Faultline reads or writes. */
+export const operatorKey = "faultline/revision";
+const read = requestOf({ op: "range", key: operatorKey, countOnly: true });
 /** A real member with authentication refuses a read without a user, but only after it has reached a quorum. */
 const servingErrors = [refusals.userEmpty.text, refusals.notSupportedForLearner.text];
 
@@ -48,6 +50,17 @@ export class Operator {
         this.#call(member, { type: "compact", revision: result.revision, physical: false });
       });
     }
+  }
+
+  /** Adds two revisions, and leaves no key behind. */
+  advanceRevision(done: (isDone: boolean) => void): void {
+    const [put, remove] = [
+      requestOf({ op: "put", key: operatorKey, value: "" }),
+      requestOf({ op: "deleteRange", key: operatorKey }),
+    ];
+    this.#call(0, put, (result) =>
+      "error" in result ? done(false) : this.#call(0, remove, (last) => done(!("error" in last))),
+    );
   }
 
   /** Asks each member whether the lease exists. */

@@ -40,4 +40,6 @@ export interface ProgramFailure {
   readonly aimed?: AimedRunName;
   /** The rule for programs that is broken, or that may explain the error. */
   readonly concern?: Concern;
+  /** The lines of the program that have made calls and watches, by names such as "call 7". */
+  readonly places?: ReadonlyMap<string, string> | undefined;
 }

@@ -61,6 +61,15 @@ export class ProgramTally {
     return this.situations.flatMap(({ situation, miss }) => (miss === undefined ? situation : []));
   }
 
+  /** What a user should read last: weaknesses that break no rule, and what to add for a better test. */
+  get remarks(): { readonly warnings: readonly string[]; readonly advice: readonly string[] } {
+    const { ignored } = this.#checks;
+    return {
+      warnings: this.situations.flatMap(({ warning }) => warning ?? []),
+      advice: (this.lessons?.advice ?? []).flatMap(({ situation, text }) => (ignored.includes(situation) ? [] : text)),
+    };
+  }
+
   workOf({ needsFaults, needsRules }: Demands): Pick<Work, "faultsMade" | "untested"> {
     const untested = [...this.#ofRules(needsRules), ...this.#ofSituations(), ...this.#ofIgnoredChecks()];
     return { untested, ...(needsFaults && { faultsMade: this.faultsMet }) };

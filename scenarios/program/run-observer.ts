@@ -111,6 +111,7 @@ export class RunObserver {
       ...settings,
       activity,
       operator,
+      usesTokens: () => [...targets.networks.values()].some(({ hasSentToken }) => hasSentToken),
       nowMs: targets.cluster.nowMs,
       members: targets.cluster.members,
       instances: () => activity.instances.filter(({ name }) => this.#isRunning(name)),
@@ -214,11 +215,11 @@ export class RunObserver {
       ...(purpose.type === "calm" && this.#learner ? { lessons: this.#learner.lessons(purpose.kinds) } : undefined),
     };
     if (this.#maker === undefined) return { observation, faults: faults.begun, made: faults.made };
-    const { situation, miss } = this.#maker.result;
+    const { miss, ...result } = this.#maker.result;
     const isJudged = this.#hasRecovered || findings.length > 0 || instances.length === 0;
     const early = "the program ended before it could recover; let it wait for heal() before its end";
     return {
-      observation: { ...observation, situation: { situation, miss: miss ?? (isJudged ? undefined : early) } },
+      observation: { ...observation, situation: { ...result, miss: miss ?? (isJudged ? undefined : early) } },
       faults: this.#aimed.map((fault) => ({
         ...this.#withDuration(fault),
         atMs: Math.round(fault.atMs - this.#startMs),
@@ -263,6 +264,7 @@ export class RunObserver {
     this.#maker?.step();
     if (this.#maker?.isOver !== true) this.#options.targets.later(stepMs, () => this.#step());
     else {
+      this.#maker.conclude();
       this.stop();
       this.#options.faults.heal();
     }

@@ -25,6 +25,7 @@ import { testedOf, testedText } from "../../../scenarios/history/tested.ts";
 import type { FinishedRun } from "../../../scenarios/program/campaign.ts";
 import { type AimedRunName, originOf } from "../../../scenarios/program/program-checks.ts";
 import type { ProgramFailure } from "../../../scenarios/program/program-failure.ts";
+import type { ProgramTally } from "../../../scenarios/program/program-tally.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { discardLogs } from "../real-world.ts";
 import type { RunFlags } from "./options.ts";
@@ -33,6 +34,7 @@ export interface Ending extends Pick<Work, "faultsMade" | "untested" | "wasInter
   readonly failure?: ProgramFailure | undefined;
   /** The names of the situations. */
   readonly reached: readonly string[];
+  readonly remarks?: ProgramTally["remarks"];
 }
 
 const note = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -83,7 +85,7 @@ export class RunPrinter {
   }
 
   /** @returns the exit code */
-  printEnd({ failure, reached, ...work }: Ending): number {
+  printEnd({ failure, reached, remarks, ...work }: Ending): number {
     const { json, reportAll, out } = this.#flags;
     if (failure !== undefined) this.#count(failure.run, failure.selection, undefined);
     const campaign = judgeCampaign({ ...work, runs: this.#counted });
@@ -101,11 +103,14 @@ export class RunPrinter {
     else if (judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired)) {
       this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
     }
+    for (const text of remarks?.warnings ?? []) this.#say(`warning  ${text}`);
     this.#printWarnings();
     // The report of a failure has the whole list already.
     const needsPage = failure === undefined && this.#counted.length > 0 && (reportAll || judgement.verdict !== "holds");
     const page = needsPage ? writeCampaign(reportPathOf(out, this.#test, "all"), campaign) : undefined;
     if (page !== undefined && !json) this.#say(`overview ${page}`);
+    if (failure === undefined && this.#warned.size === 0)
+      for (const text of remarks?.advice ?? []) this.#say(`note     ${text}`);
     const { verdict, untested } = judgement;
     if (json && isJudged)
       this.#pending = { ...(this.#pending ?? { verdict }), command: { verdict, untested, page: page ?? null } };

@@ -2,6 +2,7 @@
  * The processes of one run: the instances and their helpers. Each has a network, a recording proxy and a file for its
  * output. Faults of clients and processes spare the helpers.
  */
+
 import { basename } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { messageOf, shellWord } from "../../../core/text.ts";
@@ -9,6 +10,7 @@ import { ClientNetwork } from "../../../scenarios/program/calls/client-network.t
 import { recording } from "../../../scenarios/program/calls/recording.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandOutput, type Mishap } from "../../../scenarios/program/command-output.ts";
+import { markOf, placeOfCall } from "../../../scenarios/program/go/call-places.ts";
 import { failedTestsIn } from "../../../scenarios/program/go/go-tests.ts";
 import { MisuseError, NoCallError, PlanError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
@@ -33,6 +35,7 @@ interface CommandsOptions {
   readonly moments: Moments;
   readonly random: Random;
   readonly waits: Waits;
+  readonly marks: readonly string[];
 }
 
 interface Launch {
@@ -55,6 +58,8 @@ export class Commands {
   readonly instances = new Map<string, Launched>();
   /** The names of the helpers. */
   readonly spared = new Set<string>();
+  /** For each of `marks`, the line of the program that has made it. */
+  readonly places = new Map<string, string>();
   readonly #options: CommandsOptions;
   readonly #output: CommandOutput;
   readonly #all = new Map<string, Launched>();
@@ -181,6 +186,26 @@ export class Commands {
     for (const network of this.networks.values()) network.resume();
   }
 
+  #locating(transport: Transport, name: string): Transport {
+    const { marks, cluster } = this.#options;
+    const { history } = cluster.recorder;
+    if (marks.length === 0) return transport;
+    return (head, listener) => {
+      const call = transport(head, listener);
+      const send = (bytes: Uint8Array): void => {
+        const { length } = history;
+        call.send(bytes);
+        const mark = history
+          .slice(length)
+          .map(markOf)
+          .find((it) => it !== undefined && marks.includes(it));
+        const place = mark && placeOfCall(head.path, this.#all.get(name)?.stacks?.() ?? []);
+        if (mark && place) this.places.set(mark, place);
+      };
+      return { ...call, send };
+    };
+  }
+
   #subjectOf(name: string): string {
     return this.spared.has(name) ? `the command of --${name.replace(/ \d+$/, "")}` : name;
   }
@@ -195,7 +220,7 @@ export class Commands {
       observerOf: (path) => moments.observerOf(name, path),
     });
     this.networks.set(name, network);
-    const recorded = this.recorded(network.open, name);
+    const recorded = this.#locating(this.recorded(network.open, name), name);
     this.#ports ??= await portsOf(job, launcher);
     const launched = await launcher.launch({
       name,

@@ -16,7 +16,11 @@ import { Instance, type InstanceOptions } from "./instance.ts";
 import { commandIn, type Surroundings } from "./launch.ts";
 
 /** An instance or a helper. It does not run before its first `restart`. */
-export type Launched = TargetProcess & Pick<Instance, "hasProcesses" | "pids" | "close" | "askForStacks">;
+export type Launched = TargetProcess &
+  Pick<Instance, "hasProcesses" | "pids" | "close" | "askForStacks"> & {
+    /** Only in virtual time, where a look does not disturb the process. */
+    stacks?(): readonly string[];
+  };
 
 export interface LaunchOptions extends Omit<InstanceOptions, "env" | "outputFile" | "onClose"> {
   readonly surroundings: Omit<Surroundings, "urls">;

@@ -3,7 +3,7 @@
  */
 import type { ProgramFaultKind } from "../seeds/program-faults.ts";
 import type { Scene } from "./scene.ts";
-import { type SituationName, situationNames, situations } from "./situations.ts";
+import { type SituationName, situationNames, situationOf, situations } from "./situations.ts";
 
 /** A situation that applies. */
 export interface Aim {
@@ -11,12 +11,16 @@ export interface Aim {
   /** The faults wait for this time since the start of the faults, and for these habits of the program. */
   readonly afterMs: number;
   readonly habits: readonly string[];
+  /** It takes its weaker form. */
+  readonly isFallback?: true;
 }
 
 export interface Lessons {
   readonly aims: readonly Aim[];
   /** The other situations, each with the reason why it does not apply. */
   readonly leftOut: readonly { readonly situation: SituationName; readonly reason: string }[];
+  /** For the situations that have only their weaker form, or not even that. */
+  readonly advice?: readonly { readonly situation: SituationName; readonly text: string }[];
 }
 
 /** A program has finished its start so long after its last new habit. */
@@ -27,6 +31,11 @@ export class Learner {
   readonly #startMs: number;
   /** The last time at which each situation had a target. */
   readonly #seenMs = new Map<SituationName, number>();
+  /** What the last look has found out about the weaker forms, and when it was taken. */
+  readonly #fallbacks = new Map<
+    SituationName,
+    { readonly applies: boolean; readonly advice: string; readonly atMs: number }
+  >();
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -44,6 +53,11 @@ export class Learner {
     for (const name of situationNames) {
       const isFresh = atMs - (this.#seenMs.get(name) ?? Number.NEGATIVE_INFINITY) < settleMs / 4;
       if (!isFresh && situations[name].findOpening(this.#scene) !== undefined) this.#seenMs.set(name, atMs);
+      const { findFallback, adviceOf } = situationOf(name);
+      if (atMs - (this.#fallbacks.get(name)?.atMs ?? Number.NEGATIVE_INFINITY) < settleMs / 4) continue;
+      const advice = adviceOf?.(this.#scene);
+      if (advice !== undefined)
+        this.#fallbacks.set(name, { applies: findFallback?.(this.#scene) !== undefined, advice, atMs });
     }
   }
 
@@ -52,18 +66,24 @@ export class Learner {
     const habits = [...this.#scene.activity.habits.keys()];
     const aims: Aim[] = [];
     const leftOut: Lessons["leftOut"][number][] = [];
+    const advice: { situation: SituationName; text: string }[] = [];
     for (const situation of situationNames) {
       const seenMs = this.#seenMs.get(situation);
       // A target that exists only during the start is taken as soon as it appears.
       const isRoutine = seenMs !== undefined && seenMs >= afterMs + settleMs;
+      const fallback = this.#fallbacks.get(situation);
       const missing = situations[situation].kinds.filter((kind) => !kinds.includes(kind));
       if (missing.length > 0) leftOut.push({ situation, reason: `it needs the faults ${missing.join(" and ")}` });
       else if (isRoutine) aims.push({ situation, afterMs, habits });
-      else if (seenMs !== undefined && !("needsRoutine" in situations[situation])) {
+      else if (fallback !== undefined && fallback.atMs >= afterMs + settleMs) {
+        advice.push({ situation, text: fallback.advice });
+        if (fallback.applies) aims.push({ situation, afterMs, habits, isFallback: true });
+        else leftOut.push({ situation, reason: this.#lackOf(situation) });
+      } else if (seenMs !== undefined && !("needsRoutine" in situations[situation])) {
         aims.push({ situation, afterMs: 0, habits: [] });
       } else leftOut.push({ situation, reason: this.#lackOf(situation) });
     }
-    return { aims, leftOut };
+    return { aims, leftOut, advice };
   }
 
   #lackOf(situation: SituationName): string {

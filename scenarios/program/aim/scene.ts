@@ -15,6 +15,8 @@ export interface Scene {
   readonly isProcess: (name: string) => boolean;
   readonly members: readonly string[];
   readonly operator: Operator;
+  /** Whether a client has logged in. The operator has no user. */
+  readonly usesTokens: () => boolean;
   readonly make: (fault: Omit<ProgramFault, "atMs">) => void;
   /** No situation waits for a lease with a longer time to live. */
   readonly ttlMsMax: number;
@@ -28,6 +30,8 @@ export interface Opening {
   /** Called periodically after the faults, with the calls and further faults that the situation needs. */
   readonly proceed?: () => void;
   readonly isReached: () => boolean;
+  /** Called before the healing. Returns a weakness of the program that breaks no rule. */
+  readonly warning?: () => string | undefined;
   /** The longest wait for `isReached`. */
   readonly waitMs: number;
   /** Returns the time of the healing. */

@@ -4,12 +4,13 @@
  */
 import type { Aim } from "./lessons.ts";
 import type { Opening, Scene } from "./scene.ts";
-import { type SituationName, situations } from "./situations.ts";
+import { type SituationName, situationOf, situations } from "./situations.ts";
 
 export interface SituationResult {
   readonly situation: SituationName;
   /** Why it was not reached. Undefined: it was. */
   readonly miss: string | undefined;
+  readonly warning?: string;
 }
 
 /** A habit of the calm run may be rare, so the wait for it is limited. */
@@ -23,6 +24,7 @@ export class SituationMaker {
   #opening: (Opening & { readonly atMs: number }) | undefined;
   #reachedMs: number | undefined;
   #isLate = false;
+  #warning: string | undefined;
 
   constructor(aim: Aim, scene: Scene) {
     this.#aim = aim;
@@ -38,7 +40,8 @@ export class SituationMaker {
 
   get result(): SituationResult {
     const { situation } = this.#aim;
-    if (this.#reachedMs !== undefined) return { situation, miss: undefined };
+    if (this.#reachedMs !== undefined)
+      return { situation, miss: undefined, ...(this.#warning && { warning: this.#warning }) };
     if (!this.#isLate) return { situation, miss: "the program ended too early; let it run longer" };
     if (this.#opening === undefined)
       return { situation, miss: `unlike in the calm run, ${situations[situation].lack}` };
@@ -51,7 +54,8 @@ export class SituationMaker {
     const waitedMs = nowMs() - this.#startMs;
     if (this.#opening !== undefined || this.#isLate || waitedMs < 0) return;
     if (waitedMs < habitsWaitMs && !this.#aim.habits.every((habit) => activity.habits.has(habit))) return;
-    const opening = situations[this.#aim.situation].findOpening(this.#scene);
+    const { findOpening, findFallback } = situationOf(this.#aim.situation);
+    const opening = this.#aim.isFallback ? findFallback?.(this.#scene) : findOpening(this.#scene);
     this.#isLate = opening === undefined && waitedMs > targetWaitMs;
     this.#opening = opening && { ...opening, atMs: nowMs() };
     for (const fault of opening?.faults ?? []) make(fault);
@@ -60,6 +64,11 @@ export class SituationMaker {
   /** Call this when the program ends. Its last calls may have reached the situation. */
   end(): void {
     if (this.#opening?.isReached() === true) this.#reachedMs ??= this.#scene.nowMs();
+  }
+
+  /** Call this when the situation is over, before the healing. */
+  conclude(): void {
+    this.#warning = this.#opening?.warning?.();
   }
 
   /** Call this periodically. */

@@ -3,14 +3,14 @@
  * same question to learn which situations apply. A situation has at most three faults, and lasts until it is reached.
  */
 
-import { accessesOf, overlaps } from "../rules/key-ranges.ts";
+import { accessesOf } from "../rules/key-ranges.ts";
 import type { LeasedKey } from "../rules/leases.ts";
-import type { Watch } from "../rules/records.ts";
 import type { ProgramFaultKind } from "../seeds/program-faults.ts";
 import { beforeNextWrite, leasedKeys, untilExpired } from "./lease-outages.ts";
 import { type Opening, patienceMs, type Scene, successionMs } from "./scene.ts";
+import { adviceOnQuietWatches, warningOfSilence, whileOtherKeyChanges, whileRangeChanges } from "./watch-outages.ts";
 
-interface Situation {
+export interface Situation {
   readonly meaning: string;
   /** The kinds of faults that the user must have allowed. */
   readonly kinds: readonly ProgramFaultKind[];
@@ -21,9 +21,12 @@ interface Situation {
   /** It rarely finds a bug that the others miss, so it is made only for a verdict. */
   readonly isVariant?: true;
   readonly findOpening: (scene: Scene) => Opening | undefined;
+  /** A weaker form, for a program whose calm run offers no target for the usual one. */
+  readonly findFallback?: (scene: Scene) => Opening | undefined;
+  /** Tells the user what is then not tested, and how to test it. */
+  readonly adviceOf?: (scene: Scene) => string | undefined;
 }
 
-const recentMs = 1_000;
 const writeCalls = ["txn", "put", "deleteRange"] as const;
 
 /** In the order of their runs: rare targets come first, and variants last. */
@@ -57,11 +60,13 @@ export const situations = {
     },
   },
   "watcher-away": {
-    meaning: "a watcher is disconnected while its range is written and compacted",
+    meaning: "a watcher is disconnected while the store is written and compacted",
     kinds: ["partitions", "compactions"],
-    lack: "no instance watches a range that another process keeps writing",
+    lack: "no instance keeps a watch while a key can be written",
     needsRoutine: true,
-    findOpening: sendWatcherAway,
+    findOpening: whileRangeChanges,
+    findFallback: whileOtherKeyChanges,
+    adviceOf: adviceOnQuietWatches,
   },
   "reply-lost": {
     meaning: "a write takes effect, but its reply is lost",
@@ -95,13 +100,17 @@ export const situations = {
         { fault: { fault: "disconnect", client, except: member } },
         { fault: { fault: "isolate", target: member } },
       ] as const;
-      if (held !== undefined) return untilExpired(scene, held, faults);
-      return { faults, isReached: () => wasMade(scene, "isolate"), waitMs: patienceMs, healsAt: after(scene.outageMs) };
+      const sinceMs = scene.nowMs();
+      const warning = (): string | undefined => warningOfSilence(scene, instance, member, sinceMs);
+      if (held !== undefined) return { ...untilExpired(scene, held, faults), warning };
+      const isReached = (): boolean => wasMade(scene, "isolate");
+      return { faults, isReached, warning, waitMs: patienceMs, healsAt: after(scene.outageMs) };
     },
   },
 } satisfies { readonly [name: string]: Situation };
 export type SituationName = keyof typeof situations;
 
+export const situationOf = (name: SituationName): Situation => situations[name];
 export const isSituationName = (name: string): name is SituationName => Object.hasOwn(situations, name);
 export const situationNames = Object.keys(situations).filter(isSituationName);
 
@@ -109,36 +118,6 @@ const cutOff = ({ write, instance }: LeasedKey) =>
   ({ fault: { fault: "cutOff", client: write.call.event.caller ?? instance.last.client } }) as const;
 const after = (holdMs: number) => (reachedMs: number) => reachedMs + holdMs;
 const wasMade = ({ activity }: Scene, name: string): boolean => activity.faults.some(({ fault }) => fault === name);
-
-/** A compaction ends a watch only if it removes a revision that the watch needs, so the range must be written twice. */
-function sendWatcherAway(scene: Scene): Opening | undefined {
-  const { activity, nowMs } = scene;
-  const writesSince = (sinceMs: number, { open, instance }: Watch): number =>
-    activity.changes
-      .slice(activity.changes.findLastIndex(({ call }) => (call.returned?.atMs ?? 0) < sinceMs) + 1)
-      .filter(({ access, call }) => call.instance !== instance && overlaps(access, open)).length;
-  const startMs = nowMs();
-  const watch = scene
-    .instances()
-    .flatMap(({ watches }) => watches.filter(({ isEstablished, end }) => isEstablished && end === undefined))
-    .find((it) => writesSince(startMs - recentMs / 2, it) > 0 && writesSince(it.open.atMs, it) > 1);
-  const client = watch?.open.caller;
-  if (watch === undefined || client === undefined) return undefined;
-  let compactions: number | undefined;
-  const proceed = (): void => {
-    if (compactions !== undefined || writesSince(startMs + 1, watch) < 2) return;
-    compactions = activity.compactions;
-    scene.make({ fault: { fault: "compact" } });
-  };
-  const isReached = (): boolean => activity.compactions > (compactions ?? activity.compactions);
-  return {
-    faults: [{ fault: { fault: "disconnect", client } }],
-    proceed,
-    isReached,
-    waitMs: 2 * patienceMs,
-    healsAt: after(0),
-  };
-}
 
 /** Loses the reply to a write that is on its way, and then the next reply to each other kind of write. */
 function loseReplies(scene: Scene): Opening | undefined {

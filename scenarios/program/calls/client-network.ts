@@ -39,6 +39,7 @@ const refusalMs = 5;
 export class ClientNetwork {
   /** The last time at which a fault of this network met a call. */
   lastDisturbedMs = Number.NEGATIVE_INFINITY;
+  hasSentToken = false;
   readonly #options: NetworkOptions;
   /** Calls that have not ended for the client. */
   readonly #flows = new Set<Flow>();
@@ -77,6 +78,7 @@ export class ClientNetwork {
     const observer = this.#options.observerOf(head.path);
     const flow: Flow = { head, listener, observer, call: undefined, isDropped: false };
     this.#flows.add(flow);
+    this.hasSentToken ||= head.token !== undefined;
     if (this.#state !== "connected") this.#noteDisturbance();
     if (this.#state === "disconnected" && head.member !== this.#exception)
       this.#options.later(refusalMs, () => this.#end(flow, refusedStatus));

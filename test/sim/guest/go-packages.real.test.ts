@@ -72,6 +72,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const race = () => runWith("--server --faults stalls --seeds 20 --no-shrink", "--", service, "race");
     const { code, stderr } = await race();
     expect(stderr).toMatch(/a goroutine stalls for \d+ ms in main\.race \(main\.go:\d+\)/);
+    expect(stderr).toMatch(/ call +instance 1: put "key" .* · in main\.race \(main\.go:\d+\)/);
     expect(code).toBe(1);
     const history = historyOf(stderr);
     expect(historyOf((await race()).stderr)).toBe(history);

@@ -32,6 +32,7 @@ const buggy: [string, string, Program][] = [
   ["watch-skips-changes", "(?:members-down|watcher-away)", running(follower("continuesFromNow"), writer)],
   ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false })))],
   // `npm test` has one program for each rule.
+  ["endless-retry", "watcher-away", running(follower("repeatsRevision"))],
   ["leased-key-lost", "waiter-cut-off", running(...twice(candidate({ isRepaired: false })))],
   ["leased-key-lost", "waiter-cut-off", running(...twice(withFixedLease({ writesAgain: false })))],
   ["endless-retry", "watcher-away", running(follower("repeatsRevision"), writer)],
@@ -57,6 +58,7 @@ const ofLeases = ["holder-cut-off", "members-down", "reply-lost", "holder-paused
 const correct: [string, Program, string[]][] = [
   ["a registration", running(registration("registers")), ofLeases],
   ["an election", running(...twice(candidate({ isRepaired: true }))), ["waiter-cut-off", ...ofLeases]],
+  ["a cache without a writer", running(follower("lists")), ["members-down", "watcher-away", "cut-off-with-member"]],
   ["a fenced leader", running(...twice(leader({ isFenced: true }))), ofLeases],
   [
     "a cache",
@@ -74,6 +76,21 @@ test.each(correct.slice(0, repetitions({ short: 1, full: correct.length })))(
     expect(runs.flatMap(({ warnings }) => warnings)).toEqual([]);
   },
 );
+
+test("a watch meets a compaction without a writer, and a program that watches all keys sees none of Faultline", async () => {
+  const options = { ...checked, ignore: ["members-down", "cut-off-with-member"] };
+  const watching = (prefix: string): Program =>
+    running(async (etcd, _name, sleep) => {
+      const watcher = await etcd.watch().prefix(prefix).create();
+      watcher.on("error", () => {}).on("put", () => expect.fail("the program sees a foreign key"));
+      await sleep(600_000);
+    });
+  expect((await failureOf(options, watching("config/"))).message).toMatch(
+    /^watch-lost: .*FAULTLINE_SEED=watcher-away /s,
+  );
+  const [calm] = await simulate({ ...options, ignore: ["cut-off-with-member"] }, watching(""));
+  expect(calm?.leftOut).toContainEqual(expect.objectContaining({ situation: "watcher-away" }));
+});
 
 test("a lease that the program never renews may expire, and a watch that it closes is not missed", async () => {
   const program = running(async (etcd, _name, sleep) => {
