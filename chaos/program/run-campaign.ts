@@ -77,7 +77,7 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
   return printer.printEnd({ ...work, failure: located, reached: tally.reached, remarks: tally.remarks });
 }
 
-/** Reading the stacks at each call would slow all runs down. So a run in virtual time is repeated for its marked calls. */
+/** Reading the stacks at each call would slow all runs down. So a run in virtual time is repeated up to its last marked call. */
 async function placesOf(
   failure: ProgramFailure,
   { job, runner, scratch, signal, printer }: CommandCampaign,
@@ -86,8 +86,7 @@ async function placesOf(
   const request = requests.get(run.history);
   if (run.world !== "sim" || request === undefined || marks.length === 0 || signal.aborted) return undefined;
   try {
-    const again = await runner({ ...request, job, marks, probes: false, directory: scratch }, signal);
-    return again.run.digest === run.digest ? again.places : undefined;
+    return (await runner({ ...request, job, marks, probes: false, directory: scratch }, signal)).places;
   } catch (error) {
     if (!signal.aborted) printer.printNote(`the lines of the calls are missing: ${messageOf(error)}`);
     return undefined;

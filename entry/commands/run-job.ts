@@ -112,6 +112,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
     const signal = AbortSignal.any([interruption.signal, uncaught.signal]);
     const settings = settingsOfFlags(flags, options, signal);
     const runWith = (runner: TrialRunner, jobs: number | undefined, builds?: readonly Build[]): Promise<number> => {
+      printer.printWorld(main === undefined ? "real processes" : "virtual time");
       if (hidesWrites(settings))
         printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
       const onSharing = (what: string): void =>

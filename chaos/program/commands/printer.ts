@@ -76,6 +76,10 @@ export class RunPrinter {
     discardLogs(run);
   };
 
+  printWorld(world: string): void {
+    note(`world    ${world}, ${this.#flags.target}`);
+  }
+
   readonly printNote = (text: string): void => note(`note     ${text}`);
 
   printShrinking({ run, text }: ProgramFailure): void {

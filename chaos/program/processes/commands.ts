@@ -10,12 +10,12 @@ import { ClientNetwork } from "../../../scenarios/program/calls/client-network.t
 import { recording } from "../../../scenarios/program/calls/recording.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandOutput, type Mishap } from "../../../scenarios/program/command-output.ts";
-import { markOf, placeOfCall } from "../../../scenarios/program/go/call-places.ts";
+import { CallPlaces } from "../../../scenarios/program/go/call-places.ts";
 import { failedTestsIn } from "../../../scenarios/program/go/go-tests.ts";
 import { MisuseError, NoCallError, PlanError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
 import type { ProgramCluster } from "../../../scenarios/program/program-cluster.ts";
-import { type CommandFailed, HostError } from "../../../scenarios/program/run-errors.ts";
+import { type CommandFailed, HostError, RunStopped } from "../../../scenarios/program/run-errors.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { withServices } from "../proxy/services.ts";
 import type { Waits } from "../waits.ts";
@@ -58,8 +58,7 @@ export class Commands {
   readonly instances = new Map<string, Launched>();
   /** The names of the helpers. */
   readonly spared = new Set<string>();
-  /** For each of `marks`, the line of the program that has made it. */
-  readonly places = new Map<string, string>();
+  readonly #places: CallPlaces;
   readonly #options: CommandsOptions;
   readonly #output: CommandOutput;
   readonly #all = new Map<string, Launched>();
@@ -67,7 +66,15 @@ export class Commands {
 
   constructor(options: CommandsOptions) {
     this.#options = options;
-    this.#output = new CommandOutput(options.cluster);
+    const { cluster, marks, waits } = options;
+    this.#output = new CommandOutput(cluster);
+    const onComplete = (): void => waits.fail(new RunStopped("all marked calls have been made"));
+    this.#places = new CallPlaces({ history: cluster.recorder.history, marks, onComplete });
+  }
+
+  /** For each of `marks`, the line of the program that has made it. */
+  get places(): ReadonlyMap<string, string> {
+    return this.#places.found;
   }
 
   /** Returns an instance that does not run before its first `restart`. */
@@ -186,26 +193,6 @@ export class Commands {
     for (const network of this.networks.values()) network.resume();
   }
 
-  #locating(transport: Transport, name: string): Transport {
-    const { marks, cluster } = this.#options;
-    const { history } = cluster.recorder;
-    if (marks.length === 0) return transport;
-    return (head, listener) => {
-      const call = transport(head, listener);
-      const send = (bytes: Uint8Array): void => {
-        const { length } = history;
-        call.send(bytes);
-        const mark = history
-          .slice(length)
-          .map(markOf)
-          .find((it) => it !== undefined && marks.includes(it));
-        const place = mark && placeOfCall(head.path, this.#all.get(name)?.stacks?.() ?? []);
-        if (mark && place) this.places.set(mark, place);
-      };
-      return { ...call, send };
-    };
-  }
-
   #subjectOf(name: string): string {
     return this.spared.has(name) ? `the command of --${name.replace(/ \d+$/, "")}` : name;
   }
@@ -220,7 +207,10 @@ export class Commands {
       observerOf: (path) => moments.observerOf(name, path),
     });
     this.networks.set(name, network);
-    const recorded = this.#locating(this.recorded(network.open, name), name);
+    const recorded = this.#places.following(
+      this.recorded(network.open, name),
+      () => this.#all.get(name)?.stacks?.() ?? [],
+    );
     this.#ports ??= await portsOf(job, launcher);
     const launched = await launcher.launch({
       name,

@@ -1,14 +1,62 @@
 /*
  * Finds the line of a Go program that has made a call. When its request arrives, the goroutine still waits in the method
- * of the client. A call that the client makes by itself, such as a keep-alive or a resumed watch, has no such line.
+ * of the client. A call that the client makes by itself, such as a keep-alive, has no such line.
  */
+
 import type { HistoryEvent } from "../../history/history.ts";
+import type { Transport } from "../calls/transport.ts";
 import { type Frame, frameText, goroutinesIn, isOfGo, isOwn } from "./stacks.ts";
 
-/** For example "call 7" or "watch 2". Undefined: the event begins neither. */
-export function markOf(event: HistoryEvent): string | undefined {
-  if (event.type === "call") return `call ${event.id}`;
-  return event.type === "watchOpen" ? `watch ${event.watch}` : undefined;
+interface PlacesOptions {
+  /** It grows. */
+  readonly history: readonly HistoryEvent[];
+  /** The wanted calls and watches, such as "call 7" and "watch 2". */
+  readonly marks: readonly string[];
+  readonly onComplete: () => void;
+}
+
+export class CallPlaces {
+  readonly found = new Map<string, string>();
+  readonly #options: PlacesOptions;
+  readonly #awaited: Set<string>;
+  /** The place of the last watch of each client and range. It stands for the watches that resume it. */
+  readonly #ofRanges = new Map<string, string>();
+
+  constructor(options: PlacesOptions) {
+    this.#options = options;
+    this.#awaited = new Set(options.marks);
+  }
+
+  /** @param recorded a transport that writes to the history */
+  following(recorded: Transport, stacksOf: () => readonly string[]): Transport {
+    const { history } = this.#options;
+    if (this.#awaited.size === 0) return recorded;
+    return (head, listener) => {
+      const call = recorded(head, listener);
+      const send = (bytes: Uint8Array): void => {
+        const { length } = history;
+        call.send(bytes);
+        for (const event of history.slice(length)) this.#note(event, () => placeOfCall(head.path, stacksOf()));
+      };
+      return { ...call, send };
+    };
+  }
+
+  #note(event: HistoryEvent, placeNow: () => string | undefined): void {
+    if (event.type === "call") this.#keep(`call ${event.id}`, placeNow);
+    if (event.type !== "watchOpen") return;
+    const range = JSON.stringify([event.caller, event.key, event.rangeEnd]);
+    const place = placeNow() ?? this.#ofRanges.get(range);
+    if (place !== undefined) this.#ofRanges.set(range, place);
+    this.#keep(`watch ${event.watch}`, () => place);
+  }
+
+  #keep(mark: string, placeNow: () => string | undefined): void {
+    if (!this.#awaited.delete(mark)) return;
+    const place = placeNow();
+    if (place !== undefined) this.found.set(mark, place);
+    if (this.#awaited.size === 0) this.#options.onComplete();
+  }
 }
 
 const ofClient = /^(?:go\.etcd\.io\/|github\.com\/coreos\/etcd\/|google\.golang\.org\/)/;
@@ -20,7 +68,7 @@ const placesMax = 3;
  *
  * @param path the gRPC method
  */
-export function placeOfCall(path: string, stacks: readonly string[]): string | undefined {
+function placeOfCall(path: string, stacks: readonly string[]): string | undefined {
   const method = path.replace(/.*\//, "");
   const isMethod = ({ function: name }: Frame): boolean =>
     name.endsWith(`Client).${method}`) || name.endsWith(`(*watcher).${method}`);

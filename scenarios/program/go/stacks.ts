@@ -76,7 +76,7 @@ export function ownStacksOf(all: readonly Goroutine[]): OwnStacks | undefined {
   if (first === undefined) return undefined;
   const counts = new Map<string, number>();
   for (const { state, frames } of chosen) {
-    const callee = frames[frames.findIndex(isWanted) - 1];
+    const callee = frames.slice(0, frames.findIndex(isWanted)).findLast((frame) => frame.function !== "sync.simPoint");
     const shown = [...(callee ? [callee] : []), ...frames.filter(isWanted).slice(0, framesMax)];
     const text = [`[${state}]`, ...shown.map((frame) => `    ${frameText(frame)}`)].join("\n");
     counts.set(text, (counts.get(text) ?? 0) + 1);

@@ -7,7 +7,7 @@
 import { lastSite } from "../../../scenarios/plan/fault-fields.ts";
 
 /** Locks, sends and selects. They take some seconds of a processor. */
-export const busyStepsMax = 30_000_000;
+export const busyStepsMax = 20_000_000;
 /** Counting slows a slice down, so only one of this many is counted. */
 const countEvery = 16;
 /** A write to the output costs as much as this many steps. */

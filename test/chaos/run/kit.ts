@@ -21,7 +21,7 @@ export function start(options: readonly string[], command: readonly string[], en
     finish = resolve;
   });
   const child = execFile(node, args, { cwd, env: { ...process.env, ...patience, ...env } }, (error, stdout, stderr) =>
-    finish({ code: error?.code ?? 0, stdout, stderr: stderr.replace(/^tested .*\n/m, "") }),
+    finish({ code: error?.code ?? 0, stdout, stderr: stderr.replace(/^(?:world|tested) .*\n/gm, "") }),
   );
   const pids = (): number[] =>
     existsSync(join(cwd, "pids")) ? readFileSync(join(cwd, "pids"), "utf8").trim().split("\n").map(Number) : [];

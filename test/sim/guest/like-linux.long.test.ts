@@ -143,7 +143,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test.for([
-    ["offsets", 0, /^tested/],
+    ["offsets", 0, /^world +virtual time, faultline\ntested/],
     ["hoard", 3, /instance 1 needs more than 512 MiB/],
     ["recurse", 3, /WebAssembly stops .* calls cannot nest as deeply.*main\.depth/s],
   ] as const)("the program %s gets exit code %i", async ([name, code, text]) => {
