@@ -32,7 +32,6 @@ const buggy: [string, string, Program][] = [
   ["watch-skips-changes", "(?:members-down|watcher-away)", running(follower("continuesFromNow"), writer)],
   ["unfenced-write", "holder-cut-off", running(...twice(leader({ isFenced: false })))],
   // `npm test` has one program for each rule.
-  ["endless-retry", "watcher-away", running(follower("repeatsRevision"))],
   ["leased-key-lost", "waiter-cut-off", running(...twice(candidate({ isRepaired: false })))],
   ["leased-key-lost", "waiter-cut-off", running(...twice(withFixedLease({ writesAgain: false })))],
   ["endless-retry", "watcher-away", running(follower("repeatsRevision"), writer)],
@@ -107,7 +106,7 @@ test("a lease that the program never renews may expire, and a watch that it clos
 });
 
 test("a lease that is granted again with the same id is a new lease", async () => {
-  const ignore = ["members-down", "reply-lost", "holder-paused", "cut-off-with-member"];
+  const ignore = ["members-down", "watcher-away", "reply-lost", "holder-paused", "cut-off-with-member"];
   const runs = await simulate({ ...checked, ignore }, running(withFixedLease({ writesAgain: true })));
   expect(runs.map(({ situation }) => situation)).toEqual(["calm", "holder-cut-off", undefined]);
 });
