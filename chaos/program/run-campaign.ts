@@ -3,7 +3,6 @@
  */
 
 import { messageOf } from "../../core/text.ts";
-import { marksOf } from "../../reports/files/program-failure.ts";
 import { Campaign, type CampaignSettings, type Task } from "../../scenarios/program/campaign.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { ProgramTally } from "../../scenarios/program/program-tally.ts";
@@ -82,7 +81,7 @@ async function placesOf(
   failure: ProgramFailure,
   { job, runner, scratch, signal, printer }: CommandCampaign,
 ): Promise<ProgramFailure["places"]> {
-  const [{ run }, marks] = [failure, marksOf(failure)];
+  const [{ run }, marks] = [failure, printer.marksOf(failure)];
   const request = requests.get(run.history);
   if (run.world !== "sim" || request === undefined || marks.length === 0 || signal.aborted) return undefined;
   try {

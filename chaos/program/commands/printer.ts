@@ -16,7 +16,14 @@ import {
   linesOfProblems,
 } from "../../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
-import { explain, namedRun, reportPathOf, type TestName, writeReport } from "../../../reports/files/program-failure.ts";
+import {
+  explain,
+  marksOf,
+  namedRun,
+  reportPathOf,
+  type TestName,
+  writeReport,
+} from "../../../reports/files/program-failure.ts";
 import { summaryOf } from "../../../reports/files/run-directory.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
@@ -79,6 +86,9 @@ export class RunPrinter {
   printWorld(world: string): void {
     note(`world    ${world}, ${this.#flags.target}`);
   }
+
+  /** The calls and watches that the explanation of a failure will mark. */
+  readonly marksOf = marksOf;
 
   readonly printNote = (text: string): void => note(`note     ${text}`);
 

@@ -42,8 +42,13 @@ export function explainFailure(
   return new BuildError([message, ...imports, advice].join("\n"));
 }
 
+/** Generators, and files for another compiler or an unusual system. */
+const ofNoUsualBuild = /^\/\/ ?(?:go:build|\+build) (?:ignore|gccgo|aix|hurd|zos)\b/m;
+
 const usesCgo = ({ Dir: folder = "", IgnoredGoFiles: files = [] }: Listed): boolean =>
-  files.some((file) => /^\s*(?:import )?"C"/m.test(textOf(join(folder, file))));
+  files
+    .map((file) => textOf(join(folder, file)))
+    .some((text) => /^\s*(?:import )?"C"/m.test(text) && !ofNoUsualBuild.test(text));
 
 /** Returns the end of a sentence, or nothing if Go's output shows no usual cause. */
 function reasonOf(output: string, laterGo: string | undefined): string {

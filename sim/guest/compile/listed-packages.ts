@@ -7,6 +7,7 @@ export interface ListedModule {
   readonly Version?: string;
   readonly Dir?: string;
   readonly Main?: boolean;
+  readonly GoVersion?: string;
   readonly Replace?: ListedModule;
 }
 

@@ -88,7 +88,14 @@ class PackageBuild {
       if (await this.#takeLinuxFiles(this.packages.filter(({ ImportPath }) => storagePackages.test(ImportPath))))
         continue;
       try {
-        const flags = [await this.#overlayFlag(), "-trimpath", ...this.#truePaths(), withoutFolders(work), linker];
+        const flags = [
+          await this.#overlayFlag(),
+          "-trimpath",
+          ...this.#truePaths(),
+          ...laterLanguageFor(this.packages),
+          withoutFolders(work),
+          linker,
+        ];
         await this.#module.run([...command, ...flags, "-o", output, "."]);
         return;
       } catch (error) {
@@ -134,6 +141,14 @@ class PackageBuild {
     for (const [path, change] of files) useLinuxFiles(overlay, folders.get(path) ?? "", change);
     return `-overlay=${overlay.write()}`;
   }
+}
+
+/** The overlay's files for this package need Go 1.20, and its older releases declare less. */
+function laterLanguageFor(packages: readonly Listed[]): readonly string[] {
+  const path = "golang.org/x/sys/unix";
+  const owner = packages.find(({ ImportPath }) => ImportPath === path)?.Module;
+  const isOld = owner !== undefined && Number(owner.GoVersion?.split(".")[1] ?? 0) < 20;
+  return isOld ? [`-gcflags=${path}=-lang=go1.20`] : [];
 }
 
 /**

@@ -142,6 +142,14 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(stderr).toContain("its module asks for Go 1.99.0, and virtual time has 1.26.8");
   });
 
+  test("an old release of golang.org/x/sys compiles with the files that the simulator adds", async () => {
+    const folder = moduleOf({
+      "go.mod": "module a.test/lib\ngo 1.24\nrequire golang.org/x/sys v0.15.0\n",
+      "unix_test.go": testFile("Unix", "_ = unix.Flock", '"golang.org/x/sys/unix"'),
+    });
+    expect(await runIn(folder, [], folder)).toMatchObject({ code: 0 });
+  });
+
   test.for([
     ["offsets", 0, /^world +virtual time, faultline\ntested/],
     ["hoard", 3, /instance 1 needs more than 512 MiB/],
