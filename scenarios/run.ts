@@ -79,6 +79,8 @@ export interface RunResult<Kind = Plan> {
   readonly lastStep?: StoryStep;
   /** Messages and states of the members, for the diagram of a simulated run. Only the run that a page draws has them. */
   readonly trace?: readonly TraceEvent[];
+  /** The blocked goroutines of the simulated Go servers that stopped answering. Only the run that a page draws has them. */
+  readonly goroutines?: string;
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
 }

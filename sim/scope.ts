@@ -1,3 +1,4 @@
+import type { DirectoryNode } from "../scenarios/disk/file-tree.ts";
 import type { Attempts, SmallestPlan } from "../scenarios/findings/smallest-plan.ts";
 import type { MemberSnapshot, TraceEvent } from "../scenarios/history/trace.ts";
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
@@ -102,4 +103,6 @@ export interface TraceOptions {
   readonly eventsMax?: number | undefined;
   /** The Go process whose goroutines are printed at the end. */
   readonly stacksOf?: string | undefined;
+  /** Receives the disk of each Go server at the end, by the name of its member. */
+  readonly onDisks?: ((roots: ReadonlyMap<string, DirectoryNode>) => void) | undefined;
 }

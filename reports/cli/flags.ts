@@ -72,6 +72,13 @@ const rows = {
     parse: wholeNumber({ min: 0, max: 1_000_000_000 }),
   },
   "--no-shrink": { meaning: "explain failed runs as they are", conflicts: ["shrinkS", "shrinkRuns"] },
+  "--build": {
+    value: "which",
+    meaning:
+      "of a Go server: current compiles its present code (default), recorded takes the plan's build from the cache",
+    conflicts: "target",
+    parse: buildOf,
+  },
   "--verify": { meaning: "run each plan twice side by side, and fail at the first event that differs" },
   "--without-invariants": {
     meaning: "check only what clients observe and whether members crash, not the members' internal state",
@@ -103,6 +110,11 @@ export const applyNoShrink = <Flags extends { readonly shrink?: boolean; readonl
 
 const withNote = (text: string, note: string | undefined): string =>
   note === undefined ? text : `${text}${note.startsWith("(") ? "" : ";"} ${note}`;
+
+function buildOf(text: string): string {
+  if (text !== "current" && text !== "recorded") throw new UsageError(`--build ${text}: give current or recorded`);
+  return text;
+}
 
 function rangeOf(text: string): SeedRange {
   const range = parseSeeds(text);

@@ -37,7 +37,7 @@ const widths = { wide: 820, narrow: 368 } as const;
 /** Leaves room for a headline on a screen of 900 pixels. */
 const heightMaxPx = 690;
 const rowsMin = 10;
-/** The last steps must fit the first screen, so earlier ones are folded. */
+/** The steps must fit the first screen, so further ones are folded. */
 const stepsShownMax = 13;
 /** The steps and the end of the longest legal order share the first screen. */
 const itemsBesideMax = 14;
@@ -169,6 +169,16 @@ function stepsOf(explanation: Explanation | undefined): StoryStep[] {
 }
 
 /** The headline has told the error already. */
+/** The positions of the steps that do not fit. In a history, the evidence and the faults stay before all else. */
+function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
+  const rankOf = (at: number): number => {
+    const { atMs, isEvidence, kind } = steps[at] ?? {};
+    return atMs === undefined ? 0 : isEvidence || kind === "error" ? 2 : Number(kind === "fault");
+  };
+  const count = steps.length > stepsShownMax + 1 ? steps.length - stepsShownMax : 0;
+  return new Set([...steps.keys()].sort((a, b) => rankOf(a) - rankOf(b)).slice(0, count));
+}
+
 function stepList(steps: readonly StoryStep[]): Child {
   const items = steps.map(
     (step, position) =>
@@ -189,11 +199,12 @@ function stepList(steps: readonly StoryStep[]): Child {
       ),
   );
   const listOf = (some: readonly Child[]): Markup => element("ol", { class: "story" }, some);
-  const folded = items.length > stepsShownMax + 1 ? items.length - stepsShownMax : 0;
+  const folded = foldedSteps(steps);
+  const [hidden, shown] = [items.filter((_, at) => folded.has(at)), items.filter((_, at) => !folded.has(at))];
   return [
     element("h2", {}, "What happened"),
-    folded > 0 && element("details", {}, element("summary", {}, "Earlier steps"), listOf(items.slice(0, folded))),
-    items.some(Boolean) ? listOf(items.slice(folded)) : element("p", {}, "The run fails without any fault or call."),
+    folded.size > 0 && element("details", {}, element("summary", {}, "Further steps"), listOf(hidden)),
+    items.some(Boolean) ? listOf(shown) : element("p", {}, "The run fails without any fault or call."),
   ];
 }
 

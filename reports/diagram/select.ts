@@ -73,6 +73,8 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   add(evidence, weights.evidence);
   add(ordered, weights.step);
   add(stepNumbers.keys(), weights.step);
+  const untoldStalls = [...earlier.keys()].filter((at) => earlier[at]?.fault?.name === "stall" && !stepNumbers.has(at));
+  add(untoldStalls, weights.routine);
   if (violation === undefined) return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
   add(causesOf(events, evidence), weights.cause);
   const marked = evidence.size > 0 ? evidence : lastAct(events, violation);
@@ -141,7 +143,8 @@ function tellsOf(step: StoryStep, event: RunEvent): boolean {
   if (step.call !== undefined) return event.call === step.call;
   if (event.atMs === undefined || Math.floor(event.atMs) !== Math.floor(step.atMs ?? -1)) return false;
   if (step.watch !== undefined) return event.watch === step.watch && event.atMs === step.atMs;
-  if (step.kind === "fault") return event.kind === "fault";
+  if (step.kind === "fault")
+    return event.kind === "fault" && (event.fault?.name !== "stall" || event.atMs === step.atMs);
   return (event.belief !== undefined || event.kind === "note") && event.lane === step.actor;
 }
 

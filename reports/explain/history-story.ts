@@ -5,6 +5,7 @@
 
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
+import { faultPeriodsOf } from "../../scenarios/findings/fault-periods.ts";
 import { beliefsAt } from "../../scenarios/history/beliefs.ts";
 import type { FaultEvent, HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
@@ -25,6 +26,8 @@ const evidenceMax = 8;
 const faultsMax = 6;
 /** All faults are told up to this number, because a shrunk run needs each of them. */
 const fewFaultsMax = 10;
+/** A run can have hundreds of stalls, so they are counted apart from the other faults. */
+const stallsMax = 3;
 const electionsMax = 2;
 /** Of more calls than this, the story cannot tell which ones matter. */
 const otherCallsMax = 10;
@@ -46,11 +49,12 @@ export function storyOfHistory(
 ): StoryStep[] {
   const history = withCredibleTerms(recorded);
   const pairs = pairOperations(history);
-  const calls = [...violation.calls, violation.losses?.lastCall];
+  const finalRead = finalReadOf(history, pairs, violation);
+  const calls = [...violation.calls, violation.losses?.lastCall, finalRead?.call.id];
   const evidence = pairs.filter(({ call }) => calls.includes(call.id)).slice(-evidenceMax);
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
   const origin = divergence === undefined ? [] : originSteps(divergence);
-  const crash = crashSteps(history, violation);
+  const crash = [...crashSteps(history, violation), ...refusalSteps(history, violation, finalRead)];
   const timesMs = [
     ...evidence.map(({ call, returned }) => (returned ?? call).atMs),
     ...[...watches, ...crash].map(({ atMs }) => atMs),
@@ -100,6 +104,26 @@ function crashSteps(history: readonly HistoryEvent[], { member, message, endedAt
   return [{ atMs, kind: "member", actor: member, text: `${member} ends by itself: ${message}`, isEvidence: true }];
 }
 
+/** The last attempt of the final reads that a member has failed. */
+function finalReadOf(history: readonly HistoryEvent[], pairs: readonly OperationPair[], { rule, member }: Violation) {
+  if (rule !== "final-reads") return undefined;
+  const final = history.filter((event) => event.type === "phase").find(({ phase }) => phase === "final");
+  return pairs.findLast(({ call }) => call.member === member && call.atMs >= (final?.atMs ?? Infinity));
+}
+
+/** A history lacks the requests for hashes, and an answered read does not show what it missed. */
+function refusalSteps(
+  history: readonly HistoryEvent[],
+  violation: Violation,
+  read: OperationPair | undefined,
+): TimedStep[] {
+  const { rule, member, text } = violation;
+  const last = history.at(-1);
+  if (rule !== "final-reads" || member === undefined || last === undefined || last.type === "meta") return [];
+  const isToldByRead = read !== undefined && read.returned?.outcome !== "ok";
+  return isToldByRead ? [] : [{ atMs: last.atMs, kind: "member", actor: member, text, isEvidence: true }];
+}
+
 /** The calls that can have written the first different revision, and the replies that showed it. */
 function originSteps({ sightings, writers }: Divergence): TimedStep[] {
   const readers = sightings.flatMap(({ source }) => ("call" in source ? [source] : []));
@@ -140,9 +164,25 @@ function faultSteps(history: readonly HistoryEvent[], planned: readonly PlannedF
   const sources = sourcesOf(history, planned);
   const isInSpan = ({ atMs }: FaultEvent): boolean => span.fromMs <= atMs && atMs <= span.toMs;
   const made = [...sources].filter(([event]) => event.result === "done" && isInSpan(event) && !idle.has(event));
+  const events = made.map(([event]) => event);
+  const others = events.filter(({ site }) => site === undefined);
+  const lasting = faultPeriodsOf(others).filter(({ toMs }) => toMs === Infinity);
+  const lasts = ({ atMs, fault }: FaultEvent): boolean => lasting.some((it) => it.fromMs === atMs && it.name === fault);
+  const told = new Set([
+    ...others.slice(others.length <= fewFaultsMax ? 0 : -faultsMax),
+    ...others.filter(lasts).slice(-(fewFaultsMax - faultsMax)),
+    ...lastStallsOf(events),
+  ]);
   return made
-    .slice(made.length <= fewFaultsMax ? 0 : -faultsMax)
+    .filter(([event]) => told.has(event))
     .map(([event, source]) => ({ atMs: event.atMs, kind: "fault", text: faultText(event, source) }));
+}
+
+/** Only the last one at each place of a member. */
+function lastStallsOf(events: readonly FaultEvent[]): FaultEvent[] {
+  const stalls = events.filter(({ site }) => site !== undefined);
+  const lasts = new Set(new Map(stalls.map((event) => [`${event.members} ${event.site}`, event])).values());
+  return stalls.filter((event) => lasts.has(event)).slice(-stallsMax);
 }
 
 /**
@@ -192,16 +232,9 @@ function watchSteps(history: readonly HistoryEvent[], watch: number, violation: 
   ];
 }
 
-/** These rules name a revision that came after the watch had passed it. */
-const lateRules = ["watch-repeat", "watch-order", "watch-after-progress"];
-
 /** The position of the reply that shows the violation; -1 if the watch never reached its revision. */
-function wrongReplyOf(replies: readonly WatchReplyEvent[], violation: Violation): number {
-  const named = revisionNamedBy(violation);
-  const first = replies.findIndex((reply) => !reply.created && revisionOf(reply) >= named);
-  const late = replies.findIndex(({ events }, at) => at > first && events.some(({ kv }) => kv.modRevision === named));
-  return late >= 0 && lateRules.includes(violation.rule) ? late : first;
-}
+const wrongReplyOf = (replies: readonly WatchReplyEvent[], violation: Violation): number =>
+  violation.reply ?? replies.findIndex((reply) => !reply.created && revisionOf(reply) >= revisionNamedBy(violation));
 
 const revisionOf = ({ events, revision }: WatchReplyEvent): number => events.at(-1)?.kv.modRevision ?? revision;
 

@@ -18,6 +18,7 @@ import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
 import type { ClusterTrial } from "../explain/cluster-trial.ts";
 import { type ExplainedSummary, explanationOf } from "../explain/explanation.ts";
+import { issueTextOf } from "../page/issue-text.ts";
 import { junitOf } from "../page/junit.ts";
 import { pageOf } from "../page/page.ts";
 import { createDirectory, replaceTextFile, writingTo } from "./output.ts";
@@ -28,7 +29,7 @@ export const toolVersion = `faultline ${faultlineVersion}`;
 
 /** What a directory can have besides its plan. Results come before their evidence, and are deleted in this order. */
 const resultFiles = [
-  ...["junit.xml", "report.html", "verdict.json", "shrunk.json", "shrunk-run.json"],
+  ...["junit.xml", "report.html", "report.md", "verdict.json", "shrunk.json", "shrunk-run.json"],
   ...["members", "history.jsonl", "explanation.json", "trace.json", "cluster", "drill"],
 ];
 
@@ -115,6 +116,8 @@ export class RunDirectory {
     // The verdict follows its evidence, so a directory with a verdict is complete.
     write("verdict.json", indented(stored));
     write("report.html", pageOf(run, { shrunk, steps: steps?.trace, simulator }));
+    const issue = shrunk && issueTextOf(summary, shrunk);
+    if (issue !== undefined) write("report.md", issue);
     write("junit.xml", junitOf([summary]));
     return summary;
   }

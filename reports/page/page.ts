@@ -79,8 +79,10 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     extras.file !== undefined && run.tested === undefined ? "" : testedNote([run]),
     commandBox(["repeat", repeatLine(pictured)]),
     markupText(pictureOf(pictured)),
+    goroutineSection(pictured),
     clusterNote(run),
     drillNote(run),
+    issueNote(extras),
     causes.sections,
     sections,
   ].join("\n");
@@ -123,6 +125,19 @@ function notesOf(run: PicturedRun, { missing = [], file }: PageExtras): string[]
     quietNote(run.verdict === "holds" ? scenarioNamed(run.scenario)?.why : undefined),
   ];
 }
+
+function goroutineSection({ goroutines }: PicturedRun): string {
+  if (goroutines === undefined) return "";
+  const note = quietNote(
+    "At the end of the run. faultline replay --until-ms N --goroutines MEMBER prints all, at any time.",
+  );
+  return `<h2>Blocked goroutines</h2>${note}<pre>${escapeHtml(goroutines)}</pre>`;
+}
+
+const issueNote = ({ shrunk }: PageExtras): string =>
+  shrunk?.plan !== undefined && "builds" in shrunk.plan
+    ? '<p><b>To file it:</b> <a href="report.md">report.md</a></p>'
+    : "";
 
 function clusterNote({ cluster }: PicturedRun): string {
   if (cluster === undefined) return "";

@@ -26,6 +26,8 @@ export interface Violation extends BrokenRule {
   readonly watches: readonly number[];
   /** The revision that is wrong, or that a watch missed. */
   readonly revision?: number;
+  /** The position of the reply that shows it, among the replies of its watch. */
+  readonly reply?: number;
   /** When the member ended by itself. */
   readonly endedAtMs?: number;
   /** The stack that the member logged with a panic, as lines. */

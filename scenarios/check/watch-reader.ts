@@ -107,6 +107,8 @@ class WatchReader {
   #canceled = false;
   /** The revision that is being read. A violation is about it, unless it names a missed one. */
   #current = 0;
+  /** The position of the reply that is being read; -1 after the last. */
+  #reply = -1;
   readonly #delivered = new Set<number>();
 
   constructor(context: WatchContext, watch: Watch, log: WatchLog) {
@@ -121,6 +123,7 @@ class WatchReader {
 
   read(): void {
     for (const { at, reply } of this.#watch.replies) {
+      this.#reply += 1;
       this.#current = reply.revision;
       if (at > this.#watch.endAt) this.#wrong("watch-after-end", `received a reply at position ${at} after its end`);
       if (this.#canceled) {
@@ -135,6 +138,7 @@ class WatchReader {
         if (reply.compactRevision > 0) this.#readCompaction(reply.compactRevision, at);
       }
     }
+    this.#reply = -1;
     if (!this.#canceled) this.#checkTail();
   }
 
@@ -402,7 +406,8 @@ class WatchReader {
     const { watch, member } = this.#watch.open;
     const calls = entry?.op === undefined ? [] : [entry.op.id];
     const text = `watch ${watch} at ${member} ${what}`;
-    this.violations.push({ rule, text, calls, watches: [watch], member, revision: this.#current, ...facts });
+    const reply = this.#reply >= 0 && { reply: this.#reply };
+    this.violations.push({ rule, text, calls, watches: [watch], member, revision: this.#current, ...reply, ...facts });
   }
 }
 

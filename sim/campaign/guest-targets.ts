@@ -8,6 +8,8 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore, readStoreName } from "../../scenarios/server/store/store-name.ts";
+import { BuildError } from "../guest/compile/build-error.ts";
+import { cachedPathOf } from "../guest/compile/cache.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
@@ -38,6 +40,20 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
   const { builds: _builds, store: _store, ...bare } = plan;
   const guest = await guestOfTarget(target);
   return guest === undefined ? bare : subjectOf(guest).adopt(bare);
+}
+
+/** Returns the plan as it is, if the cache still has its builds and its store file. @throws UsageError */
+export function withRecordedBuilds(plan: AnyPlan): AnyPlan {
+  if (!isGuestPlan(plan)) throw new UsageError("--build applies only to the plan of a Go server: leave it out");
+  try {
+    for (const { hash } of plan.builds) cachedPathOf(hash);
+    subjectOf(plan);
+    return plan;
+  } catch (error) {
+    if (!(error instanceof BuildError)) throw error;
+    const loss = error.message.replace(/: start the command again$/, "");
+    throw new UsageError(`--build recorded: ${loss}; restore the code of that run, and leave --build out`);
+  }
 }
 
 /** Tells if a build differs, because the run then differs too. @throws UsageError */
@@ -74,5 +90,7 @@ async function withOwnStore(plan: GuestPlan, { target, hash }: PlannedStore): Pr
 }
 
 function tellChange(name: string, before: string | undefined, now: string): void {
-  if (now !== before) process.stderr.write(`${name} is now build ${now}, not ${before}, so this run may differ\n`);
+  if (now === before) return;
+  const choice = "with --build recorded, replay and shrink take the earlier one from the cache";
+  process.stderr.write(`${name} is now build ${now}, not ${before}, so this run may differ; ${choice}\n`);
 }

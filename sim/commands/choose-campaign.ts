@@ -78,6 +78,8 @@ export interface Campaign {
   readonly guest: GuestTarget | undefined;
   /** `count` runs of `scope`. The batches may also contain runs of the small scopes that accompany them. */
   readonly seeds: { readonly scope: ScopeName; readonly count: number; readonly batches: Iterable<readonly RunTask[]> };
+  /** Of the whole campaign, which may have other shards. */
+  readonly firstSeed: number;
   readonly search: ChosenSearch | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
@@ -135,7 +137,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     process.stderr.write(`faultline: ${flags.blob} is not written, because this is no shard; add --shard 1/1\n`);
   }
   // Reports a mistake in these flags before a build takes minutes.
-  seedsOf(flags);
+  const range = seedsOf(flags);
   const guest = await guestOfTarget(flags.target);
   const subject = guest && subjectOf(guest);
   const named = namedWith(subject?.searched);
@@ -150,6 +152,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     scenarios,
     guest,
     seeds,
+    firstSeed: "seed" in range ? range.seed : range.from,
     search,
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,

@@ -10,19 +10,23 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
 import { isWithin } from "../../reports/files/output.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
+import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { noBudget } from "../campaign/budget.ts";
-import { withPresentBuilds } from "../campaign/guest-targets.ts";
+import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
-import { explainRun, replayLine, shrinkSDefault } from "./write-run-command.ts";
+import { requireNewDirectory, writeMemberFiles } from "./member-files.ts";
+import { explainRun, replayLine, shrinkSDefault, worldLineOf } from "./write-run-command.ts";
 
 interface Flags {
   readonly target?: string;
+  readonly build?: "current" | "recorded";
   readonly goroutines?: string;
+  readonly files?: string;
   readonly verify?: true;
   readonly trace?: true;
   readonly withoutInvariants?: true;
@@ -50,6 +54,8 @@ export function run(argv: readonly string[]): Promise<number> {
       wholeNumber({ min: 0, max: 2 ** 40 }),
     )
     .option("--goroutines <member>", "with --until-ms: also print the stacks of this Go process")
+    .option("--files <dir>", "with --until-ms: write the files of each Go server to this new directory")
+    .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
     .option("--trace", "print every event instead of a report")
     .addOption(flag("--without-invariants"))
@@ -63,25 +69,33 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 async function replay(path: string, flags: Flags): Promise<number> {
-  const plan = await withPresentBuilds(readPlan(path), flags.target);
+  const given = readPlan(path);
+  const isRecorded = flags.build === "recorded";
+  const plan = isRecorded ? withRecordedBuilds(given) : await withPresentBuilds(given, flags.target);
   const scope = scopeOf(plan);
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
-  const { untilMs, trace, goroutines: stacksOf } = flags;
+  const { untilMs, trace, goroutines: stacksOf, files } = flags;
   if (stacksOf !== undefined) requireGoroutines(plan, stacksOf, untilMs);
+  if (files !== undefined) requireFiles(plan, files, untilMs);
   if (untilMs !== undefined && scope.isSmall) {
     throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
   }
+  process.stderr.write(`${worldLineOf(plan)}\n`);
   if (trace || untilMs !== undefined) {
-    return printTrace(
-      await scope.trace(plan, { ...mode, untilMs, stacksOf, eventsMax: trace ? undefined : shownEvents }),
-    );
+    const onDisks = (roots: ReadonlyMap<string, DirectoryNode>): void => {
+      if (files !== undefined) writeMemberFiles(files, roots);
+    };
+    const eventsMax = trace ? undefined : shownEvents;
+    const code = printTrace(await scope.trace(plan, { ...mode, untilMs, stacksOf, onDisks, eventsMax }));
+    if (files !== undefined) process.stderr.write(`files    ${files}\n`);
+    return code;
   }
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
   const isShrunk = scope.isSmall || (flags.shrinkS ?? flags.shrinkRuns) !== undefined;
   const budget = isShrunk ? shrinkLimitsOf(flags).cause : noBudget;
   const result = {
     ...withRecordedCause(await scope.run(plan, mode), path),
-    repeat: flags.repeatAs ?? replayLine(path, mode, flags.target),
+    repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
   };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
   const notes = [agreement?.detail, noteOnDrill(path)].filter((note) => note !== undefined);
@@ -110,6 +124,12 @@ function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | unde
   if (names.length === 0) throw new UsageError("--goroutines needs a Go server: add --target etcd@RELEASE");
   if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
+}
+
+function requireFiles(plan: AnyPlan, directory: string, untilMs: number | undefined): void {
+  if (!isGuestPlan(plan)) throw new UsageError("--files needs a Go server: add --target etcd@RELEASE");
+  if (untilMs === undefined) throw new UsageError("--files needs a time: add --until-ms");
+  requireNewDirectory(directory);
 }
 
 function printTrace({ parts, broken }: Trace): number {

@@ -31,7 +31,7 @@ import { searchOf } from "./campaign-search.ts";
 import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
 import { runTrial } from "./guest-trial.ts";
 import { type RunOrigin, Tally } from "./tally.ts";
-import { replayLine } from "./write-run-command.ts";
+import { replayLine, worldLine } from "./write-run-command.ts";
 
 /** @returns the exit code */
 export const runCampaign = (campaign: Campaign): Promise<number> =>
@@ -74,12 +74,10 @@ class CampaignRunner {
   }
 
   async run(): Promise<number> {
-    const { shard, search, guest } = this.#campaign;
+    const { shard, search, guest, firstSeed } = this.#campaign;
     const signal = this.#signal;
-    if (search !== undefined) {
-      const name = guest === undefined ? "faultline" : subjectOf(guest).name;
-      print([`search   ${name} in the simulator, from seed ${search.firstSeed}, for ${budgetText(search.budget)}`]);
-    }
+    const length = search === undefined ? "" : `, a search of ${budgetText(search.budget)}`;
+    print([`${worldLine(guest)}, from seed ${firstSeed}${length}`]);
     // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
     if (shard !== undefined) removeBlob(shard.blob);
     const shrinkEndMs = await this.#runAndExplain().catch((error: unknown) => {

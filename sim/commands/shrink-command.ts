@@ -19,13 +19,14 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { budgetOf } from "../campaign/budget.ts";
-import { withPresentBuilds } from "../campaign/guest-targets.ts";
+import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
-import { defaultShrinking, guestShrinkRunsDefault, shrunkRunOf } from "./write-run-command.ts";
+import { defaultShrinking, guestShrinkRunsDefault, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
 
 interface Flags {
+  readonly build?: "current" | "recorded";
   readonly shrinkS?: number;
   readonly shrinkRuns?: number;
   readonly budgetS?: number;
@@ -48,6 +49,7 @@ export function run(argv: readonly string[]): Promise<number> {
         .argParser(wholeNumber({ min: 1, max: 86_400 }))
         .conflicts("shrinkS"),
     )
+    .addOption(flag("--build"))
     .addOption(flag("--without-invariants"))
     .addOption(flag("--json"));
   return runVerb(program, argv, shrink);
@@ -59,7 +61,9 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   // The unchanged plan would replace a shrunk one.
   const empty = flags.shrinkS === 0 ? "--shrink-s" : flags.shrinkRuns === 0 ? "--shrink-runs" : undefined;
   if (empty !== undefined) throw new UsageError(`${empty} 0 shrinks nothing: give more, or use faultline replay`);
-  const plan = await withPresentBuilds(readPlan(path));
+  const given = readPlan(path);
+  const plan = flags.build === "recorded" ? withRecordedBuilds(given) : await withPresentBuilds(given);
+  process.stderr.write(`${worldLineOf(plan)}\n`);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const failed = withRecordedCause(await scopeOf(plan).run(plan, mode), path);
   const failure = firstRuleOf(failed);
@@ -71,8 +75,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
   requireOutputFile("the result", file);
   if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
-  const given = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
-  const how = { mode, budget: given ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress: new Progress() };
+  const budget = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
+  const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress: new Progress() };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
     ...(await shrunkRunOf(failed, file, { ...how, signal })),
     isInterrupted: signal.aborted,

@@ -17,7 +17,8 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { type Budget, isEmpty, spending } from "../campaign/budget.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
-import { isGuestPlan } from "../guest/world/target.ts";
+import { subjectOf } from "../guest/subject-of.ts";
+import { type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { ownScopeOf } from "../scopes.ts";
@@ -33,6 +34,12 @@ export const defaultShrinking = (isOfGuest: boolean, coreS = shrinkSDefault): Bu
 /** The command that runs the plan at this path in the same mode. */
 export const replayLine = (path: string, mode: RunMode, target?: string): string =>
   faultlineLine(["replay", path, ...(target === undefined ? [] : ["--target", target]), ...flagsOfMode(mode)]);
+
+/** The first line of a command. @param guest undefined: Faultline's core */
+export const worldLine = (guest: GuestTarget | undefined): string =>
+  `world    simulated, ${guest === undefined ? "faultline" : subjectOf(guest).name}`;
+
+export const worldLineOf = (plan: AnyPlan): string => worldLine(isGuestPlan(plan) ? plan : undefined);
 
 /** How a failed run is shrunk before it is explained. */
 export interface Shrinking extends Pick<FailureShrinking, "pool" | "signal"> {
@@ -65,8 +72,9 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
   }
-  const { story, lastStep, trace } = (await explanationRunOf(run.plan, how)) ?? run;
-  return writeRun(path, { ...run, ...(story && { story }), ...(lastStep && { lastStep }), ...(trace && { trace }) });
+  const { story, lastStep, trace, goroutines } = (await explanationRunOf(run.plan, how)) ?? run;
+  const told = { ...(story && { story }), ...(lastStep && { lastStep }), ...(goroutines && { goroutines }) };
+  return writeRun(path, { ...run, ...told, ...(trace && { trace }) });
 }
 
 /**

@@ -6,11 +6,13 @@ import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink-plan.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
+import { goroutinesIn } from "../../scenarios/program/go/stacks.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import { reachedIn } from "../../scenarios/search/reached.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
 import type { GuestProcess } from "./host/process.ts";
 import { subjectOf } from "./subject-of.ts";
+import { blockedText, type StuckProcess } from "./world/goroutines.ts";
 import { checkRepetition, Effects } from "./world/repetition.ts";
 import { resultOfWorld } from "./world/result.ts";
 import { shrinkOnGuests } from "./world/shrink.ts";
@@ -21,10 +23,7 @@ export const guestScope = {
   run: async (plan: Plan, mode?: RunMode): Promise<RunResult> => (await runOnGuests(plan, mode)).result,
   sizeOf,
   shrink: shrinkOnGuests,
-  explain: async (plan: Plan): Promise<RunResult> => {
-    const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, ({ trace }) => trace?.events ?? []);
-    return { ...result, trace: seen.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine) };
-  },
+  explain,
   trace: traceOf,
   focus: focusedOn,
 } satisfies PlanScope<Plan>;
@@ -46,23 +45,59 @@ export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = def
   return { result: { ...result, ...verdictOfRun({ ...result, checks }) }, reached };
 }
 
-async function checkedRunOf<Seen>(plan: Plan, options: WorldOptions, look: (world: GuestWorld) => Seen) {
-  const startedMs = performance.now();
-  const { result, seen } = await withWorld(plan, options, (world) => ({
-    result: resultOfWorld(world),
-    seen: look(world),
+async function explain(plan: Plan): Promise<RunResult> {
+  const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, (world, { checks }) => ({
+    trace: (world.trace?.events ?? []).filter(({ isRoutine, isLog }) => isLog ?? !isRoutine),
+    stuck: processesOf(world, silentMembersOf(checks, plan)),
   }));
+  const { trace, stuck } = seen;
+  if (stuck.length === 0) return { ...result, trace };
+  // Printing the stacks would change the run, so those of the calm cluster need a start of their own.
+  const calm = await withWorld({ ...plan, faults: [], clients: [], watches: [] }, { untilMs: 0 }, (world) =>
+    processesOf(world, namesOf(plan)).flatMap(({ goroutines }) => goroutines),
+  );
+  return { ...result, trace, goroutines: stuck.map((process) => blockedText(process, calm)).join("\n\n") };
+}
+
+const namesOf = ({ members }: Plan): string[] => members.map(({ name }) => name);
+
+/** If the cluster takes no write, any member may be the reason. */
+function silentMembersOf(checks: RunResult["checks"], plan: Plan): readonly string[] {
+  const violations = checks.flatMap((check) => check.violations);
+  if (violations.some(({ rule }) => rule === "no-progress")) return namesOf(plan);
+  return violations.flatMap(({ rule, member }) => (["final-reads", "watch-behind"].includes(rule) && member) || []);
+}
+
+function processesOf({ server }: GuestWorld, names: readonly string[]): StuckProcess[] {
+  return server.nodes.flatMap(({ name, process, machine }) => {
+    if (!names.includes(name) || process === undefined || process.isRunning) return [];
+    const isOwn = (goFunction: string): boolean => machine.stalls.siteOf(goFunction, goFunction) > 0;
+    return { name, goroutines: goroutinesIn(process.stacks()), isOwn };
+  });
+}
+
+async function checkedRunOf<Seen>(
+  plan: Plan,
+  options: WorldOptions,
+  look: (world: GuestWorld, result: Pick<RunResult, "checks">) => Seen,
+) {
+  const startedMs = performance.now();
+  const { result, seen } = await withWorld(plan, options, (world) => {
+    const result = resultOfWorld(world);
+    return { result, seen: look(world, result) };
+  });
   return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen };
 }
 
 const withWorld = <Result>(plan: Plan, options: WorldOptions, look: (world: GuestWorld) => Result) =>
   subjectOf({ builds: [], ...plan }).run(plan, options, look);
 
-async function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf }: TraceOptions): Promise<Trace> {
+async function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf, onDisks }: TraceOptions): Promise<Trace> {
   return withWorld(
     plan,
     { isRecorded: true, untilMs },
     ({ trace, server: { nodes: members }, obstacle, outcome, nowMs }) => {
+      onDisks?.(new Map(members.map(({ name, machine }) => [name, machine.disk.tree.root])));
       const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
       const events = shown.map(
         ({ atMs = 0, kind, lane, text }) => `${atMs.toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`,

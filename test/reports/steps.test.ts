@@ -10,6 +10,7 @@ import { runEventsOf } from "../../reports/diagram/events.ts";
 import { memberLanes } from "../../reports/explain/history/members.ts";
 import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
 import { storyOfHistory } from "../../reports/explain/history-story.ts";
+import { allChecks } from "../../scenarios/check/all.ts";
 import type { FaultEvent, HistoryEvent, RoleEvent } from "../../scenarios/history/history.ts";
 import { faultText } from "../../scenarios/plan/fault-text.ts";
 import { faultNames, type PlannedFault } from "../../scenarios/plan/faults.ts";
@@ -55,6 +56,54 @@ test("the steps of a crash end with that crash, and have all of a few faults", (
   const steps = storyOfHistory(history, { ...crash, endedAtMs: 90.2 }, []);
   expect(steps).toHaveLength(9);
   expect(steps.at(-1)).toMatchObject({ atMs: 90, text: "n1 ends by itself: panic: x", isEvidence: true });
+});
+
+test("stalls push no other fault out of the steps, and neither do later faults one that still lasts", () => {
+  const stalls = Array.from({ length: 20 }, (_, site) => ({ ...fault("stall", ["n1"], `1 ms in f${site}`), site }));
+  const pauses = Array.from({ length: 6 }, () => [fault("pause", ["n2"]), fault("resume", ["n2"])]).flat();
+  const steps = stepsOf(historyOf("sim", [fault("isolate", ["n3"]), ...pauses, ...stalls]));
+  expect(steps.map((text) => /n3|n2|f\d+/.exec(text)?.[0]).join(" ")).toBe("n3 n2 n2 n2 n2 n2 n2 f17 f18 f19");
+});
+
+test.each([
+  [{ outcome: "failed", error: "permission denied" }, /^call 7 at n2: .*permission denied/],
+  [
+    { outcome: "ok", revision: 1, raftTerm: 1, answer: { op: "range", kvs: [], count: 0, more: false } },
+    /^hash through n2/,
+  ],
+] as const)("the final request that a member has failed is the last step", (result, text) => {
+  const history = historyOf("sim", [
+    { type: "phase", atMs: 0, phase: "final" },
+    { type: "call", atMs: 0, id: 7, client: 1, member: "n2", operation: { op: "range", key: "a" } },
+    { type: "return", atMs: 0, id: 7, client: 1, ...result },
+  ]);
+  const missing = { rule: "final-reads", text: "hash through n2: refused", calls: [], watches: [], member: "n2" };
+  expect(storyOfHistory(history, missing, []).at(-1)).toMatchObject({
+    text: expect.stringMatching(text),
+    isEvidence: true,
+  });
+});
+
+test("a progress notification that goes back is the evidence of its steps", () => {
+  const flags = { prevKv: false, noPut: false, noDelete: false, progressNotify: true };
+  const reply = { type: "watchReply", atMs: 0, watch: 1, created: false, canceled: false, compactRevision: 0 } as const;
+  const put = (revision: number): HistoryEvent => {
+    const kv = { key: "a", value: "v", createRevision: 2, modRevision: revision, version: revision - 1, lease: "0" };
+    return { ...reply, progress: false, revision, events: [{ type: "put", kv }] };
+  };
+  const history = historyOf("sim", [
+    { type: "watchOpen", atMs: 0, watch: 1, client: 1, member: "n1", key: "a", startRevision: 2, ...flags },
+    ...[2, 3, 4, 5, 6].map(put),
+    { ...reply, progress: true, revision: 2, events: [] },
+  ]);
+  const { violations = [] } =
+    allChecks()
+      .find(({ name }) => name === "watch")
+      ?.check(history, { steps: 1e4 }) ?? {};
+  const back = violations.find(({ rule }) => rule === "watch-progress-back") ?? expect.unreachable();
+  expect(storyOfHistory(history, back, []).filter(({ isEvidence }) => isEvidence)).toMatchObject([
+    { text: "watch 1 is told that it has all events up to revision 2" },
+  ]);
 });
 
 test("two leaders of one term are shown if the simulator or the logs prove them", () => {
@@ -141,7 +190,11 @@ test("the evidence of a repeated event is its second delivery", () => {
   const options = { prevKv: false, noPut: false, noDelete: false, progressNotify: false };
   const open = { type: "watchOpen", atMs: 0, watch: 1, client: 1, member: "n1", key: "a", ...options } as const;
   const history = historyOf("sim", [open, ...[2, 3, 4, 5, 2].map(reply)]);
-  const steps = storyOfHistory(history, { rule: "watch-repeat", text: "", calls: [], watches: [1], revision: 2 }, []);
+  const steps = storyOfHistory(
+    history,
+    { rule: "watch-repeat", text: "", calls: [], watches: [1], revision: 2, reply: 4 },
+    [],
+  );
   expect(steps.slice(-2)).toMatchObject([
     { text: expect.stringContaining("(revision 5)") },
     { atMs: 60, isEvidence: true },

@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { amountText } from "../../html.ts";
+import { codeBlock, markdownText } from "../../markdown.ts";
 import { explanationOf, shortened } from "../explanation.ts";
 import { repeatLine } from "../repeat-line.ts";
 import { linesOfUntested } from "../untested-text.ts";
@@ -44,14 +45,6 @@ export function markdownOf(campaign: JudgedCampaign): string {
     ...(causes.length > causesShownMax ? [`The report has ${causes.length - causesShownMax} more causes.`] : []),
     ...(untested.length === 0 ? [] : [codeBlock(linesOfUntested(untested).join("\n"))]),
   ].join("\n\n")}\n\n`;
-}
-
-const markdownText = (text: string): string => text.replace(/\s+/g, " ").replace(/[!-/:-@[-`{-~]/g, "\\$&");
-
-/** The fence is longer than any run of backticks in the text. */
-function codeBlock(text: string): string {
-  const fence = "`".repeat(Math.max(2, ...(text.match(/`+/g) ?? []).map(({ length }) => length)) + 1);
-  return `${fence}\n${text}\n${fence}`;
 }
 
 /** One line for each cause and problem, which GitHub turns into an annotation. */

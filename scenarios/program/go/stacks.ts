@@ -50,7 +50,7 @@ export const frameText = ({ function: name, file, line }: Frame): string =>
   `${withoutPath(name)} (${file.replace(/.*\//, "")}:${line})`;
 
 /** Keeps the name of the package. The last folder of a module's top package is its major version. */
-const withoutPath = (name: string): string => name.replace(/\/v\d+\./, ".").replace(/^[^[(]*\//, "");
+export const withoutPath = (name: string): string => name.replace(/\/v\d+\./, ".").replace(/^[^[(]*\//, "");
 
 /** The top-level test that the goroutine runs. A test that waits for its turn is not to blame for anything. */
 export function testOf({ frames }: Goroutine): string | undefined {

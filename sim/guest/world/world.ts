@@ -19,6 +19,7 @@ import type { Address } from "../host/socket.ts";
 import { Timeline } from "../host/timeline.ts";
 import { limitOf } from "./limits.ts";
 import { settingsOf } from "./links.ts";
+import { withHistoryTime } from "./log-time.ts";
 import { GuestFaults } from "./machines.ts";
 import type { GuestNode } from "./node.ts";
 import type { Server, ServerKind } from "./server.ts";
@@ -205,7 +206,13 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     if (place !== undefined) this.reached.add(place);
     if (this.trace === undefined) return;
     const { label, isNotable } = describe();
-    this.trace.note({ lane, text, label, isLog: true, ...(!isNotable && { isRoutine: true }) });
+    this.trace.note({
+      lane,
+      text: withHistoryTime(text, this.nowMs()),
+      label,
+      isLog: true,
+      ...(!isNotable && { isRoutine: true }),
+    });
   };
 
   readonly #record = (event: HistoryEvent): void => {

@@ -1,7 +1,7 @@
 /*
  * A store file with a tiny Go server under `faultline sim`: verdicts, exact replay, and mistakes of the file.
  */
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
@@ -45,7 +45,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("a server that never syncs loses writes, and its shrunk plan replays with its goroutines", async () => {
     const out = temporaryFolder();
-    const flags = ["--seeds", "6", "--jobs", "1", "--shrink-s", "1", "--drills", "0", "--out", out];
+    const flags = ["--seeds", "6", "--jobs", "1", "--shrink-runs", "5", "--drills", "0", "--out", out];
     const { code, stderr } = await faultline(["sim", ...flags, "--target", `${file}:server=no-sync`]);
     expect([code, stderr]).toEqual([1, expect.stringContaining("lost")]);
     const directory = /report +(\S+)\/report\.html/.exec(stderr)?.[1] ?? "";
@@ -62,6 +62,36 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect((await guestScope.run(JSON.parse(readFileSync(join(directory, "shrunk.json"), "utf8")))).verdict).toBe(
       "violated",
     );
+  });
+
+  test("a deadlock is shrunk, and its page and its report show the blocked goroutines", async () => {
+    const out = temporaryFolder();
+    const flags = ["--search-runs", "1", "--jobs", "1", "--shrink-runs", "12", "--drills", "0", "--out", out];
+    const { stderr } = await faultline(["sim", ...flags, "--target", `${file}:server=deadlock`]);
+    const directory = /^ {2}page +(\S+)\/report\.html/m.exec(stderr)?.[1] ?? expect.unreachable(stderr);
+    const blocked = /n1: \d+ blocked, \d+ idle.*\[sync\.Mutex\.Lock\].*main\.answer +\S*main\.go:\d+/s;
+    expect(readFileSync(join(directory, "report.html"), "utf8")).toMatch(blocked);
+    const report = readFileSync(join(directory, "report.md"), "utf8");
+    expect(report).toMatch(blocked);
+    expect(report).toMatch(/tiny, build \w+.*Real processes:\*\* not tried.*## Steps.*replay shrunk\.json --target/s);
+  });
+
+  test("a replay takes the recorded build or the current one, and writes the files of a moment", async () => {
+    const out = temporaryFolder();
+    const [path, files] = [join(out, "plan.json"), join(out, "files")];
+    const plan = await planOn(file);
+    const replay = (...flags: string[]) => faultline(["replay", path, "--until-ms", "50", ...flags]);
+    writeFileSync(path, JSON.stringify({ ...plan, faults: [] }));
+    expect(await replay("--build", "recorded", "--files", files)).toMatchObject({ code: 0 });
+    expect(readFileSync(join(files, "n1/data/log"), "utf8")).toContain("k00 firstk00");
+    expect((await replay("--files", files)).stderr).toContain("give a new one, or move it aside");
+    const builds = plan.builds?.map((build) => ({ ...build, hash: "0123456789abcdef" }));
+    writeFileSync(path, JSON.stringify({ ...plan, builds }));
+    expect(await replay()).toMatchObject({ code: 0, stderr: expect.stringContaining("with --build recorded") });
+    expect(await replay("--build", "recorded")).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("was removed"),
+    });
   });
 
   test.for([

@@ -66,7 +66,7 @@ test("a search in runs names its first seed, and makes the same runs on any numb
   const search = async (jobs: number) =>
     (await faultline(`sim --scope raft --search-runs 195 --seed 5 --jobs ${jobs} --points`)).stderr;
   const [alone, parallel] = [await search(1), await search(2)];
-  expect(alone).toMatch(/^search +faultline in the simulator, from seed 5, for 195 runs\n195 runs, 0 failed/);
+  expect(alone).toMatch(/^world +simulated, faultline, from seed 5, a search of 195 runs\n195 runs, 0 failed/);
   const withoutTimes = (text: string) => text.replace(/^195 runs.*/m, "");
   expect(withoutTimes(parallel)).toBe(withoutTimes(alone));
 });

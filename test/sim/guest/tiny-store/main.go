@@ -17,6 +17,8 @@ var (
 	flaw   = os.Getenv("FLAW")
 )
 
+var hasRecovered bool
+
 func must[Value any](value Value, err error) Value {
 	if err != nil {
 		fmt.Println("fatal:", err)
@@ -29,6 +31,9 @@ func answer(log *os.File, words []string) string {
 	mutex.Lock()
 	defer mutex.Unlock()
 	if words[0] == "put" {
+		if flaw == "deadlock" && hasRecovered {
+			mutex.Lock()
+		}
 		must(fmt.Fprintf(log, "\n%s %s ;", words[1], words[2]))
 		if flaw != "no-sync" {
 			must(0, log.Sync())
@@ -46,6 +51,7 @@ func main() {
 	for _, line := range strings.Split(string(must(os.ReadFile(config[1]))), "\n") {
 		if words := strings.Fields(line); len(words) == 3 {
 			values[words[0]] = words[1]
+			hasRecovered = true
 		}
 	}
 	switch flaw {

@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { setting, store } from "faultline";
 
-const server = setting("server", ["correct", "no-sync", "deaf", "exec"]);
+const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec"]);
 const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
 
 async function ask(socket, line) {

@@ -1,0 +1,39 @@
+/*
+ * report.md: the shrunk failure of a simulated Go server as a text that its owner can file as an issue.
+ */
+import { testedOf, testedText } from "../../scenarios/history/tested.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { faultlineLine } from "../command-line.ts";
+import { drillTrialText } from "../explain/drill-trial.ts";
+import { type ExplainedSummary, firstViolationOf, linesOfSteps } from "../explain/explanation.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
+import { codeBlock, lightMarkdownText } from "../markdown.ts";
+
+/** Undefined unless the run of a Go server has a violation. */
+export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {
+  const { explanation, drill, tool } = summary;
+  if (explanation === undefined || !("builds" in shrunk.plan)) return undefined;
+  const { name, sentence, origin, steps, cause } = explanation;
+  const stacks = [firstViolationOf(shrunk)?.stack, shrunk.goroutines].filter((it) => it !== undefined);
+  const facts = {
+    Tested: testedText(testedOf(shrunk)),
+    "Found by": `${tool}, in a simulation`,
+    "Broken rule": shrunk.causes?.[0]?.cause ?? cause,
+    "Real processes": drill === undefined ? "not tried" : drillTrialText(drill),
+  };
+  return `${[
+    `# ${lightMarkdownText(name.replace(/^./, (letter) => letter.toUpperCase()))}`,
+    ...[sentence, origin].flatMap((it) => (it === undefined ? [] : lightMarkdownText(it))),
+    Object.entries(facts)
+      .map(([label, text]) => `- **${label}:** ${lightMarkdownText(text)}`)
+      .join("\n"),
+    "## Steps",
+    "`>` marks the evidence. Parentheses show the state of the members.",
+    codeBlock(linesOfSteps(steps).join("\n")),
+    ...(stacks.length === 0 ? [] : ["## Stacks", ...stacks.map(codeBlock)]),
+    "## Repeat it",
+    "The first command repeats these steps from `shrunk.json`; attach that file. The second repeats the whole run.",
+    codeBlock([faultlineLine(["replay", "shrunk.json", "--target", shrunk.target]), repeatLine(summary)].join("\n")),
+  ].join("\n\n")}\n`;
+}
