@@ -32,7 +32,7 @@ export function blockedText({ name, goroutines, isOwn }: StuckProcess, calm: rea
   }
   const stacks = [...groups.values()].slice(0, groupsMax).map(({ first: { state, frames }, count }) => {
     const shown = frames
-      .filter((it) => !/^(?:internal\/|runtime\.|sync\.runtime_)/.test(it.function))
+      .filter((it) => !/^(?:internal\/|runtime\.|sync\.)/.test(it.function))
       .slice(0, framesMax)
       .map((it) => `  ${withoutPath(it.function)}  ${sourcePathOf(it.file)}:${it.line}`);
     return [`${count} ${count === 1 ? "goroutine" : "goroutines"} [${state}]`, ...shown].join("\n");
