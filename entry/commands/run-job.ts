@@ -3,6 +3,7 @@
  * (chaos/program/README.md). It is in this folder because both need the simulator, if only for the seeds.
  */
 
+import { basename, dirname, relative, resolve } from "node:path";
 import { makeCertificates } from "../../chaos/cluster/certificates.ts";
 import { ClusterError } from "../../chaos/cluster/cluster-error.ts";
 import { Interruption } from "../../chaos/cluster/process/interruption.ts";
@@ -60,10 +61,14 @@ export function run(argv: readonly string[]): Promise<number> {
     const { runPackages } = await import("./run-packages.ts");
     const args = words.slice(patterns.length);
     const runOne = (written: string): Promise<Ended> =>
-      runJob([written, ...args], { ...line, name: written.replace(/\/[^/]*\.go$/, "") });
+      runJob([written, ...args], { ...line, name: packageNameOf(written) });
     return runPackages({ patterns, args, flags: line.flags, runOne });
   });
 }
+
+/** Its folder, because several packages of a module may have the same last name. */
+const packageNameOf = (written: string): string =>
+  relative(".", written.endsWith(".go") ? dirname(written) : written) || basename(resolve());
 
 interface CommandLine {
   readonly flags: RunFlags;

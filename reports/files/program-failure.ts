@@ -15,7 +15,7 @@ import { assignments } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfSteps } from "../explain/explanation.ts";
 import { currentTest, type TestName } from "../explain/program/current-test.ts";
-import { eventSteps, nearbySteps } from "../explain/program/event-steps.ts";
+import { eventSteps, nearbySteps, untilQuoted } from "../explain/program/event-steps.ts";
 import { faultSteps } from "../explain/program/fault-steps.ts";
 import { concernSteps, operationSteps } from "../explain/program/operation-steps.ts";
 import { slowCallsText } from "../explain/program/slow-calls.ts";
@@ -136,7 +136,8 @@ function storyOf(failure: ProgramFailure): readonly StoryStep[] {
         ? nearbySteps(run.history, { instance: concern.instance, timesMs, endedMs })
         : eventSteps(run.history, text).slice(0, 1);
   events.sort((a, b) => (a.programEvent ?? 0) - (b.programEvent ?? 0));
-  const operations = concern === undefined ? operationSteps(run, endedMs).slice(0, room - events.length) : evidence;
+  const before = run.tests === undefined ? run : { ...run, history: untilQuoted(run.history, text) };
+  const operations = concern === undefined ? operationSteps(before, endedMs).slice(0, room - events.length) : evidence;
   const steps = [...events, ...faultSteps(made, run.history), ...withPlaces(operations, failure.places)];
   if (run.checks[0]?.name === programCheck) {
     const error = breaksRule(failure) ? concern?.text : undefined;

@@ -62,6 +62,15 @@ export function nearbySteps(
   return (distinct.length > 0 ? distinct.slice(0, nearbyMax) : own.slice(-1)).map((event) => stepOf(event, all));
 }
 
+/** Ends the history at the line that the error quotes. Later calls belong to other tests. */
+export function untilQuoted(history: readonly HistoryEvent[], error: string): readonly HistoryEvent[] {
+  const [sentence = ""] = error.split("\n", 1);
+  const last = history.findLastIndex(
+    (event) => event.type === "program" && event.kind === "output" && isQuoted(event.text, sentence),
+  );
+  return last < 0 ? history : history.slice(0, last);
+}
+
 /** Go's panic may add a remark in brackets. */
 function isQuoted(line: string, sentence: string): boolean {
   const text = line
