@@ -84,7 +84,7 @@ async function withOwnStore(plan: GuestPlan, { target, hash }: PlannedStore): Pr
   const members = plan.members.map(({ name }) => name);
   tellChange(`the file of ${target}`, hash, store.hash);
   for (const { command, source, hash: now } of builds) {
-    tellChange(source, plan.builds.find((old) => old.command === command)?.hash, now);
+    tellChange(`${command} (${source})`, plan.builds.find((old) => old.command === command)?.hash, now);
   }
   return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
 }
