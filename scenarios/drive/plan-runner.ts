@@ -6,6 +6,7 @@
 import { unreachable } from "../../core/index.ts";
 import { defaultCheckOptions } from "../check/context.ts";
 import type { Violation } from "../check/verdict.ts";
+import type { Untested } from "../findings/untested.ts";
 import type { Later } from "../later.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
@@ -34,6 +35,8 @@ export interface PlanOutcome {
   /** Final reads without an answer. */
   readonly missing: readonly Violation[];
   readonly interrupted: boolean;
+  /** The damaged members that gave no final reads. Absent: there are none. */
+  readonly untested?: readonly Untested[];
 }
 
 /** Interval of the checks for calls in flight and for watches that catch up. */
@@ -54,6 +57,7 @@ export class PlanRunner {
   /** Faults, and the final reads after them. The first one is in progress. */
   readonly #jobs: ((done: () => void) => void)[] = [];
   #missing: readonly Violation[] = [];
+  #untested: readonly Untested[] = [];
   #isOpen = true;
 
   constructor(world: PlanWorld) {
@@ -75,7 +79,7 @@ export class PlanRunner {
         dueMsOf: (plannedMs) => this.#schedule.dueMsOf(plannedMs, nowMs()),
         wakeAt: (caller, atMs) => this.#later(atMs - nowMs(), () => this.#sessions.wake(caller)),
         finalFinished: (missing) => {
-          this.#missing = missing.filter(({ member = "", calls }) => calls.length > 0 || !world.isDamaged?.(member));
+          this.#noteFinalReads(missing);
           // Watches have nothing to catch up with at a member that is broken.
           this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
         },
@@ -206,6 +210,16 @@ export class PlanRunner {
   #end({ interrupted }: Pick<PlanOutcome, "interrupted">): void {
     this.#sessions.closeWatches();
     this.close();
-    this.#world.ended({ missing: this.#missing, interrupted });
+    const untested = this.#untested;
+    this.#world.ended({ missing: this.#missing, interrupted, ...(untested.length > 0 && { untested }) });
+  }
+
+  #noteFinalReads(missing: readonly Violation[]): void {
+    const { members, servesClients, isDamaged = () => false } = this.#world;
+    const refusals = missing.filter(({ member = "", calls }) => calls.length === 0 && isDamaged(member));
+    this.#missing = missing.filter((violation) => !refusals.includes(violation));
+    this.#untested = members
+      .filter((name, at) => isDamaged(name) && (!servesClients(at) || refusals.some(({ member }) => member === name)))
+      .map((name) => ({ kind: "check", name: "final-reads", reason: `${name} does not serve after its damage` }));
   }
 }

@@ -333,7 +333,7 @@ class DrillRun {
       ...(this.#options.network === "netns" ? { network: this.#options.network } : {}),
       plan: this.#plan,
       history,
-      ...verdictOfRun({ checks, history, plan: this.#plan }),
+      ...verdictOfRun({ checks, history, plan: this.#plan, untested: outcome.untested ?? [] }),
       ...(tooBusy !== undefined && checks.some(({ verdict }) => verdict === "unknown") && { tooBusy }),
       situations,
       wallMs: Math.round(performance.now() - this.#beganMs),

@@ -22,7 +22,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
       checks,
       history,
       plan: world.outcome === undefined ? withoutChecks(plan) : plan,
-      untested: [...(server.untested ?? []), ...world.assertions.untested],
+      untested: [...(server.untested ?? []), ...world.assertions.untested, ...(world.outcome?.untested ?? [])],
     }),
     situations,
     digest: timeline.digest,

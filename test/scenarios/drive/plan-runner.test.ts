@@ -22,7 +22,7 @@ const emptyStore: CallResult = {
 };
 
 /** One member that answers each call with an empty range, and sends one event a second up to `lastEvent`. */
-function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromMs = 0 } = {}) {
+function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromMs = 0, isDamaged = false } = {}) {
   const { nowMs, later, run } = virtualClock();
   const plan = {
     ...generatePlan(steady, { seed: 1, random: new SimRandom(1), world: "real" }),
@@ -34,7 +34,7 @@ function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromM
   };
   const client: MemberClient = {
     call: (_request, _metadata, done) => {
-      later(10, () => done(emptyStore));
+      if (!isDamaged) later(10, () => done(emptyStore));
       return () => undefined;
     },
     keepAlive: () => expect.fail("the plan has no leases"),
@@ -50,6 +50,7 @@ function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromM
     ...{ plan, nowMs, later, members: ["n1"], recorder: new Recorder({ plan }), withoutHashes: true },
     clientsOf: () => [client],
     servesClients: () => true,
+    isDamaged: () => isDamaged,
     allServe: (answer) => answer(nowMs() >= servesFromMs),
     makeFault: ({ fault }, done) => {
       faults.push(`${nowMs()} ${fault}`);
@@ -95,6 +96,12 @@ test("a run does not wait long for a watch that has become silent", () => {
   run();
   expect(ends[0]?.atMs).toBeGreaterThan(20_000);
   expect(ends[0]?.atMs).toBeLessThan(40_000);
+});
+
+test("a damaged member may refuse the final reads, which is listed as not tested", () => {
+  const { run, ends } = worldOf({}, { isDamaged: true });
+  run();
+  expect(ends).toMatchObject([{ missing: [], untested: [{ reason: "n1 does not serve after its damage" }] }]);
 });
 
 test("a run that is interrupted during its final reads ends once, as interrupted", () => {

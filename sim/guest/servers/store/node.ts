@@ -42,6 +42,13 @@ export class StoreNode extends GuestNode {
     this.#addFiles(files);
   }
 
+  /** Without `isLeader`, nothing else would end its role "paused". */
+  override resume(): boolean {
+    const wasPaused = super.resume();
+    if (wasPaused && this.belief === undefined) this.believe({ role: "follower", term: 0 });
+    return wasPaused;
+  }
+
   protected launch(options: Launch): GuestProcess {
     const { name, stage } = this;
     const { hash, words, variables: own } = this.#command;
