@@ -1,31 +1,21 @@
 /*
- * Runs the searches and drills of the project's README. A search gets one second, one job and a fixed seed, and no failure
- * is shrunk.
+ * Runs the drills and the replays of the project's README.
  */
 import { join } from "node:path";
 import { test } from "vitest";
 import { expectToWork, shells, takesLong } from "./kit/readme-commands.ts";
-import { whyNoRedis } from "./kit/redis.ts";
 import { buildMsMax, whyNoGo } from "./sim/guest/go.ts";
 import { root } from "./tidy/sources.ts";
 
-/** Whether a drill meets a bug of a stock etcd depends on timing. So `--target etcd` gets a program without those bugs. */
-const correctEtcd = { FAULTLINE_ETCD: join(root, "entry/bin/faultline-etcd.mjs") };
-
-/** A drill takes its default seed from the clock. */
-const shortened = (command: string): string =>
-  command
-    .replace(/--shrink-s \d+/, "--shrink-s 0")
-    .replace(/--search-s \d+/, "--search-s 1 --seed 1 --jobs 1 --shrink-s 0");
+/** The replay of a bug must end with exit code 1. Its plan is in the checkout. */
+const inAnyFolder = (command: string): string =>
+  command.replace(/ replay (\S+)/, (_, plan) => ` replay ${join(root, plan)} && exit 9 || [ $? = 1 ]`);
 
 for (const { typed, commands } of shells.filter((shell) => takesLong(shell.typed))) {
   test(`works as typed: ${typed}`, { timeout: buildMsMax }, async ({ skip }) => {
-    const whyNot = typed.includes("etcd@") ? whyNoGo() : typed.includes("--target redis") ? whyNoRedis() : undefined;
+    const whyNot = typed.includes("replay") ? whyNoGo() : undefined;
     skip(whyNot !== undefined, whyNot);
-    await expectToWork(
-      commands.map(({ text, output }) => ({ text: shortened(text), output })),
-      correctEtcd,
-    );
+    await expectToWork(commands.map(({ text, output }) => ({ text: inAnyFolder(text), output })));
   });
 }
 

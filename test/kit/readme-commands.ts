@@ -44,7 +44,7 @@ export const shells = [...readme.matchAll(/^```console\n([\s\S]*?)^```/gm)]
   .map((commands) => ({ commands, typed: commands.map(({ text }) => text).join("; ") }));
 
 /** Searches, drills and builds of etcd. */
-export const takesLong = (typed: string): boolean => /--search-s|faultline (?:bugs|drill)|etcd@/.test(typed);
+export const takesLong = (typed: string): boolean => /--search-s|faultline (?:replay|drill)|etcd@/.test(typed);
 
 async function environmentOf(folder: string): Promise<NodeJS.ProcessEnv> {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
