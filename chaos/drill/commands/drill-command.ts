@@ -150,7 +150,6 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
   const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
   if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
   const json = flags.json === true;
-  const firstSeed = plan === undefined && flags.probe !== true ? `, from seed ${seed}` : "";
   let work: Work;
   if (search === undefined) {
     const shard = shardOfFlags(flags);
@@ -172,13 +171,10 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
       return runSearch({ ...begun, planOf }, options, how);
     };
   }
-  // A process in new namespaces repeats the command.
-  if (!isInside())
-    process.stderr.write(`world    real processes, ${target.selection?.target ?? target.name}${firstSeed}\n`);
   await target.build?.();
   const chosen = await chooseNetwork(network, target);
   if ("exitCode" in chosen) return chosen.exitCode;
-  return runDrills(work, target, chosen.network, flags);
+  return runDrills(work, target, chosen.network, { ...flags, seed });
 }
 
 const jobsMax = 16;
@@ -346,6 +342,8 @@ async function runDrills(work: Work, given: Target, network: NetworkKind, flags:
     const logFile = join(flags.out, "server-probe.log");
     if (flags.probe !== true || (given.examine ?? given.trial) !== undefined)
       requireWritableDirectory("--out", flags.out);
+    const firstSeed = flags.plan === undefined && flags.probe !== true ? `, from seed ${flags.seed}` : "";
+    process.stderr.write(`world    real processes, ${given.selection?.target ?? given.name}${firstSeed}\n`);
     if (given.examine !== undefined) replaceTextFile(logFile, "");
     const { target = given, api, lines = [] } = (await given.examine?.({ signal, logFileOf: () => logFile })) ?? {};
     // A probe leaves running members alone.
