@@ -16,7 +16,7 @@ export function asksFullHelp(argv: readonly string[]): boolean {
   return own.some((word, at) => word === "--help-all" || (word === "--help" && own[at + 1] === "all"));
 }
 
-/** Only the full help shows these. They serve the work on Faultline itself, or are earlier names. */
+/** Only the full help shows these flags, which serve the work on Faultline itself. It also shows the hidden ones. */
 const rareFlags = [
   ...["--scope", "--points", "--without-invariants"],
   ...["--exhaustive", "--depth", "--states-max", "--budget-s"],

@@ -168,7 +168,6 @@ function stepsOf(explanation: Explanation | undefined): StoryStep[] {
   return groups.map(({ step, times }) => (times === 1 ? step : { ...step, text: `${step.text} (${times} times)` }));
 }
 
-/** The headline has told the error already. */
 /** The positions of the steps that do not fit. In a history, the evidence and the faults stay before all else. */
 function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
   const rankOf = (at: number): number => {
@@ -179,6 +178,7 @@ function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
   return new Set([...steps.keys()].sort((a, b) => rankOf(a) - rankOf(b)).slice(0, count));
 }
 
+/** The headline has told the error already. */
 function stepList(steps: readonly StoryStep[]): Child {
   const items = steps.map(
     (step, position) =>

@@ -54,7 +54,7 @@ export class Assertions {
       return;
     }
     const key = `${file}:${line} ${message}`;
-    // Some servers mark their handling of disk errors as unreachable, but a fault must reach it.
+    // Some servers assert that their code for disk errors is unreachable. A disk fault is meant to reach that code.
     if (kind === "Unreachable" && hasDiskFailed === true && diskError.test(`${message} ${details}`)) {
       this.#setAside.add(message);
       return;

@@ -63,7 +63,7 @@ export class Faults {
       reason === undefined ? makeAtAnyRole(fault, run) : skippedFault(fault, reason),
     );
     if (fault.fault !== "healAll") return made;
-    // The final reads must know the members.
+    // Waits for membership changes and operations, because the final reads must know the members.
     const turn: Soon<void> = (done) =>
       inTurn(run, (next) => {
         next();
@@ -72,7 +72,7 @@ export class Faults {
     return after(made, (result) => after(turn, () => after(restore(run), () => result)));
   }
 
-  /** A member has reached a moment that the world does not watch for one interrupt. */
+  /** Reports a moment that the world sees without `Machines.watch`. */
   notice(moment: CriticalMoment, occasion: Occasion): void {
     const { interrupts } = this.#run;
     const due = interrupts.isWaiting ? interrupts.count(moment) : undefined;
@@ -108,9 +108,10 @@ type Row<Of> = (fault: Of, run: Run) => Soon<FaultResult | undefined>;
 
 const makeRow = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, run: Run) => rows[name](fault, run);
 
+/** A store without etcd's API may need seconds for an election. Meanwhile, a fault of its leader hits a follower. */
 const makeAtAnyRole = (fault: Fault, run: Run): Soon<FaultResult | undefined> =>
   after(makeRow(fault.fault, fault, run), (result) =>
-    result === withoutLeader && run.machines.replacesLeader && "target" in fault
+    result === withoutLeader && run.machines.operator === undefined && "target" in fault
       ? makeRow(fault.fault, { ...fault, target: "follower" }, run)
       : result,
   );
@@ -153,12 +154,11 @@ const slowDisk = onMember<FaultOf<"slowDisk" | "slowFile">>((name, fault, { mach
   after(machines.slowDisk(name, fault), () => `each ${callText(fault)} takes ${fault.byMs} ms longer`),
 );
 
-const failDisk = onMember<FaultOf<"failSync" | "failFile">>((name, fault, { machines, healed, failing }) => {
-  healed.delete(name);
-  failing.add(name);
+const failDisk = onMember<FaultOf<"failSync" | "failFile">>((name, fault, run) => {
+  noteFailingDisk(name, run);
   const error = "error" in fault ? ` with ${fault.error}` : "";
   const detail = `${fault.persistent ? "each" : "the next"} ${callText(fault)} fails${error}`;
-  return after(machines.failDisk(name, fault), () => detail);
+  return after(run.machines.failDisk(name, fault), () => detail);
 });
 
 const restoreDisk: Row<FaultOf<"restoreDisk" | "rollBackDisk">> = (fault, { machines }) =>
@@ -209,10 +209,9 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   slowFile: slowDisk,
   failSync: failDisk,
   failFile: failDisk,
-  fillDisk: onMember((name, _, { machines, healed, failing }) => {
-    healed.delete(name);
-    failing.add(name);
-    return machines.fillDisk(name);
+  fillDisk: onMember((name, _, run) => {
+    noteFailingDisk(name, run);
+    return run.machines.fillDisk(name);
   }),
   mendDisk: onMember((name, _, run) =>
     after(run.machines.repairDisk(name), () =>
@@ -286,7 +285,7 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
     );
   },
 
-  // A damaged member may refuse to start, and a planned quorum with it would be none.
+  // A damaged member may refuse to start, so the planned members may be no quorum. All members are healed then.
   healCore: ({ members }, run) =>
     heal(
       run.machines.names.filter((name) => members.includes(name) || run.damaged.size > 0),
@@ -447,11 +446,19 @@ function cancel({ machines, interrupts, log }: Run): Soon<void> {
   return machines.endWaits();
 }
 
-/** Returns true if the member must be started again. A paused one waits for the healing. */
+function noteFailingDisk(name: string, { healed, failing }: Run): void {
+  healed.delete(name);
+  failing.add(name);
+}
+
+/** Kills a member that needs a restart after its disk errors, and returns true then. A paused one waits for the healing. */
 function killIfStuck(name: string, { machines, failing }: Run): Soon<boolean> {
   const state = machines.stateOf(name);
-  const isStuck = state !== "paused" && failing.delete(name) && state === "running";
-  return isStuck && machines.restartsAfterDiskError ? after(machines.kill([name]), () => true) : false;
+  if (state === "paused") return false;
+  const hadErrors = failing.delete(name);
+  return hadErrors && state === "running" && machines.restartsAfterDiskError
+    ? after(machines.kill([name]), () => true)
+    : false;
 }
 
 /** Every disk gets space, because one full disk stops the writes of all members. */

@@ -36,8 +36,6 @@ export interface Shutdown {
 export interface Machines extends Roster {
   /** The fault `shutDown` allows this much more time for each peer. */
   readonly shutdownMsPerPeer: number;
-  /** True: while no member leads, a fault of the leader hits a follower. A store may need seconds for an election. */
-  readonly replacesLeader?: boolean;
   /** True: the repair of a failing or full disk restarts its member. */
   readonly restartsAfterDiskError?: boolean | undefined;
   /** Returns undefined if this world can make the fault. */
@@ -53,13 +51,13 @@ export interface Machines extends Roster {
   losePower(names: readonly string[]): Soon<readonly string[]>;
   /** Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time. */
   shutDown(name: string, withinMs: number): Soon<Shutdown | undefined>;
-  /** They are down. Returns remarks on members that did not simply start. */
+  /** Starts members that are down. Returns a remark on each one that needed more than a start. */
   start(names: readonly string[], how: { readonly isHealing: boolean }): Soon<readonly string[]>;
   /** Returns false if it is down or paused already. */
   pause(name: string): boolean;
   /** Returns false unless it was paused. */
   resume(name: string): boolean;
-  /** Those of these stopped members that still answer. Absent: a signal always has its effect. */
+  /** Returns the members that still answer, although a fault has stopped them. Absent: a signal always has its effect. */
   stillAnswering?(names: readonly string[]): Soon<readonly string[]>;
 
   cut(links: readonly Link[]): Soon<void>;

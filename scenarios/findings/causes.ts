@@ -70,7 +70,7 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): s
   if (check === "watch") return watchCircumstanceOf(run, violation);
   const [lastCall] = violation.calls;
   if (check !== "final-reads" || lastCall === undefined) return "";
-  // One member lacks this write, so it has the faults of a loss.
+  // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   return new FaultEvidence(run.history).ofLosses({ ...violation, losses })?.circumstance ?? "";
 }

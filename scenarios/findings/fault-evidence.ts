@@ -50,8 +50,9 @@ export class FaultEvidence {
     this.#crashes = crashesIn(history);
     this.#periods = faultPeriodsOf(history).filter(({ name }) => isFaultName(name));
     this.#steps = history.flatMap((event) => {
-      const words = event.type === "fault" && event.result === "done" ? wordsOfSteps[event.fault] : undefined;
-      return words === undefined || event.type !== "fault" ? [] : { atMs: event.atMs, words };
+      if (event.type !== "fault" || event.result !== "done") return [];
+      const words = wordsOfSteps[event.fault];
+      return words === undefined ? [] : { atMs: event.atMs, words };
     });
   }
 
@@ -67,9 +68,8 @@ export class FaultEvidence {
     // The answer to the last write can arrive after the crash that lost it.
     const fromMs = this.#calledMs.get(losses.lastCall) ?? lastMs;
     const keptMs = this.#returnedMs.get(losses.keptCall) ?? Number.POSITIVE_INFINITY;
-    const crashes = this.#crashes.filter(
-      ({ event: { atMs } }) => fromMs <= atMs && atMs <= Math.max(keptMs, lastMs + lagMs),
-    );
+    const toMs = Math.max(keptMs, lastMs + lagMs);
+    const crashes = this.#crashes.filter(({ event: { atMs } }) => fromMs <= atMs && atMs <= toMs);
     const slackMs = crashes.length === 0 ? lagMs : 0;
     const during = this.#periods.filter((period) => {
       if (isOutage(period)) return period.fromMs < (this.#calledMs.get(first) ?? 0) && lastMs <= period.toMs;
@@ -77,7 +77,7 @@ export class FaultEvidence {
       return overlaps && period.fromMs - slackMs <= firstMs && lastMs <= period.toMs + slackMs;
     });
     const follows = (period: FaultPeriod): boolean => fromMs <= period.fromMs && period.fromMs <= keptMs;
-    const steps = this.#stepsBetween(fromMs, Math.max(keptMs, lastMs + lagMs));
+    const steps = this.#stepsBetween(fromMs, toMs);
     const next = crashes.length + during.length + steps.length === 0 ? this.#periods.find(follows) : undefined;
     const words = [
       ...during.map((it) => `during ${kindOf(it)}`).sort(compareText),

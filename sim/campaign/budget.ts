@@ -25,7 +25,7 @@ export const budgetText = ({ ms, runs }: Budget): string =>
     .filter(Boolean)
     .join(" or ");
 
-/** Begins the budget. The result tells whether a further run may follow so many. */
+/** Begins the budget. The returned function tells whether a further run may begin. */
 export function spending({ ms, runs }: Budget, signal?: AbortSignal): (runsSoFar: number) => boolean {
   const endMs = performance.now() + ms;
   return (runsSoFar) => runsSoFar < runs && performance.now() < endMs && signal?.aborted !== true;

@@ -24,7 +24,7 @@ export async function buildsOfTarget(target: string | undefined): Promise<readon
   return sources.length === 0 ? undefined : buildEtcds(sources);
 }
 
-/** Returns the path of a binary for this machine, for each of them. @throws UsageError */
+/** Compiles each release or checkout of the target for this machine, and returns the paths. @throws UsageError */
 export function nativeEtcdsOf(target: string): Promise<readonly string[]> {
   const sources = etcdSourcesOf(target).map(etcdSourceOf);
   return whileCompiling(async (observerOf) => {

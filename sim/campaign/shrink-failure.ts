@@ -87,7 +87,10 @@ export function showingCauseOf(failed: RunResult<AnyPlan>, other: RunResult<AnyP
   return focus(other, (cause) => (cause === wanted ? 0 : Number.POSITIVE_INFINITY));
 }
 
-/** Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. A plan for a Go server keeps late writes instead. */
+/**
+ * Counts the writes attempted after healing if `progress` is the first violated check; otherwise 0. It is also 0 for a Go
+ * server, whose shrinker keeps some late writes by itself.
+ */
 function stalledWritesOf({ checks, plan }: RunResult<AnyPlan>): number {
   const first = checks.find(({ verdict }) => verdict === "violated");
   return first?.name === "progress" && !isGuestPlan(plan) ? first.judged : 0;

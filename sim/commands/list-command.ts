@@ -80,21 +80,18 @@ function rowOfScenario(
   };
 }
 
+/** The words are those of `drilledOn`. */
+function simulatedOn(name: FaultName): string {
+  const onEtcd = etcdProfile.abilities.has(faultTable[name].needs);
+  if (!Object.hasOwn(unsimulatedFaults, name)) return onEtcd ? "any" : "own";
+  if (onEtcd) return "etcd";
+  return drilledOn(name) === "store" ? "store" : "none";
+}
+
 function rowOfFault(name: FaultName): Row {
-  const { meaning, needs } = faultTable[name];
-  const [onOwn, onEtcd] = [!Object.hasOwn(unsimulatedFaults, name), etcdProfile.abilities.has(needs)];
-  // The words are those of `drilledOn`.
-  const simulatedOn = onOwn
-    ? onEtcd
-      ? "any"
-      : "own"
-    : onEtcd
-      ? "etcd"
-      : drilledOn(name) === "store"
-        ? "store"
-        : "none";
-  const more = { of: "members", simulatedOn, drilledOn: drilledOn(name) };
-  return { name, meaning, note: `sim: ${simulatedOn}, drills: ${more.drilledOn}`, more };
+  const { meaning } = faultTable[name];
+  const more = { of: "members", simulatedOn: simulatedOn(name), drilledOn: drilledOn(name) };
+  return { name, meaning, note: `sim: ${more.simulatedOn}, drills: ${more.drilledOn}`, more };
 }
 
 function rowsOf(

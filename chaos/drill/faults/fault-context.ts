@@ -1,5 +1,5 @@
 /*
- * What the faults of members act on that the drill has started.
+ * The parts of a drill that its faults need. Only for members that the drill has started.
  */
 import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";

@@ -75,7 +75,6 @@ export function localMachines(capabilities: Capabilities, context: FaultContext)
     endWaits: () =>
       soon(Promise.all([background.cancel(), ...releases.splice(0).map((release) => release())]).then(() => undefined)),
 
-    replacesLeader: cluster.clients.length === 0,
     restartsAfterDiskError: cluster.restartsAfterDiskError,
     operator: cluster.clients.length === 0 ? undefined : operatorOf(context),
     operations: cluster.operations,

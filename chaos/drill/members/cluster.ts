@@ -55,7 +55,7 @@ export class Cluster {
   readonly names: readonly string[];
   readonly clients: readonly EtcdClient[];
   readonly logFileOf: KnownMembers["logFileOf"];
-  /** Only a store file defines them. */
+  /** Only a store file defines these two. */
   operations: Operations | undefined;
   restartsAfterDiskError: boolean | undefined;
   readonly #members: KnownMembers;

@@ -27,6 +27,7 @@ export interface Target {
   readonly shortName?: string;
   /** What else selects this target in a new shell. */
   readonly selection?: {
+    /** The text of `--target`. Default: `name`. */
     readonly target?: string;
     readonly options: readonly string[];
     readonly environment: Variables;

@@ -248,8 +248,8 @@ class DrillRun {
       clients: cluster.clientsOf("root"),
       allServe: () => cluster.allServe(),
       clientsOf: (user) => cluster.clientsOf(user),
-      // The end of a member is a violation already, and its final reads would only delay the verdict.
       isDamaged: (name) => this.#faults?.isDamaged(name) === true,
+      // The end of a member is a violation already, and its final reads would only delay the verdict.
       servesClients: (member) => cluster.servesClients(member) && !this.#isGone(cluster.names[member] ?? ""),
       ...target.finalReads,
       nowMs: this.#nowMs,

@@ -1,6 +1,7 @@
 /*
  * The results of a program's own tests, summed over runs.
  */
+import { worstFirst } from "../../../scenarios/program/go/go-tests.ts";
 import type { RunResult, TestResult } from "../../../scenarios/run.ts";
 import { amountText } from "../../html.ts";
 import { groupBy } from "../groups.ts";
@@ -10,8 +11,6 @@ export interface SummedTest extends TestResult {
   /** For example "1 of 5 runs": those with that outcome, and those that have begun the test. */
   readonly runs: string;
 }
-
-const worstFirst: readonly TestResult["outcome"][] = ["failed", "passed", "skipped", "unfinished"];
 
 /** Each test has its most telling outcome. */
 export function summedTests(runs: readonly Pick<RunResult, "scenario" | "tests">[]): SummedTest[] {

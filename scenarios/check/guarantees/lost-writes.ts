@@ -30,7 +30,7 @@ export interface FinalWrites {
 
 /**
  * @param keys the number of keys whose last write was compared with a final read
- * @param items the number of items of lists that were
+ * @param items the number of acknowledged items of lists that were compared with one
  */
 export function resultOfLostWrites(
   history: CompactHistory,

@@ -101,7 +101,7 @@ export class GoTests {
   }
 }
 
-const worstFirst: readonly TestResult["outcome"][] = ["failed", "passed", "skipped", "unfinished"];
+export const worstFirst: readonly TestResult["outcome"][] = ["failed", "passed", "skipped", "unfinished"];
 
 /** One result for each name. */
 export function mergedResults(results: readonly TestResult[]): readonly TestResult[] {

@@ -10,7 +10,7 @@ import { attemptMs, retryMs, withTimeLimit } from "./readiness.ts";
 import type { StoreCall } from "./store-calls.ts";
 import { failoverMsOf, recoveryMsOf } from "./store-scenario.ts";
 
-export interface OperatorWorld {
+interface OperationsWorld {
   readonly names: readonly string[];
   readonly call: StoreCall;
   readonly nowMs: () => number;
@@ -18,47 +18,44 @@ export interface OperatorWorld {
 }
 
 /** Returns undefined if the store has none. */
-export function storeOperations(store: StoreFacts, world: OperatorWorld): Operations | undefined {
+export function storeOperations(store: StoreFacts, world: OperationsWorld): Operations | undefined {
   if (store.operations === undefined) return undefined;
   const { names, nowMs, later } = world;
   const call = withTimeLimit(world.call, later, attemptMs + 3 * failoverMsOf(store));
-  const used = new Set<number>();
+  const used = new Set<string>();
 
   const run =
     (operation: string, name: string): Soon<FaultResult> =>
     (done) => {
-      used.add(names.indexOf(name));
+      used.add(name);
       call("operation", names.indexOf(name), [operation], (result) => {
         if ("value" in result) return done({ members: [name], detail: `${operation} has succeeded` });
-        // It counts only with an observed effect.
+        // A fault counts only with an observed effect, and an error shows none.
         const { message, isNotDone } = result.error;
         done(skipped(`${operation} has failed${isNotDone ? "" : ", and may have had an effect"}: ${message}`, [name]));
       });
     };
 
-  /** @param done receives the last error if the time limit has passed */
-  const restore = (node: number, untilMs: number, done: (error?: string) => void): void =>
-    void call("restore", node, [], (result) => {
-      if ("value" in result) done();
-      else if (nowMs() >= untilMs) done(result.error.message);
-      else later(retryMs, () => restore(node, untilMs, done));
-    });
+  /** Repeats `restore` until it succeeds. At the time limit it reports the last error. */
+  const restore =
+    (name: string, untilMs: number, onFailure: (name: string, result: FaultResult) => void): Soon<void> =>
+    (done) => {
+      const attempt = (): void =>
+        void call("restore", names.indexOf(name), [], (result) => {
+          if ("value" in result) return done();
+          if (nowMs() < untilMs) return later(retryMs, attempt);
+          const problem = `restore never succeeded at ${name}, so the file may be to blame if that node does not serve`;
+          onFailure(name, skipped(`${problem}: ${result.error.message}`, [name]));
+          done();
+        });
+      attempt();
+    };
 
   return {
     run,
     afterHealing(onFailure) {
       const untilMs = nowMs() + recoveryMsOf(store);
-      const nodes = store.has.includes("restore") ? [...used] : [];
-      return inOrder(
-        nodes,
-        (node) => (done) =>
-          restore(node, untilMs, (error) => {
-            const name = names[node] ?? "";
-            const problem = `restore never succeeded at ${name}, so the file may be to blame if that node does not serve: ${error}`;
-            if (error !== undefined) onFailure(name, skipped(problem, [name]));
-            done();
-          }),
-      );
+      return inOrder(store.has.includes("restore") ? [...used] : [], (name) => restore(name, untilMs, onFailure));
     },
   };
 }

@@ -46,9 +46,9 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
           ({ verdict }) => verdict === "holds",
         );
       if (broken !== undefined && !isOfReads) {
-        return {
-          problem: `${name} breaks the check ${broken.name} without any fault; correct its calls or its promises\n  ${broken.detail}${others.map((it) => `\n  also ${it.name}: ${it.detail}`).join("")}`,
-        };
+        const problem = `${name} breaks the check ${broken.name} without any fault; correct its calls or its promises`;
+        const details = [broken.detail, ...others.map((other) => `also ${other.name}: ${other.detail}`)];
+        return { problem: [problem, ...details].join("\n  ") };
       }
       const missing = missingEffectOf(history, store);
       if (missing !== undefined) return { problem: `${name}: ${missing}`, needsTime: true };

@@ -68,7 +68,6 @@ class GuestMachines implements Machines {
   readonly names: readonly string[];
   readonly shutdownMsPerPeer = etcdShutdownMsPerPeer;
   readonly keepsUnsyncedData = true;
-  readonly replacesLeader: boolean;
   readonly restartsAfterDiskError: boolean | undefined;
   readonly operator: Machines["operator"];
   readonly operations: Machines["operations"];
@@ -87,7 +86,6 @@ class GuestMachines implements Machines {
     this.#faults = faults;
     this.#links = new Links(stage, server.nodes);
     this.names = server.nodes.map(({ name }) => name);
-    this.replacesLeader = server.operator === undefined;
     this.restartsAfterDiskError = server.restartsAfterDiskError;
     this.operator = server.operator;
     this.operations = server.operations;

@@ -14,7 +14,8 @@ const ownAbilities: readonly Ability[] = [
   ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "fileCalls"] as const),
 ];
 
-const guestProfile: WorldProfile = {
+/** @param further what a server adds to the faults of all guests */
+export const profileWith = (...further: (Ability | Facility)[]): WorldProfile => ({
   world: "real",
   // A call costs a few milliseconds of a processor, and an idle second about as much as five calls.
   pace: {
@@ -26,12 +27,6 @@ const guestProfile: WorldProfile = {
     plansDelays: true,
     awaitsRestarts: false,
   },
-  abilities: new Set(ownAbilities),
-};
-
-/** @param further what a server adds to the faults of all guests */
-export const profileWith = (...further: (Ability | Facility)[]): WorldProfile => ({
-  ...guestProfile,
   abilities: new Set([...ownAbilities, ...further]),
 });
 

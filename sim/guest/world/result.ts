@@ -32,7 +32,10 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   };
 }
 
-/** The history of an incomplete run lacks answers that could not arrive any more, so it is not checked unless the run was only stopped. */
+/**
+ * The history of an incomplete run lacks answers that could not arrive any more, so it is not checked. A run that was only
+ * stopped at `untilMs` keeps the violations that it has shown so far.
+ */
 function checksOf(world: GuestWorld, met: SituationCounts): readonly CheckResult[] {
   const { plan, recorder, faults, outcome, obstacle } = world;
   const ofNodes = world.checkNodes();

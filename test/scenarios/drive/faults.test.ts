@@ -98,7 +98,9 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
   }
 
   test("a role names the member that has it now, and only a role makes the world ask", () => {
-    const { make, calls } = worldOf();
+    const unused = (): never => expect.fail("no fault of this test needs the operator");
+    const methods = { change: unused, disarm: unused, defragment: unused, enableDowngrade: unused };
+    const { make, calls } = worldOf(3, () => ({ operator: { ...methods, changeRelease: unused, delaysFaults: true } }));
     expect(make(now.pause("follower"), now.kill("follower"), now.kill("leader"), now.kill("leader"))).toEqual([
       "pause n2 done: SIGSTOP to the follower",
       "kill n3 done: SIGKILL to the follower",
@@ -128,7 +130,7 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
   });
 
   test("while a store has no leader, a fault of the leader hits a follower", () => {
-    const { make } = worldOf(3, () => ({ replacesLeader: true }));
+    const { make } = worldOf();
     expect(make(now.kill("leader"), now.kill("leader"))).toEqual([
       "kill n1 done: SIGKILL to the leader",
       "kill n2 done: SIGKILL to the follower",

@@ -3,7 +3,8 @@
  * globals of its thread, so nothing else may run there meanwhile.
  *
  * After each event that reaches the client, its promises and ticks run, and no virtual time passes. Where that needs
- * Node's event loop, the world waits for a turn of it. Such turns are rare, because each restarts the world's watchdog.
+ * Node's event loop, the world waits for a turn of it. The sandbox avoids such turns, because each one
+ * restarts the world's watchdog, which is slow.
  */
 import childProcess from "node:child_process";
 import os from "node:os";
@@ -26,7 +27,7 @@ export interface SandboxObserver {
 
 /** Node's own function, also while timers are replaced. */
 const realImmediate = setImmediate;
-/** Runs all ticks and promises that are due, unless a promise calls it. Node does not document it. */
+/** Runs all ticks and promise callbacks that are due. It must not be called from such a callback. Node does not document it. */
 const runTicks: (() => void) | undefined = Reflect.get(process, "_tickCallback");
 /** Node's HTTP/2 passes a frame through up to three immediates before it reaches the socket or the caller. */
 const quietTurnsOfHttp2 = 4;
@@ -66,7 +67,7 @@ export class ClientSandbox {
     ];
   }
 
-  /** Only `prepare` and `start` may run a real program. Node's hooks do not show these functions. */
+  /** Only `prepare` and `start` may run a real program. `detectEscapes` does not see the synchronous functions. */
   #beforeRun(original: (...given: never[]) => unknown) {
     return (...given: never[]): unknown => {
       if (this.#sockets === undefined) return original(...given);
@@ -108,7 +109,10 @@ export class ClientSandbox {
     } while (this.#isActive && !isOver());
   }
 
-  /** Only Node can clean up after a tick that has thrown, so such an error stays uncaught. */
+  /**
+   * Runs the work in an immediate, where `runTicks` may be called. The error of a tick is thrown again as an uncaught one,
+   * because only Node can clean up after it.
+   */
   #outsidePromises(work: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
       realImmediate(() => {
