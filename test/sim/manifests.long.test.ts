@@ -3,11 +3,12 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, cpSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { builtProgram } from "../kit/build.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { waitUntil } from "../kit/wait-until.ts";
 import { buildMsMax, whyNoGo } from "./guest/go.ts";
 import { goManifests, manifests } from "./manifests.ts";
 import { failingScenario, scenarioText } from "./scenario-texts.ts";
@@ -23,8 +24,11 @@ function newMachine(): string {
   return folder;
 }
 
-/** @param killAfter the job's process group gets SIGKILL when its output matches this */
-async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, killAfter?: RegExp) {
+const hasStoredFailure = (folder: string): boolean =>
+  readdirSync(folder, { recursive: true, encoding: "utf8" }).some((path) => /found-\w+\.json$/.test(path));
+
+/** @param isKilled the job's process group gets SIGKILL when it has stored a failure */
+async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, isKilled = false) {
   const env = {
     ...variables,
     PATH: `${cwd}/node_modules/.bin:${process.env["PATH"]}`,
@@ -41,9 +45,16 @@ async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, k
   onTestFinished(kill);
   child.stdout.on("data", (text: Buffer) => {
     output += text;
-    if (killAfter?.test(output)) kill();
   });
-  const [code] = await once(child, "close");
+  const closed = once(child, "close");
+  if (isKilled) {
+    await waitUntil(
+      () => hasStoredFailure(cwd),
+      () => `a stored failure, after:\n${output}`,
+    );
+    kill();
+  }
+  const [code] = await closed;
   isOver = true;
   return { code, output };
 }
@@ -55,13 +66,12 @@ test.each(manifests)(
     const merging = newMachine();
     const machine = (): string => (carried === undefined ? merging : newMachine());
     const [finished, killed, next] = [machine(), machine(), machine()];
-    const shard = (cwd: string, index: number, own: NodeJS.ProcessEnv, killAfter?: RegExp) =>
-      job(cwd, manifest.shardCommand, { ...variables, ...manifest.variablesOfShard(index), ...own }, killAfter);
+    const shard = (cwd: string, index: number, own: NodeJS.ProcessEnv, isKilled = false) =>
+      job(cwd, manifest.shardCommand, { ...variables, ...manifest.variablesOfShard(index), ...own }, isKilled);
     const few = { SEEDS: String(shards), SEARCH_S: "1", SCENARIOS: "--from holds.ts" };
 
     expect(await shard(finished, 0, few)).toMatchObject({ code: 0 });
-    // The second failure comes after the first has been stored.
-    expect(await shard(killed, 1, { SCENARIOS: "--from fails.ts" }, /^found .*^found /ms)).toMatchObject({
+    expect(await shard(killed, 1, { SCENARIOS: "--from fails.ts" }, true)).toMatchObject({
       code: null,
     });
     for (const from of [finished, killed]) {
