@@ -36,6 +36,8 @@ export interface Topic extends Partial<Pick<Scenario["cluster"], "voters" | "spa
 
   /** Faults in a rhythm of its own. */
   readonly faults?: (context: GenerationContext) => readonly PlannedFault[];
+  /** True: some of its faults, or of the times between them, outlast a timer of the run. */
+  readonly hasLongWaits?: true;
   /** True: its checks or its membership changes assume that no other faults occur. */
   readonly excludesFaults?: boolean;
   /** Faults that it adds to the sequence of the run. */

@@ -202,6 +202,8 @@ const watch = objectOf(
     }),
     startsNow: trueOrFalse,
     stallMs: milliseconds,
+    dropsStream: trueOrFalse,
+    neighbours: wholeNumber({ min: 0, max: 10_000 }),
     user: name,
   },
 );

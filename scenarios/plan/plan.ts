@@ -122,6 +122,10 @@ export interface PlannedWatch {
   readonly startsNow?: boolean;
   /** Time for which the client stops reading after the first reply of each stream. Absent: 0. */
   readonly stallMs?: number;
+  /** True: after `cancelAfterMs` the client closes the stream, and cancels nothing. */
+  readonly dropsStream?: true;
+  /** Further watches on each stream, whose replies are not recorded. Absent: 0. */
+  readonly neighbours?: number;
   /** As for a client. */
   readonly user?: string;
 }

@@ -27,6 +27,8 @@ export interface Pace {
   readonly timeoutMs: { readonly min: number; readonly max: number };
   /** Limit for the fault phase of a topic. */
   readonly topicMsMax: number;
+  /** Limit for the time that a run adds, so that faults outlast its timers. */
+  readonly waitsMsMax: number;
   /** A combined run multiplies its length by one of these. Large factors suit a world in which idle time is cheap. */
   readonly lengthFactors: readonly [number, ...number[]];
   /** Time for watchers and followers to catch up before the final reads. */
@@ -87,6 +89,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       hasWideTxns: false,
       timeoutMs: { min: 500, max: 4_000 },
       topicMsMax: 2_500,
+      waitsMsMax: 7_000,
       lengthFactors: [1, 1, 2],
       settleMs: 4_000,
       plansDelays: true,
@@ -112,6 +115,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       hasWideTxns: true,
       timeoutMs: { min: 2_000, max: 8_000 },
       topicMsMax: unlimited,
+      waitsMsMax: 3_000,
       lengthFactors: [0.5, 0.75, 1],
       settleMs: 3_000,
       plansDelays: false,

@@ -17,6 +17,7 @@ import { closedByClient, type WatchOpenEvent } from "../history/history.ts";
 import type { PlannedWatch } from "../plan/plan.ts";
 import { certificateOf } from "./call.ts";
 import { keyRangeOf, watchReplyEventOf } from "./convert.ts";
+import { isForNeighbour, neighbourRequests } from "./neighbours.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";
 
@@ -47,7 +48,7 @@ export type WatchOutput =
       readonly type: "request";
       readonly watch: number;
       readonly member: number;
-      readonly request: Extract<StreamRequest, { type: "watchProgress" | "watchCancel" }>;
+      readonly request: Extract<StreamRequest, { type: "watchCreate" | "watchProgress" | "watchCancel" }>;
     }
   /** The client has read this many replies from the stream. Until then they fill its flow-control window. */
   | { readonly type: "drained"; readonly watch: number; readonly member: number; readonly replies: number }
@@ -178,6 +179,8 @@ export class WatchSession {
       request: this.#createRequest(),
       ...(credential === undefined ? undefined : { credential }),
     });
+    for (const request of neighbourRequests(this.#createRequest(), this.#planned.neighbours))
+      outputs.push({ type: "request", watch, member, request });
     if (this.#planned.asksAtOnce === true) this.#ask(outputs, { watch, member }, nowMs);
     this.#previousWatch = watch;
   }
@@ -231,8 +234,10 @@ export class WatchSession {
 
   #handleReply(open: OpenWatch, reply: WatchReply, nowMs: number): void {
     if (open.waiting.length === 0) this.#takeAtMs = Math.max(nowMs + this.#slowByMs, this.#stalledUntilMs);
-    if (reply.created) this.#stalledUntilMs = nowMs + this.#stallMs;
-    if (reply.created) open.watchId = reply.watchId;
+    if (reply.created && open.watchId === undefined) {
+      this.#stalledUntilMs = nowMs + this.#stallMs;
+      open.watchId = reply.watchId;
+    }
     open.waiting.push(reply);
   }
 
@@ -242,8 +247,9 @@ export class WatchSession {
       const { watch, member, waiting } = this.#open;
       const reply = waiting.shift();
       if (reply === undefined) return;
-      this.#takeAtMs = nowMs + this.#slowByMs;
       outputs.push({ type: "drained", watch, member, replies: 1 });
+      if (isForNeighbour(reply, this.#planned.neighbours)) continue;
+      this.#takeAtMs = nowMs + this.#slowByMs;
       this.#recorder.record(watchReplyEventOf(reply, { watch, atMs: nowMs }, this.#recorder.keyValues));
       this.#learn(reply);
       if (!reply.canceled) continue;
@@ -283,7 +289,10 @@ export class WatchSession {
     if (this.#open === undefined || nowMs < this.#open.cancelAtMs) return;
     const { watch, member, watchId = watchIdOf(0n) } = this.#open;
     this.#open.cancelAtMs = Number.POSITIVE_INFINITY;
-    outputs.push({ type: "request", watch, member, request: { type: "watchCancel", watchId } });
+    if (this.#planned.dropsStream === true) {
+      outputs.push({ type: "close", watch, member });
+      this.#end("dropped by its client", nowMs);
+    } else outputs.push({ type: "request", watch, member, request: { type: "watchCancel", watchId } });
   }
 
   // ---- ending --------------------------------------------------------------------------------------------------

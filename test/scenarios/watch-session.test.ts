@@ -47,7 +47,28 @@ class Conversation {
   }
 }
 
+test("a watcher reads the replies of its neighbours on the stream, and records only its own", () => {
+  const talk = new Conversation({ neighbours: 3 });
+  const requests = talk.wake(0).flatMap((output) => (output.type === "request" ? [output.request] : []));
+  expect(requests.map(({ type }) => type)).toEqual(["watchCreate", "watchCreate", "watchCreate", "watchCancel"]);
+  talk.reply(1, replyOf(1, { created: true }));
+  for (const request of requests) {
+    if (request.type === "watchProgress") continue;
+    const reply = { ...eventsOf(9), watchId: request.watchId, canceled: request.type === "watchCancel" };
+    expect(talk.reply(2, reply)).toEqual([{ type: "drained", watch: 1, member: 0, replies: 1 }]);
+  }
+  talk.reply(3, eventsOf(2));
+  expect(talk.revisionsSeen()).toEqual([2]);
+});
+
 describe("cancelling", () => {
+  test("a watcher that drops its stream sends no cancellation, and watches again", () => {
+    const talk = new Conversation({ cancelAfterMs: 300, dropsStream: true });
+    talk.wake(0);
+    expect(talk.wake(300)).toEqual([{ type: "close", watch: 1, member: 0 }]);
+    expect(talk.wake(400)).toMatchObject([{ type: "open", watch: 2 }]);
+  });
+
   test("a watch that starts now names no revision, also after it has received events", () => {
     const talk = new Conversation({ cancelAfterMs: 300, startsNow: true, startRevision: 1 });
     talk.wake(0);

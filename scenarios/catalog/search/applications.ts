@@ -19,7 +19,7 @@ import { flood, floodTimes, smallLog } from "./replication.ts";
 import { checksWithoutOrder, type NamedTopic } from "./search-scenario.ts";
 
 /** Crashes, and about half of the other classes. */
-function commonFaults(random: Random) {
+export function commonFaults(random: Random) {
   const others = [isolation, oneWayCuts, badLinks, clogs, pauses, transfers, defragments, shutdowns];
   return inSuccession([crashes({ powerLoss: withProbability(random, 50) }), ...someOf(random, others, 4)], {
     quietMs: { min: 200, max: 700 },

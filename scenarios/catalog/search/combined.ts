@@ -5,6 +5,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { GuidedScenario } from "../../generate/guided-scenario.ts";
+import { longWaits, timersOf, totalOf, withWaits } from "../../generate/long-waits.ts";
 import { inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import { joinTopics, type Topic } from "../../generate/topic.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";
@@ -24,7 +25,7 @@ export interface Recipe {
 }
 
 const isTuned = ({ load, faults }: Pick<Recipe, "load" | "faults">): boolean =>
-  load === faults && load.hasAnyFaults !== true && load.takesFaultRows !== true;
+  load === faults && load.hasAnyFaults !== true && load.takes === undefined;
 
 /** @param variant the stream that the scenario's `variant` gets */
 export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
@@ -37,8 +38,7 @@ export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
   const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
   const features = new Map<string, Feature>();
   for (const [kind, { features: rows, percents, tunedPercents }] of Object.entries(featureKinds)) {
-    const needsRows = kind === "fault" && faults.takesFaultRows === true;
-    const percent = oneOf(random, needsRows ? [20, 50] : isTuned({ load, faults }) ? tunedPercents : percents);
+    const percent = oneOf(random, faults.takes?.[kind] ?? (isTuned({ load, faults }) ? tunedPercents : percents));
     for (const [name, feature] of Object.entries(rows)) {
       const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
       if (isChosen && isPossible(feature)) features.set(`${kind}/${name}`, feature);
@@ -89,19 +89,20 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
   const exercises = profile.abilities.has("exercises")
     ? exercisesOf(topic, random.fork("exercises"), profile, isTuned(recipe) ? 20 : 55)
     : undefined;
+  const waitsMs = topic.hasLongWaits === true ? longWaits(random.fork("waits"), timersOf(topic), pace) : [];
   const complete: Topic = {
     ...topic,
     durationMs: main.durationMs ?? topicMsDefault,
     flags: [...(topic.flags ?? []), ...flagsFor(exercises)],
-    faults: (context) => {
+    faults: withWaits(waitsMs, (context) => {
       const planned = faultsOf(topic, context, profile);
       return topic.editFaults?.(planned, context) ?? planned;
-    },
+    }),
   };
   // A topic is tuned to its length, so it is only shortened when it meets another one.
   const factor = Math.max(oneOf(random.fork("length"), pace.lengthFactors), recipe.load === recipe.faults ? 1 : 0);
   return {
-    ...variantOf(complete, random, pace, factor),
+    ...variantOf(complete, random, pace, factor, totalOf(waitsMs)),
     checks: hasUnrecordedWrites(topic) ? checksWithoutOrder : checksOf(main, profile),
     ...(exercises === undefined ? undefined : { exercises }),
     features: namesOf({ ...recipe, features: new Map(features) }),

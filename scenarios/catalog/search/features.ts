@@ -8,12 +8,14 @@ import { crashesAtCalls, lastingStalls, rareStalls, stalls } from "../../generat
 import { classesOfRows } from "../../generate/row-faults.ts";
 import type { Topic, TopicOf } from "../../generate/topic.ts";
 import { mayCheckpoint } from "../../generate/topics.ts";
+import { anyRequests } from "../../generate/workload/any-request.ts";
+import { anyCaller, sessionGroup } from "../../generate/workload/callers.ts";
 import { bulkPuts, closeCompactions, largePuts, pastTxns } from "../../generate/workload/costly.ts";
 import type { ClientGroup } from "../../generate/workload/groups.ts";
 import { lastingLeases, leases } from "../../generate/workload/lease.ts";
 import { locks } from "../../generate/workload/lock.ts";
 import { rangeDeletes, ranges } from "../../generate/workload/range.ts";
-import { deletes, gets, keepingPuts, oldGets, puts, serializableGets } from "../../generate/workload/register.ts";
+import { deletes, gets, oldGets, puts, serializableGets } from "../../generate/workload/register.ts";
 import type { OperationSource } from "../../generate/workload/source.ts";
 import { compareAndSets, comparisons, readOnlyTxns, wideTxns } from "../../generate/workload/txn.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
@@ -23,6 +25,7 @@ import { exerciseNames, exercises } from "../../plan/exercises.ts";
 import { faultTable } from "../../plan/faults.ts";
 import type { Facility, Pace } from "../../plan/profile.ts";
 import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import { jobs } from "./jobs.ts";
 import { times } from "./search-scenario.ts";
 
 export interface Feature {
@@ -59,9 +62,10 @@ const calls = (
 });
 
 const loads: Features = {
+  anyRequests: calls((random) => anyRequests(1, random), 64, anyCaller),
+  sessions: { generate: (random) => ({ load: { groups: [sessionGroup(random)] } }) },
   puts: calls(() => puts(1)),
   deletes: calls(() => deletes(1)),
-  keepingPuts: calls(() => keepingPuts(1)),
   gets: calls(() => gets(1)),
   stayingGets: calls(
     () => gets(1),
@@ -113,7 +117,11 @@ const loads: Features = {
     needs: ["users"],
     isRare: true,
     generate: (random) => {
-      const workload = usersAndRights({ operationsPerSecond: upTo(random, 128, 16), changeMs: upTo(random, 800, 50) });
+      const workload = usersAndRights({
+        operationsPerSecond: upTo(random, 128, 16),
+        changeMs: upTo(random, 800, 50),
+        hasAnyRequests: withProbability(random, 50),
+      });
       return { load: { beside: { workload, user: "root" } } };
     },
   },
@@ -122,7 +130,8 @@ const loads: Features = {
 const watchers = (kind: watch.WatchKind): Feature => ({
   generate: (random) => {
     const asking = withProbability(random, 25) ? watch.askingForProgress(kind) : kind;
-    return { load: { watchers: times(upTo(random, 3), () => asking) } };
+    const first = withProbability(random, 25) ? watch.crowded(asking) : asking;
+    return { load: { watchers: [first, ...times(upTo(random, 3) - 1, () => asking)] } };
   },
   // Each watcher copies every large value.
   fits: ({ load }) => load?.isWatched !== false,
@@ -137,6 +146,7 @@ const watcherKinds: Features = {
   ofFewKeys: watchers(watch.ofFewKeys(0)),
   oneKeyFromFarBack: watchers(watch.oneKeyFromFarBack),
   filtered: watchers(watch.filtered),
+  vanishing: watchers(watch.vanishing),
   slowReader: { ...watchers(watch.slowReader), isRare: true },
   stalledReader: { ...watchers(watch.stalledReader), isRare: true },
 };
@@ -171,6 +181,10 @@ const schedules: Features = Object.fromEntries(
   ]),
 );
 
+const waits: Features = {
+  longWaits: { generate: () => ({ hasLongWaits: true }) },
+};
+
 const setting = (configOf: (random: Random) => Partial<MemberConfig>): Feature => ({
   generate: (random) => ({ config: configOf(random) }),
 });
@@ -196,6 +210,7 @@ const settings: Features = {
       memberConfig: (_random, _world, name) => ({ leaseCheckpoints: mayCheckpoint(name) }),
     }),
   },
+  freePages: flags(() => ["--backend-bbolt-freelist-type=array"]),
   leaseGates: own(flags(() => ["--feature-gates=FastLeaseKeepAlive=false,PriorityRequest=true"])),
   corruptionChecks: setting((random) => ({ corruptCheckMs: upTo(random, 2_000, 200) })),
   compactionHashes: setting((random) => ({ compactHashCheckMs: upTo(random, 2_000, 200) })),
@@ -251,10 +266,12 @@ interface FeatureKind {
 }
 
 export const featureKinds: { readonly [kind: string]: FeatureKind } = {
-  load: { features: loads, percents: [10, 25, 50], tunedPercents: [0, 0, 0, 0, 0, 0, 0, 15] },
-  watch: { features: watcherKinds, percents: [15, 40], tunedPercents: [0, 0, 0, 15] },
+  load: { features: loads, percents: [10, 25, 50], tunedPercents: [0, 0, 8, 15] },
+  watch: { features: watcherKinds, percents: [15, 40], tunedPercents: [0, 15] },
+  job: { features: jobs, percents: [0, 10, 25], tunedPercents: [0, 0, 10] },
+  wait: { features: waits, percents: [25], tunedPercents: [12] },
   fault: { features: faults, percents: [0, 10, 40], tunedPercents: [0, 0, 0, 0, 0, 0, 0, 10] },
   schedule: { features: schedules, percents: [0, 40, 40], tunedPercents: [0, 40, 40] },
-  setting: { features: settings, percents: [20, 40, 60], tunedPercents: [0, 10, 25] },
+  setting: { features: settings, percents: [20, 40, 60], tunedPercents: [0, 15, 35] },
   exercise: { features: exercisesBeside, percents: [30, 60, 90], tunedPercents: [0, 20, 50] },
 };

@@ -21,7 +21,7 @@ import { between, oneOf, someOf, withProbability } from "../../random-values.ts"
 import { smallLog } from "./replication.ts";
 import type { NamedTopic } from "./search-scenario.ts";
 
-const everydayLoad = {
+export const everydayLoad = {
   keys: 10,
   groups: [
     { clients: 6, callsPerSecond: 250, sources: [puts(6), deletes(1), gets(2), lastingLeases(2)] },
@@ -135,7 +135,7 @@ export const anyFaults: NamedTopic = {
   name: "any-faults",
   why: "A cluster must survive every row of the table of faults, with any values.",
   isOnlyCombined: true,
-  takesFaultRows: true,
+  takes: { fault: [20, 50] },
   share: 2,
   generate: (random) => ({ voters: oneOf(random, [1, 2, 3, 3, 3, 5]), load: everydayLoad, durationMs: 6_000 }),
 };

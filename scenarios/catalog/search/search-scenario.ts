@@ -22,8 +22,8 @@ export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
   readonly isOnlyCombined?: true;
   /** True: its load suits all faults, so it mostly takes those of another topic. */
   readonly hasAnyFaults?: true;
-  /** True: its faults come from the rows of the table of faults. */
-  readonly takesFaultRows?: true;
+  /** Its faults come from these kinds of features. A run has one of the percentages of their rows. */
+  readonly takes?: { readonly [kind: string]: readonly [number, ...number[]] };
   /** Replaces fields of its scenario. */
   readonly alone?: Partial<Scenario>;
 }
@@ -51,10 +51,13 @@ export function valueBytes(random: Random, pace: Pace, sizes: readonly number[],
   return first === undefined ? small : oneOf(random, [first, ...others]);
 }
 
-/** @param lengthFactor stretches or shortens the fault phase */
-export function variantOf(topic: Topic, random: Random, pace: Pace, lengthFactor = 1): Variant {
+/**
+ * @param lengthFactor stretches or shortens the fault phase
+ * @param waitsMs is added to it
+ */
+export function variantOf(topic: Topic, random: Random, pace: Pace, lengthFactor = 1, waitsMs = 0): Variant {
   const { voters = 3, spares = 0, memberConfig, flags = [], load, contenders, faults = [] } = topic;
-  const ms = Math.round(lengthFactor * Math.min(topic.durationMs ?? topicMsDefault, pace.topicMsMax));
+  const ms = waitsMs + Math.round(lengthFactor * Math.min(topic.durationMs ?? topicMsDefault, pace.topicMsMax));
   const config = { ...commonConfig(random.fork("config")), ...topic.config };
   const rateMax = rateMaxOf(load?.groups ?? [], { pace, safetyMs: ms, members: Math.max(...[voters].flat()) });
   return {

@@ -11,6 +11,7 @@ import {
   crashesInLongCompaction,
   crashesInSync,
 } from "./crashes.ts";
+import { backgroundJobs, everyOption, everyOptionOfUsers, patientClients } from "./general.ts";
 import {
   anyFaults,
   changingMembers,
@@ -70,4 +71,8 @@ export const mainTopics: readonly [NamedTopic, ...NamedTopic[]] = [
   fullDisks,
   slowOneWay,
   snapshotsInARow,
+  everyOption,
+  everyOptionOfUsers,
+  backgroundJobs,
+  patientClients,
 ];

@@ -23,6 +23,8 @@ export interface ClientGroup {
   readonly stays?: boolean;
   /** True: each call waits for a write of another client. */
   readonly followsWrites?: true;
+  /** True: a member without a leader refuses their calls at once. */
+  readonly requireLeader?: true;
   /** The clients cancel a call after this time. Absent: after 0.4 to 2 s. */
   readonly timeoutMs?: number;
 }
@@ -60,6 +62,7 @@ export const grouped =
           timeoutMs: group.timeoutMs ?? (group.stays === true ? 5_000 : oneOf(random, [400, 1_000, 2_000])),
           failover: group.stays !== true,
           ...(group.followsWrites && { followsWrites: true }),
+          ...(group.requireLeader && { requireLeader: true }),
           ...(beside === undefined ? undefined : { user: beside.user }),
           calls,
         });

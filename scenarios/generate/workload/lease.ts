@@ -34,6 +34,7 @@ interface HeldLease {
 export const leases = (options: LeaseOptions): OperationSource => ({
   name: "leases",
   weight: options.weight,
+  timersMs: [1_000 * options.ttlSeconds.max],
   begin: () => {
     let held: HeldLease | undefined;
     return (call) => {
@@ -50,6 +51,28 @@ export const leases = (options: LeaseOptions): OperationSource => ({
       const operation = useOf(held, call);
       if (held.usesLeft <= 0) held = undefined;
       return operation;
+    };
+  },
+});
+
+/**
+ * Keeps one lease alive for as long as its client calls, as a session does. The client must call several times within the
+ * time to live. A plan cannot know whether a lease has ended, so the client also begins a new session from time to time.
+ */
+export const sessions = (ttlSeconds: number): OperationSource => ({
+  name: "sessions",
+  weight: 1,
+  timersMs: [1_000 * ttlSeconds],
+  begin: () => {
+    let lease = "";
+    let uses = 0;
+    return (call) => {
+      if (lease === "" || withProbability(call.random, 3)) {
+        [lease, uses] = [String(firstLeaseId + BigInt(call.callId)), 0];
+        return { op: "leaseGrant", lease, ttlSeconds };
+      }
+      if (uses++ === 0) return { op: "put", key: leasedKey(lease, 1), value: uniqueValue(call), lease };
+      return withProbability(call.random, 85) ? { op: "leaseKeepAlive", lease } : { op: "leaseTimeToLive", lease };
     };
   },
 });

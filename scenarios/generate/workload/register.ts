@@ -55,17 +55,3 @@ export const deletes = (weight: number): OperationSource => ({
       return withProbability(random, 50) ? { op: "deleteRange", key, prevKv: true } : { op: "deleteRange", key };
     },
 });
-
-/** Puts that keep the value or the lease of their key. A member refuses them if the key is missing. */
-export const keepingPuts = (weight: number): OperationSource => ({
-  name: "keepingPuts",
-  weight,
-  begin:
-    ({ keys }) =>
-    (call) => {
-      const put = { op: "put", key: oneOf(call.random, keys), prevKv: withProbability(call.random, 50) } as const;
-      return withProbability(call.random, 50)
-        ? { ...put, value: "", ignoreValue: true }
-        : { ...put, value: uniqueValue(call), ignoreLease: true };
-    },
-});

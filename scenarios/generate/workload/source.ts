@@ -24,6 +24,8 @@ export interface OperationSource {
   readonly name: string;
   /** Frequency relative to the other sources. */
   readonly weight: number;
+  /** The times after which something that it has made expires. */
+  readonly timersMs?: readonly number[];
   /** Starts the source for one client. The returned function generates one operation for each call. */
   begin(context: SourceContext): (call: CallContext) => PlannedOperation;
 }

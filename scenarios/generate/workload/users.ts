@@ -11,6 +11,7 @@ import type { AuthOperation } from "../../history/history.ts";
 import type { PlannedCall, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
 import type { GenerationContext, Workload } from "../../plan/scenario.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
+import { anyRequests } from "./any-request.ts";
 import { leases } from "./lease.ts";
 import { mix, withinShortHistory } from "./mix.ts";
 import { rangeDeletes, ranges } from "./range.ts";
@@ -156,14 +157,17 @@ const sources: readonly OperationSource[] = [
 
 /** Four users, root, and watchers at each member. `changeMs` is the mean time between two operations of root. */
 export const usersAndRights =
-  ({ operationsPerSecond = 80, changeMs = 700, hasTxns = true } = {}): Workload =>
+  ({ operationsPerSecond = 80, changeMs = 700, hasTxns = true, hasAnyRequests = false } = {}): Workload =>
   (context) => {
     const { clients, watches } = mix({
       clients: usersMax,
       operationsPerSecond,
       keys: keysMax,
       watchers: 2,
-      sources: hasTxns ? sources : sources.filter((source) => !txns.includes(source)),
+      // Without logins, because each change of rights ends a signed token, and most requests would then be refused for that.
+      sources: hasAnyRequests
+        ? [anyRequests(10, context.random.fork("options")), leasedPuts(1)]
+        : sources.filter((source) => hasTxns || !txns.includes(source)),
       swarm: true,
     })(context);
     const numbers = [...clients, ...watches].map(({ client }) => client);

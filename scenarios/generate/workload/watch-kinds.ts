@@ -5,7 +5,7 @@
 import type { Random } from "../../../core/index.ts";
 import type { PlannedWatch } from "../../plan/plan.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
-import { between, oneOf, withProbability } from "../../random-values.ts";
+import { anyMagnitude, between, oneOf, withProbability } from "../../random-values.ts";
 
 /** Generates the fields in which a watcher differs from {@link watchOfAll}. */
 export type WatchKind = (random: Random, context: GenerationContext) => Partial<PlannedWatch>;
@@ -78,6 +78,19 @@ export const stalledReader: WatchKind = (random, { safetyMs }) => ({
 export const askingForProgress =
   (kind: WatchKind): WatchKind =>
   (random, context) => ({ ...kind(random, context), progressRequestMs: oneOf(random, [30, 100, 300]) });
+
+/** The same watcher on a stream with many other watches, which fill the server's queues for that stream. */
+export const crowded =
+  (kind: WatchKind): WatchKind =>
+  (random, context) => ({ ...kind(random, context), neighbours: anyMagnitude(random, { min: 2, max: 300 }) });
+
+/** Stops reading, and then leaves without cancelling its watch. */
+export const vanishing: WatchKind = (random) => ({
+  ...repeated(random),
+  startsNear: { revision: "newest", offset: oneOf(random, [1, -10, -100]) },
+  stallMs: oneOf(random, [0, 1_000]),
+  dropsStream: true,
+});
 
 /** Gets only puts or only deletes, with previous values and periodic progress notifications. */
 export const filtered: WatchKind = (random) => ({

@@ -6,6 +6,7 @@ import type { Random } from "../../../core/index.ts";
 import { storeFaults } from "../../catalog/search/index.ts";
 import { times } from "../../catalog/search/search-scenario.ts";
 import type { GuidedScenario } from "../../generate/guided-scenario.ts";
+import { longWaits, totalOf, withWaits } from "../../generate/long-waits.ts";
 import { laggingMembers, overlapping } from "../../generate/outages.ts";
 import { type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
@@ -47,6 +48,7 @@ interface Recipe {
   /** A second sequence of episodes, which overlaps that of the topic. */
   readonly further: readonly Named<ClassRow>[];
   readonly lasting: readonly Named<LastingRow>[];
+  readonly hasLongWaits: boolean;
 }
 
 const electionTicks = 10;
@@ -79,10 +81,13 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
     },
     variant(random, profile) {
       const recipe = recipeFor(random, profile);
-      const ms = Math.round((6_000 + 8 * failoverMs) * oneOf(random.fork("length"), profile.pace.lengthFactors));
+      const waitsMs = recipe.hasLongWaits ? longWaits(random.fork("waits"), [failoverMs], profile.pace) : [];
+      const ms =
+        totalOf(waitsMs) +
+        Math.round((6_000 + 8 * failoverMs) * oneOf(random.fork("length"), profile.pace.lengthFactors));
       return {
         workload: workloadOf(recipe.load),
-        faults: (context) => faultsOf(recipe, failoverMs, context, profile),
+        faults: withWaits(waitsMs, (context) => faultsOf(recipe, failoverMs, context, profile)),
         durationMs: { sim: ms, real: ms },
         features: namesOf(recipe),
       };
@@ -114,6 +119,7 @@ function recipeOf(random: Random, store: StoreFacts, { abilities }: WorldProfile
     topic,
     further: topic.rows === undefined ? partOf(rows, oneOf(random, [0, 0, 10, 25])) : [],
     lasting: partOf(named(lastingRows).filter(applies), oneOf(random, [0, 30, 60])),
+    hasLongWaits: withProbability(random, 15),
   };
 }
 
@@ -135,11 +141,12 @@ function topicsOf(random: Random, rows: readonly Named<ClassRow>[], { nodes }: S
   return topics.filter(({ classes }) => classes.length > 0);
 }
 
-const namesOf = ({ load, topic, further, lasting }: Recipe): string[] => [
+const namesOf = ({ load, topic, further, lasting, hasLongWaits }: Recipe): string[] => [
   `load-of/${load.name}`,
   `faults-of/${topic.name}`,
   ...[...(topic.rows ?? []), ...further].map(({ name }) => `fault/${name}`),
   ...lasting.map(({ name }) => `lasting/${name}`),
+  ...(hasLongWaits ? ["wait/longWaits"] : []),
 ];
 
 function faultsOf(

@@ -23,6 +23,7 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
     callsMax: 400,
     probesPerSecond: 4,
     valueBytesMax: 100_000,
+    waitsMsMax: 40_000,
     lengthFactors: [0.5, 1, 1, 2],
     plansDelays: true,
     awaitsRestarts: false,

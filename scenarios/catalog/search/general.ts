@@ -1,0 +1,95 @@
+/*
+ * Search topics that aim at no part of a server. They take what they do from the tables of options, jobs and faults.
+ */
+import type { FaultClass } from "../../generate/sequence.ts";
+import { anyTarget } from "../../generate/swarm.ts";
+import { anyRequests } from "../../generate/workload/any-request.ts";
+import { anyCaller, sessionGroup } from "../../generate/workload/callers.ts";
+import { closeCompactions } from "../../generate/workload/costly.ts";
+import { usersAndRights } from "../../generate/workload/users.ts";
+import { crowded, filtered, fromThePast, vanishing } from "../../generate/workload/watch-kinds.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf } from "../../random-values.ts";
+import { commonFaults } from "./applications.ts";
+import { everydayLoad } from "./operations.ts";
+import { type NamedTopic, times } from "./search-scenario.ts";
+
+export const everyOption: NamedTopic = {
+  name: "every-option",
+  why: "Each option of a request must work in each place that accepts it, for each kind of caller.",
+  isOnlyCombined: true,
+  hasAnyFaults: true,
+  share: 4,
+  generate: (random) => ({
+    voters: oneOf(random, [1, 3, 3]),
+    load: {
+      keys: oneOf(random, [3, 6, 10]),
+      groups: [
+        { clients: 3, callsPerSecond: 200, sources: [anyRequests(1, random)] },
+        ...times(2, () => ({
+          clients: 2,
+          callsPerSecond: 10,
+          sources: [anyRequests(1, random)],
+          ...anyCaller(random),
+        })),
+        { clients: 1, callsPerSecond: 1, sources: [closeCompactions(1, { backMax: 30 })] },
+      ],
+      watchers: [filtered, crowded(fromThePast), crowded(vanishing)],
+    },
+    faults: commonFaults(random),
+  }),
+};
+
+export const everyOptionOfUsers: NamedTopic = {
+  name: "every-option-of-users",
+  why: "Rights must apply to each option of a request, in each place that accepts it.",
+  needs: ["users"],
+  isOnlyCombined: true,
+  hasAnyFaults: true,
+  share: 2,
+  generate: (random, pace) => {
+    const operationsPerSecond = Math.min(200, pace.callsMax / 8);
+    const workload = usersAndRights({ operationsPerSecond, changeMs: oneOf(random, [100, 400]), hasAnyRequests: true });
+    return {
+      voters: oneOf(random, [1, 3]),
+      load: { beside: { workload, user: "root" } },
+      faults: commonFaults(random),
+    };
+  },
+};
+
+export const backgroundJobs: NamedTopic = {
+  name: "background-jobs",
+  why: "Any two background jobs of a member may overlap, and each may find what a crash has left of its last run.",
+  isOnlyCombined: true,
+  takes: { job: [35, 60], fault: [0] },
+  share: 6,
+  generate: (random) => ({ voters: oneOf(random, [1, 3, 3, 3]), load: everydayLoad, durationMs: 9_000 }),
+};
+
+/** Takes one member out while it works on a write, for example by a disk that answers no call. */
+const outages: FaultClass = {
+  name: "outages",
+  generate: ({ fromMs, untilMs }, context) => {
+    const by = oneOf(context.random, ["kill", "terminate", "pause", "isolate", "clogLinks", "stallDisk"]);
+    const outage = { after: "logSyncStarted", by, target: anyTarget(context), forMs: untilMs - fromMs } as const;
+    return [at(fromMs).interrupt(outage), at(untilMs).restart("all")];
+  },
+};
+
+export const patientClients: NamedTopic = {
+  name: "patient-clients",
+  why: "A session that is kept alive must survive every fault of one member, also one that outlasts its lease.",
+  isOnlyCombined: true,
+  takes: { fault: [15, 30], wait: [100], load: [0, 10], job: [0] },
+  share: 4,
+  generate: (random) => ({
+    voters: oneOf(random, [3, 3, 3, 5]),
+    load: {
+      keys: 3,
+      groups: [sessionGroup(random), { clients: 2, callsPerSecond: 6, sources: [anyRequests(1, random)] }],
+    },
+    classes: times(3, () => outages),
+    durationMs: 6_000,
+  }),
+};
