@@ -11,7 +11,7 @@ import { someOf, withProbability } from "../random-values.ts";
 import type { Topic } from "./topic.ts";
 
 /** Most servers have constants of these lengths, for requests, idle connections and cleaning up. */
-const commonTimersMs = [5_000, 30_000];
+const commonTimersMs = [2_000, 5_000, 30_000];
 const waitsMax = 4;
 
 /** The durations among the topic's settings and in its calls. */

@@ -39,8 +39,8 @@ function searched(runs: number, { firstSeed = 1, profile = frugal, reach = (_pla
 }
 const has = (feature: string) => (plan: Plan) => plan.features?.includes(feature) === true;
 
-describe("a search of 80 runs", () => {
-  const plans = searched(80);
+describe("a search of 110 runs", () => {
+  const plans = searched(110);
 
   test("generates valid plans, which their seeds repeat", () => {
     for (const plan of plans) {
@@ -52,7 +52,7 @@ describe("a search of 80 runs", () => {
   test("runs each topic with its own faults in its first half, and also with the faults of others", () => {
     const isIntact = (name: string) => (plan: Plan) => has(`load-of/${name}`)(plan) && has(`faults-of/${name}`)(plan);
     const late = mainTopics.filter(
-      ({ name, hasAnyFaults }) => !hasAnyFaults && !plans.slice(0, 40).some(isIntact(name)),
+      ({ name, hasAnyFaults }) => !hasAnyFaults && !plans.slice(0, 55).some(isIntact(name)),
     );
     expect(late.map(({ name }) => name)).toEqual([]);
     expect(plans.filter((plan) => !mainTopics.some(({ name }) => isIntact(name)(plan))).length).toBeGreaterThan(10);

@@ -36,12 +36,11 @@ export const rangeOptions: Options<PlannedPastRange> = {
   sortTarget: ({ random }) => ({ sortTarget: oneOf(random, ["key", "version", "create", "mod", "value"]) }),
 };
 
-/** A member refuses a put that both sets and keeps a field, so a later row clears what an earlier one has set. */
 export const putOptions: Options<PutOperation> = {
   lease: (place) => ({ lease: anyLease(place) }),
   prevKv: () => ({ prevKv: true }),
   ignoreValue: () => ({ ignoreValue: true, value: "" }),
-  ignoreLease: () => ({ ignoreLease: true, lease: "0" }),
+  ignoreLease: () => ({ ignoreLease: true }),
 };
 
 export const deleteOptions: Options<DeleteRangeOperation> = {
@@ -126,7 +125,9 @@ class RequestBuilder {
   #put(key: string, { unwritten }: Branch): PlannedKvOperation {
     unwritten.splice(unwritten.indexOf(key), 1);
     const value = uniqueValue(this.#place, `.${this.#puts++}`);
-    return { op: "put", key, value, ...this.#someOptions(putOptions, key) };
+    const { lease = "0", ...options } = this.#someOptions(putOptions, key);
+    // A member refuses a put that both sets and keeps the lease.
+    return { op: "put", key, value, ...options, ...(lease !== "0" && options.ignoreLease !== true && { lease }) };
   }
 
   #delete(key: string, { unwritten }: Branch): PlannedKvOperation {
