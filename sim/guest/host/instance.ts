@@ -1,6 +1,6 @@
 /*
  * A WebAssembly instance that runs one process after the other. A new instance costs far more than resetting the memory
- * of a used one, and V8 collects all its garbage whenever a memory grows.
+ * of a used one.
  *
  * Layout: constants, variables and the heap up to 512 MiB, then the mappings of files. Untouched pages cost nothing.
  */
@@ -15,7 +15,7 @@ export const heapBytesMax = 512 << 20;
 export const mappingBytes = 256 << 20;
 /** For all mappings of a process. */
 export const mappedBytesMax = 6 * mappingBytes;
-const wasmPageBytes = 65_536;
+export const memoryBytes = heapBytesMax + mappedBytesMax;
 
 /** Addresses that the runtime reports when its packages are initialized. */
 export interface Layout {
@@ -46,7 +46,7 @@ export class Instance {
     for (const each of this.#imports) {
       forwarders[each.module] = { ...forwarders[each.module], [each.name]: (...args) => each.call(...args) };
     }
-    const { exports } = withWholeMemory(module, forwarders);
+    const { exports } = instanceOf(module, forwarders);
     this.memory = new Memory(exports.memory.buffer);
     this.resume = exports._start;
   }
@@ -82,12 +82,9 @@ export class Instance {
   }
 }
 
-function withWholeMemory(module: WasmModule, imports: Imports): InstanceType<typeof wasm.Instance> {
+function instanceOf(module: WasmModule, imports: Imports): InstanceType<typeof wasm.Instance> {
   try {
-    const instance = new wasm.Instance(module, imports);
-    const { memory } = instance.exports;
-    memory.grow((heapBytesMax + mappedBytesMax - memory.buffer.byteLength) / wasmPageBytes);
-    return instance;
+    return new wasm.Instance(module, imports);
   } catch (error) {
     // Jest gives each test file its own classes of errors.
     throw (error as Error).name === "RangeError" ? lackOfMemory(error) : error;

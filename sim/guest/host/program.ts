@@ -9,11 +9,12 @@ import { SimRandom } from "../../random.ts";
 import { Clock } from "./clock.ts";
 import { Disk } from "./disk.ts";
 import type { Machine } from "./guest.ts";
-import { type Image, Instance } from "./instance.ts";
+import { type Image, Instance, memoryBytes } from "./instance.ts";
 import { Network } from "./network.ts";
 import { GuestProcess, type ProcessOptions } from "./process.ts";
 import { Stalls } from "./stalls.ts";
 import { Timeline } from "./timeline.ts";
+import { tuned } from "./tuning.ts";
 import { type WasmModule, wasm } from "./wasm.ts";
 
 /**
@@ -45,7 +46,7 @@ export class Program {
 
   /** @param environment lines such as GOGC=400 */
   constructor(bytes: Uint8Array, environment: readonly string[]) {
-    this.#module = new wasm.Module(bytes);
+    this.#module = new wasm.Module(tuned(bytes, memoryBytes));
     this.#environment = environment;
   }
 

@@ -6,7 +6,6 @@ export type WasmModule = { readonly [Symbol.toStringTag]: "WebAssembly.Module" }
 
 interface WasmMemory {
   readonly buffer: ArrayBuffer;
-  grow(pages: number): number;
 }
 
 /** The functions that an instance may call, by module and name. */
