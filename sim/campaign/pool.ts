@@ -50,7 +50,7 @@ export class Pool {
 
   constructor(options: PoolOptions) {
     this.#options = options;
-    setV8Flags(options.plannedRuns);
+    setV8Flags(options.plannedRuns, options.areRunsLong);
   }
 
   /**

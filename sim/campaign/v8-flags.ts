@@ -22,11 +22,14 @@ const longCampaignRuns = 20_000;
 /** Holds the objects of several runs, so that few of them are ever copied. */
 export const youngGenerationMb = 192;
 
-/** @param plannedRuns 0 for a search, which ends at its first failure */
-export function setV8Flags(plannedRuns: number): void {
+/**
+ * @param plannedRuns 0 for a search, which ends at its first failure
+ * @param areRunsLong each takes seconds, so the host's code repays its optimization within a few runs
+ */
+export function setV8Flags(plannedRuns: number, areRunsLong = false): void {
   setFlagsFromString(shortLivedObjects);
   if (!process.version.startsWith("v20.")) return;
-  setFlagsFromString(plainLoops);
+  if (!areRunsLong) setFlagsFromString(plainLoops);
   setFlagsFromString(plannedRuns < longCampaignRuns ? compileLess : moreShapes);
-  if (plannedRuns <= 1) setFlagsFromString(compileLater);
+  if (plannedRuns <= 1 && !areRunsLong) setFlagsFromString(compileLater);
 }
