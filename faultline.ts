@@ -22,6 +22,11 @@ const simulator = () => loadBundled("sim", () => import("./sim/commands/index.ts
 const real = () => loadBundled("real", () => import("./entry/commands/real-commands.ts"));
 const results = () => loadBundled("reports", () => import("./reports/cli/index.ts"));
 
+async function member() {
+  const { run } = await loadBundled("etcd", () => import("./chaos/etcd.ts"));
+  return { run: (argv: readonly string[]) => run(argv, async (...what) => (await real()).compileEtcd(...what)) };
+}
+
 const commands: readonly Command[] = [
   {
     name: "all",
@@ -95,7 +100,7 @@ const commands: readonly Command[] = [
     name: "etcd",
     group: "Run a member",
     purpose: "run a member or a temporary cluster, which any etcd client can use",
-    run: (argv) => runWithDescriptors("etcd", () => loadBundled("etcd", () => import("./chaos/etcd.ts")), argv),
+    run: (argv) => runWithDescriptors("etcd", member, argv),
   },
   {
     name: "etcdctl",

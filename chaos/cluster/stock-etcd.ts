@@ -12,6 +12,9 @@ import { isProgram, programNamed } from "./programs.ts";
 
 export const stockEtcdBinary = "/usr/bin/etcd";
 
+/** Compiles a program of the release or checkout in a text such as `etcd@3.7.5`, and returns its path. */
+export type CompileEtcd = (target: string, name: "etcd" | "etcdctl" | "etcdutl") => Promise<string>;
+
 /** The variable that makes a binary with failpoints serve them at an address. */
 export const failpointVariable = "GOFAIL_HTTP";
 

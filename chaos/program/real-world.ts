@@ -37,6 +37,8 @@ const listTimeoutMs = 30_000;
 
 interface RealOptions {
   readonly target: string;
+  /** Of the target "etcd". Default: the installed one. */
+  readonly binary?: string | undefined;
   readonly out: string;
   readonly signal: AbortSignal | undefined;
 }
@@ -47,7 +49,7 @@ interface RealOptions {
  * @throws Error when the binary of the target is missing
  */
 export async function realWorld(options: RealOptions): Promise<RealWorld> {
-  const target = parseTarget(options.target, { optionName: "options.target" });
+  const target = parseTarget(options.target, { optionName: "options.target", binary: options.binary });
   if ("problem" in target) throw new Error(target.problem);
   const machine = await probeMachine(target, "proxy");
   mkdirSync(options.out, { recursive: true });

@@ -9,7 +9,7 @@ import type { ProgramTally } from "../../scenarios/program/program-tally.ts";
 import { CommandFailed, HostError } from "../../scenarios/program/run-errors.ts";
 import type { ErrorDescription, TrialRequest } from "../../scenarios/program/trial.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
-import type { RunFlags } from "./commands/options.ts";
+import { pairsDefault, type RunFlags } from "./commands/options.ts";
 import type { RunPrinter } from "./commands/printer.ts";
 import type { Job } from "./processes/job.ts";
 import { discardLogs } from "./real-world.ts";
@@ -41,11 +41,13 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
     aims: flags.faults.length > 0 && (flags.seed === undefined || flags.seeds !== undefined),
     aimsCount,
     aimKinds: settings.kinds,
+    pairsMax: flags.pairs ?? (settings.isSimulated ? pairsDefault : 0),
     isCalmTimed: true,
     shrinking: flags.shrinkS > 0 ? "quick" : "off",
     tally,
     describe,
     onRun: printer.printRun,
+    ...(flags.keepGoing && { onFurtherFailure: printer.printFurtherFailure }),
     discard: discardLogs,
   });
   const runInPool = (task: Task) => async () => {
@@ -60,9 +62,9 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
       if (goal !== "shrinking") await pool.all(tasks.map(runInPool), { mayOverlap });
       else for (const task of tasks) await shrink(campaign, task, parts);
     } catch (error) {
-      const what = goal === "shrinking" ? goal : "the runs with aimed faults";
+      const what = { verdict: "the other runs", warnings: "the runs with aimed faults", shrinking: "shrinking" }[goal];
       const isOfWorld = error instanceof ClusterError || error instanceof HostError;
-      if (goal === "verdict" || (goal === "warnings" && !isOfWorld)) throw error;
+      if (goal === "verdict" ? campaign.failure === undefined : goal === "warnings" && !isOfWorld) throw error;
       // After Ctrl-C or an error, the failure that is known by then still gets its report.
       if (!signal.aborted) printer.printNote(`${what} ended early: ${messageOf(error)}`);
     }

@@ -27,7 +27,7 @@ import { confirming, realRunner, type TrialRunner } from "../../chaos/program/tr
 import { UncaughtErrors } from "../../chaos/program/uncaught.ts";
 import { TrialThreads } from "../../chaos/program/virtual/threads.ts";
 import { runVerb } from "../../reports/cli/command.ts";
-import { applyNoShrink } from "../../reports/cli/flags.ts";
+import { applyNoShrink, namesEtcdBuild } from "../../reports/cli/flags.ts";
 import { countOf, requireAtMost, seedsOf } from "../../reports/cli/seeds.ts";
 import { faultlineLine } from "../../reports/command-line.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
@@ -91,11 +91,12 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
   const { flags, before } = line;
   const { main, words } = commandOf(written);
   const options: WorldOptions = main === undefined ? realOptionsOf(flags) : { target: "sim", faults: flags.faults };
-  const target = main === undefined ? parseTarget(flags.target) : undefined;
-  if (target !== undefined && "problem" in target) throw new UsageError(target.problem);
   if ((flags.jobs ?? 1) > jobsMax)
     throw new UsageError(`--jobs ${flags.jobs}: each run has a cluster of its own; give at most ${jobsMax}`);
+  if ((flags.pairs ?? 0) > 0 && flags.checks === undefined)
+    throw new UsageError("--pairs needs the rules for programs; add --checks all");
   requireWritableDirectory("--out", flags.out);
+  const binary = main === undefined ? await binaryOf(flags.target) : undefined;
   const interruption = new Interruption();
   const uncaught = new UncaughtErrors();
   const supervisor = new Supervisor();
@@ -117,7 +118,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
     const signal = AbortSignal.any([interruption.signal, uncaught.signal]);
     const settings = settingsOfFlags(flags, options, signal);
     const runWith = (runner: TrialRunner, jobs: number | undefined, builds?: readonly Build[]): Promise<number> => {
-      printer.printWorld(main === undefined ? "real processes" : "virtual time");
+      printer.printWorld(main === undefined ? "real processes" : "virtual time", settings.seeds[0]);
       if (hidesWrites(settings))
         printer.printNote("the history lacks the writes of API v2, so only replicas and progress are checked");
       const onSharing = (what: string): void =>
@@ -127,7 +128,9 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
       return runCampaign({ ...parts, settings: onBuilds(settings, builds) });
     };
     if (main === undefined)
-      return ended(await runWith(confirming(realRunner(await realWorld(settings), settings.randomOf)), flags.jobs));
+      return ended(
+        await runWith(confirming(realRunner(await realWorld({ ...settings, binary }), settings.randomOf)), flags.jobs),
+      );
     const { prepareGo } = await import("./run-go.ts");
     const { packages, builds } = await prepareGo({ main, job, flags, before, signal });
     const cores = flags.jobs ?? defaultJobs();
@@ -151,6 +154,14 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
     uncaught.close();
     interruption.close();
   }
+}
+
+/** Compiles a release or a checkout of etcd. Undefined: the members are installed. @throws UsageError */
+async function binaryOf(text: string): Promise<string | undefined> {
+  if (namesEtcdBuild(text)) return (await import("../../sim/campaign/etcd-builds.ts")).nativeProgramOf(text, "etcd");
+  const target = parseTarget(text);
+  if ("problem" in target) throw new UsageError(target.problem);
+  return undefined;
 }
 
 const checksOf = ({ checks: enforced = [], ignore: ignored = [] }: RunFlags): ProgramChecks => ({

@@ -16,17 +16,9 @@ export function asksFullHelp(argv: readonly string[]): boolean {
   return own.some((word, at) => word === "--help-all" || (word === "--help" && own[at + 1] === "all"));
 }
 
-/** Only the full help shows these flags, which serve the work on Faultline itself. It also shows the hidden ones. */
-const rareFlags = [
-  ...["--scope", "--points", "--without-invariants"],
-  ...["--exhaustive", "--depth", "--states-max", "--budget-s"],
-];
-
+/** The full help also shows the options that `hideHelp` marks as rare. Those without a description are internal. */
 function prepareHelp(program: Command, isFull: boolean): void {
-  // A hidden option without a description is internal.
-  const rare = program.options.filter(
-    (it) => (it.hidden && it.description !== "") || rareFlags.includes(it.long ?? ""),
-  );
+  const rare = program.options.filter(({ hidden, description }) => hidden && description !== "");
   for (const option of rare) option.hideHelp(!isFull);
   if (isFull) program.help();
   if (rare.length > 0) program.helpOption("-h, --help", "show this help; --help-all adds the rare options");

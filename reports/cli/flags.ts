@@ -41,6 +41,8 @@ const rows = {
     meaning: "search for failures in this many runs, from --seed on; they are the same on every machine",
     parse: wholeNumber({ min: 1, max: 1_000_000_000 }),
   },
+  "--keep-going": { meaning: "go on after a failure, and explain each cause once" },
+  "--no-keep-going": { meaning: "end at the first failure that is not excused" },
   "--from": {
     value: "file",
     meaning: "run the scenario that this .ts or .js file exports; may be repeated",
@@ -103,6 +105,12 @@ export function flag(name: keyof typeof rows, note?: string): Option {
   return parse === undefined ? option : option.argParser(parse);
 }
 
+/** For a command line without a search. @throws UsageError if it says when a search ends */
+export function refuseKeepGoing({ keepGoing }: { readonly keepGoing?: boolean }): void {
+  if (keepGoing === undefined) return;
+  throw new UsageError(`--${keepGoing ? "" : "no-"}keep-going applies to a search: add --search-s, or leave it out`);
+}
+
 /** Turns `--no-shrink` into `--shrink-s 0`. */
 export const applyNoShrink = <Flags extends { readonly shrink?: boolean; readonly shrinkS?: number }>(
   flags: Flags,
@@ -135,8 +143,7 @@ const targetForms = [
     name: "build",
     pattern: /^etcd@/,
     help: "etcd@RELEASE (a stock etcd such as etcd@3.7.5, etcd@3.5.17,3.6.0 or etcd@PATH of a checkout)",
-    elsewhere:
-      "Only faultline sim, replay, drill, and run with a Go package compile etcd; here, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd",
+    elsewhere: "Only the program faultline compiles etcd, as in faultline etcd --members 3",
   },
   {
     name: "command",
@@ -167,12 +174,16 @@ const targetForms = [
 
 type TargetForm = (typeof targetForms)[number]["name"];
 
+/** Whether the target names releases or checkouts of etcd, which Faultline compiles. */
+export const namesEtcdBuild = (text: string): boolean => formOf(text)?.name === "build";
+
+const formOf = (text: string) => targetForms.find(({ pattern }) => pattern.test(text));
+
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
 export const simulatedTargets: readonly TargetForm[] = ["faultline", "build", "storeFile"];
-export const localTargets: readonly TargetForm[] = ["faultline", "binary"];
+export const localTargets: readonly TargetForm[] = ["faultline", "binary", "build"];
 export const drilledTargets: readonly TargetForm[] = [
   ...localTargets,
-  "build",
   "command",
   "nodes",
   "storeFile",
@@ -185,7 +196,7 @@ export function targetFlag(accepted: readonly TargetForm[], note?: string): Opti
   const helps = targetForms.filter(({ name }) => accepted.includes(name)).map(({ help }) => help);
   const forms = `${helps.slice(0, -1).join(", ")} or ${helps.at(-1)}`;
   return new Option("--target <target>", withNote(`the members: ${forms}`, note)).argParser((text) => {
-    const form = targetForms.find(({ pattern }) => pattern.test(text));
+    const form = formOf(text);
     if (form === undefined || accepted.includes(form.name)) return text;
     const elsewhere = "elsewhere" in form ? `. ${form.elsewhere}` : "";
     throw new UsageError(`--target ${text}: this command takes ${forms}${elsewhere}`);

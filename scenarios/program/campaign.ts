@@ -1,14 +1,16 @@
 /*
- * The runs of a program in any world: a calm one, one for each situation that applies, and one for each seed, until one
- * fails. A failed seed is then shrunk. The campaign decides which runs to make, and makes none:
+ * The runs of a program in any world: a calm one, one for each situation that applies, one for each seed, and one for
+ * each pair of situations, until one fails. A failed seed is then shrunk. The campaign chooses the runs, and makes none:
  *
  *     for (const { tasks } of campaign.stages())
  *       for (const task of tasks) // several at a time, or until a budget is spent
  *         for (const pending of campaign.runsOf(task)) pending.result = await execute(pending.request);
  */
+import { causeOf } from "../findings/causes.ts";
 import type { Work } from "../findings/judgement.ts";
 import type { RunResult } from "../run.ts";
 import type { Aim } from "./aim/lessons.ts";
+import { nameOfAim, pairsOf } from "./aim/pairs.ts";
 import type { ProgramFault } from "./faults.ts";
 import { MisuseError, NoCallError, PlanError } from "./misuse.ts";
 import {
@@ -61,6 +63,8 @@ export interface CampaignOptions<Result> {
   readonly aimsCount: boolean;
   /** The kinds of faults that situations may use. */
   readonly aimKinds: readonly ProgramFaultKind[];
+  /** The limit for the runs with two situations. Absent: the world offers none. */
+  readonly pairsMax?: number;
   /** True: a time ends the calm run, and not the program. A slow start can outlast it. */
   readonly isCalmTimed: boolean;
   readonly shrinking: "exact" | "quick" | "off";
@@ -69,6 +73,8 @@ export interface CampaignOptions<Result> {
   readonly describe: (error: unknown) => ErrorDescription;
   /** Receives each run of the result but the failed one, and becomes the owner of its logs. */
   readonly onRun: (finished: FinishedRun<Result>) => void;
+  /** Receives each failed run but the first, and becomes the owner of its logs. Absent: the first ends the campaign. */
+  readonly onFurtherFailure?: (failure: ProgramFailure, isNewCause: boolean) => void;
   /** Receives each other run but the failed one. */
   readonly discard: (run: RunResult) => void;
 }
@@ -109,6 +115,9 @@ export class Campaign<Result> {
   /** What the program has used in the seeds, and in the calm run. */
   readonly #uses = new Set<Use>();
   #calmUses: readonly Use[] = [];
+  /** The situations that were reached and have held. Only these can show something new in a pair. */
+  readonly #held: Aim[] = [];
+  readonly #causes = new Set<string | undefined>();
   #hasPassed = false;
 
   constructor(options: CampaignOptions<Result>) {
@@ -124,7 +133,7 @@ export class Campaign<Result> {
   /** @throws MisuseError if the environment names a situation that does not apply */
   *stages(): Generator<Stage, void, undefined> {
     const { seeds, aimed, isRepeat, checks, selected } = this.#settings;
-    const { aimsCount, isCalmTimed, shrinking } = this.#options;
+    const { aimsCount, isCalmTimed, shrinking, pairsMax, tally } = this.#options;
     const aims = this.#options.aims && !isRepeat && !checks.ignored.includes(allSituations);
     if (aimed !== undefined || (aims && aimsCount)) yield* this.#aimedStages({ goal: "verdict" }, seeds);
     else yield { goal: "verdict", tasks: seeds };
@@ -133,6 +142,11 @@ export class Campaign<Result> {
       const note = `the seeds had ${missed.join(" and ")}, but the calm run had none; a longer one follows`;
       if (!aimsCount) yield* this.#aimedStages({ goal: "warnings", note: warningsNote }, []);
       else if (isCalmTimed) yield* this.#aimedStages({ goal: "verdict", note }, []);
+    }
+    if (aims && aimsCount && pairsMax !== undefined && !this.isOver) {
+      const pairs = pairsOf(this.#held);
+      tally.possiblePairs = pairs.length;
+      if (Math.min(pairs.length, pairsMax) > 0) yield { goal: "verdict", tasks: pairs.slice(0, pairsMax) };
     }
     const { failure } = this;
     if (failure === undefined || failure.aimed !== undefined || selected !== undefined) return;
@@ -153,7 +167,7 @@ export class Campaign<Result> {
     const { checks, aimed } = this.#settings;
     yield { ...first, tasks: [calmRun] };
     const { lessons, situations } = this.#options.tally;
-    const reason = lessons?.leftOut.find(({ situation }) => situation === aimed)?.reason;
+    const reason = lessons?.leftOut.find(({ situation }) => aimed?.split("+").includes(situation))?.reason;
     if (reason !== undefined) throw new MisuseError(`the situation ${aimed} does not apply: ${reason}`);
     if (lessons === undefined || this.isOver) return;
     const isNew = (aim: Aim): boolean => !situations.some(({ situation }) => situation === aim.situation);
@@ -185,18 +199,19 @@ export class Campaign<Result> {
     let trial = yield* this.#run(aimedSeed, [], purpose);
     // Real timing can make a run miss its situation by chance.
     const hasMissed = trial.failure === undefined && trial.warnings.length === 0 && !isReached(trial);
-    if (hasMissed && this.#options.aimsCount && !this.#settings.isSimulated) {
+    if (hasMissed && aim.next === undefined && this.#options.aimsCount && !this.#settings.isSimulated) {
       this.#options.discard(trial.run);
       trial = yield* this.#run(aimedSeed, [], purpose);
     }
-    const situation = { situation: aim.situation, miss: "the program failed first" };
+    const situation = { situation: nameOfAim(aim), miss: "the program failed first" };
     if (trial.failure !== undefined && !isReached(trial))
       trial = { ...trial, observation: { ...trial.observation, situation } };
-    yield* this.#finish(trial, aim.situation);
+    if (trial.failure === undefined && isReached(trial) && aim.next === undefined) this.#held.push(aim);
+    yield* this.#finish(trial, situation.situation);
   }
 
   *#finish({ failure, ...trial }: Trial<Result>, aimed: AimedRunName | undefined): Runs<Result> {
-    const { aimsCount, tally, onRun, discard } = this.#options;
+    const { aimsCount, tally, onRun, onFurtherFailure, discard } = this.#options;
     const { run, observation } = trial;
     const counts = aimed === undefined || aimsCount;
     const selection = aimed ?? selectionOf(this.#settings, run.seed, undefined);
@@ -208,10 +223,17 @@ export class Campaign<Result> {
       return onRun({ ...trial, aimed, selection, counts, warnings: found.map((it) => unshrunk(it, selection, aimed)) });
     }
     const isMisuse = yield* this.#isPlainMisuse(failure);
-    if (isMisuse || this.failure !== undefined) discard(run);
-    if (isMisuse) throw misuseOf(failure);
-    this.failure ??= unshrunk(failure, selection, aimed);
-    this.isOver = true;
+    if (isMisuse) {
+      discard(run);
+      throw misuseOf(failure);
+    }
+    const [found, cause] = [unshrunk(failure, selection, aimed), causeOf(failure.run)];
+    if (this.failure === undefined) this.failure = found;
+    else if (onFurtherFailure === undefined) discard(run);
+    else onFurtherFailure(found, !this.#causes.has(cause));
+    this.#causes.add(cause);
+    // A program that fails without any fault would fail in each further run too.
+    this.isOver ||= onFurtherFailure === undefined || aimed === calmRun;
   }
 
   /**

@@ -5,6 +5,7 @@ import { assertionsCheck } from "../drive/assertions.ts";
 import { standardChecks } from "../plan/checks.ts";
 import type { RunResult } from "../run.ts";
 import type { Aim, Lessons } from "./aim/lessons.ts";
+import { isPairName, nameOfAim, type PairName, pairsOf } from "./aim/pairs.ts";
 import { isSituationName, type SituationName, situationNames, situations } from "./aim/situations.ts";
 import { type ProgramRule, programRuleNames } from "./rules/concern.ts";
 
@@ -18,12 +19,15 @@ export interface ProgramChecks {
 
 /** The name of the run without faults, from which the aimed ones learn. */
 export const calmRun = "calm";
-export type AimedRunName = SituationName | typeof calmRun;
+export type AimedRunName = SituationName | PairName | typeof calmRun;
+
+export const isAimedRunName = (name: string): name is AimedRunName =>
+  name === calmRun || isSituationName(name) || isPairName(name);
 
 /** Names a run by its value of `FAULTLINE_SEED`, unless that is a seed. */
 export function originOf(selection: string | undefined): Pick<RunResult, "origin"> {
   if (selection === calmRun) return { origin: "calm run" };
-  return isSituationName(selection ?? "") ? { origin: `situation ${selection}` } : {};
+  return isAimedRunName(selection ?? "") ? { origin: `situation ${selection}` } : {};
 }
 
 /** The calm run and the aimed ones have the cluster of this seed. */
@@ -49,5 +53,6 @@ export const ignorableNames: readonly string[] = [
 export function wantedAims({ aims }: Lessons, checks: ProgramChecks, only: AimedRunName | undefined): Aim[] {
   const isWanted = (name: SituationName): boolean =>
     !checks.ignored.includes(name) && (checks.enforced.length > 0 || !("isVariant" in situations[name]));
-  return aims.filter(({ situation }) => (only === undefined ? isWanted(situation) : situation === only));
+  if (only === undefined) return aims.filter(({ situation }) => isWanted(situation));
+  return [...aims, ...pairsOf(aims)].filter((aim) => nameOfAim(aim) === only);
 }

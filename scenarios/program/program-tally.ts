@@ -6,6 +6,7 @@ import type { Work } from "../findings/judgement.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { RunResult } from "../run.ts";
 import type { Lessons } from "./aim/lessons.ts";
+import { isPairName } from "./aim/pairs.ts";
 import type { SituationResult } from "./aim/situation-maker.ts";
 import { type SituationName, situationNames } from "./aim/situations.ts";
 import { type AimedRunName, allSituations, calmRun, type ProgramChecks, storeCheckNames } from "./program-checks.ts";
@@ -17,6 +18,8 @@ import type { PlanSettings } from "./seeds/seed-plans.ts";
 interface Demands {
   readonly needsFaults: boolean;
   readonly needsRules: boolean;
+  /** The user has named a pair, so it must be reached. */
+  readonly needsPair?: boolean;
 }
 
 /** For a command that a failure or a signal has ended. */
@@ -29,13 +32,20 @@ export function demandsOf({
   aimed,
 }: PlanSettings & { readonly aimed?: AimedRunName | undefined }): Demands {
   const needsRules = selected?.length !== 0 && aimed !== calmRun;
-  return { needsFaults: needsRules && kinds.length > 0 && aimed === undefined, needsRules };
+  return {
+    needsFaults: needsRules && kinds.length > 0 && aimed === undefined,
+    needsRules,
+    needsPair: isPairName(aimed ?? ""),
+  };
 }
 
 export class ProgramTally {
   /** Undefined until a calm run has passed. */
   lessons: Lessons | undefined;
   readonly situations: SituationResult[] = [];
+  /** The number of pairs that could be made. */
+  possiblePairs = 0;
+  readonly #pairs: SituationResult[] = [];
   /** The faults that the program can have noticed, in the runs that count. */
   faultsMet = 0;
   readonly #checks: ProgramChecks;
@@ -54,11 +64,14 @@ export class ProgramTally {
     for (const { kind, name } of (counts && run.untested) || []) if (kind === "situation") this.#listed.add(name);
     for (const rule of judged) this.#judged.add(rule);
     if (counts) this.faultsMet += faultsMet.count;
-    if (situation !== undefined) this.situations.push(situation);
+    if (situation !== undefined) (isPairName(situation.situation) ? this.#pairs : this.situations).push(situation);
   }
 
-  get reached(): readonly SituationName[] {
-    return this.situations.flatMap(({ situation, miss }) => (miss === undefined ? situation : []));
+  /** The names of the situations, and the number of pairs. */
+  get reached(): readonly string[] {
+    const names = this.situations.flatMap(({ situation, miss }) => (miss === undefined ? situation : []));
+    const { length } = this.#pairs.filter(({ miss }) => miss === undefined);
+    return length === 0 ? names : [...names, length === 1 ? "1 pair" : `${length} pairs`];
   }
 
   /** What a user should read last: weaknesses that break no rule, and what to add for a better test. */
@@ -70,8 +83,13 @@ export class ProgramTally {
     };
   }
 
-  workOf({ needsFaults, needsRules }: Demands): Pick<Work, "faultsMade" | "untested"> {
-    const untested = [...this.#ofRules(needsRules), ...this.#ofSituations(), ...this.#ofIgnoredChecks()];
+  workOf({ needsFaults, needsRules, needsPair = false }: Demands): Pick<Work, "faultsMade" | "untested"> {
+    const untested = [
+      ...this.#ofRules(needsRules),
+      ...this.#ofSituations(),
+      ...this.#ofPairs(needsPair),
+      ...this.#ofIgnoredChecks(),
+    ];
     return { untested, ...(needsFaults && { faultsMade: this.faultsMet }) };
   }
 
@@ -109,6 +127,18 @@ export class ProgramTally {
       const lack = lessons.leftOut.find(({ situation }) => situation === name)?.reason;
       return entryOf(name, lack !== undefined ? `left out: ${lack}` : ignored.includes(name) ? "ignored" : "not tried");
     });
+  }
+
+  #ofPairs(isRequired: boolean): Untested[] {
+    const missed = this.#pairs.filter(({ miss }) => miss !== undefined);
+    const [first] = missed.toSorted((a, b) => (a.situation < b.situation ? -1 : 1));
+    const untried = this.possiblePairs - this.#pairs.length;
+    const reasons = [
+      ...(untried > 0 ? [`${untried} of ${this.possiblePairs} not tried (--pairs)`] : []),
+      ...(first === undefined ? [] : [`${missed.length} not reached, such as ${first.situation}: ${first.miss}`]),
+    ];
+    if (reasons.length === 0) return [];
+    return [{ kind: "situation", name: "pairs", reason: reasons.join("; "), ...(isRequired && { isRequired }) }];
   }
 
   #ofIgnoredChecks(): Untested[] {

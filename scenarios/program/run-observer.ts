@@ -5,6 +5,7 @@
 
 import type { HistoryEvent } from "../history/history.ts";
 import { type Aim, Learner, type Lessons } from "./aim/lessons.ts";
+import { nameOfAim } from "./aim/pairs.ts";
 import type { Scene } from "./aim/scene.ts";
 import { SituationMaker, type SituationResult } from "./aim/situation-maker.ts";
 import type { FaultDriver, MadeFault } from "./fault-driver.ts";
@@ -96,10 +97,10 @@ export class RunObserver {
   #maker: SituationMaker | undefined;
   #isAiming = false;
   #hasRecovered = false;
-  /** The faults of the situation, and its start and end. All times are those of the history. */
+  /** The faults of the situations, their start, and the end of each. All times are those of the history. */
   readonly #aimed: ProgramFault[] = [];
   #startMs = 0;
-  #aimedUntilMs = 0;
+  readonly #endsMs: number[] = [];
   /** The length of the history, and the instances that ran, when the program ended. */
   #end: { readonly length: number; readonly running: readonly string[] } | undefined;
 
@@ -139,7 +140,7 @@ export class RunObserver {
     return lastedMs >= (awaits.length > 0 ? 6 : 3) * minMs || (lastedMs >= settledMs && !isStarting);
   }
 
-  /** True from `start` until the situation is over and repaired. */
+  /** True from `start` until the last situation is over and repaired. */
   get isMakingSituation(): boolean {
     return this.#isAiming && this.#maker !== undefined;
   }
@@ -152,24 +153,19 @@ export class RunObserver {
 
   /** Call this when the faults of a seed would begin. */
   start(): void {
-    const { purpose, targets } = this.#options;
+    const { purpose } = this.#options;
     if (purpose.type === "comparison") this.#options.faults.refuseAll();
     if (purpose.type === "seed" || purpose.type === "comparison") return;
     if (purpose.type === "calm") this.#learner = new Learner(this.#scene);
     else this.#maker = new SituationMaker(purpose, this.#scene);
     this.#isAiming = true;
     this.#startMs = this.#scene.nowMs();
-    const fire = (): boolean => {
-      this.#look();
-      return false;
-    };
-    for (const after of ["request", "reply"] as const) targets.moments.wait({ when: { after }, fromMs: 0, fire });
-    this.#step();
+    this.#follow();
   }
 
   /** Ends the learning or the situation. */
   stop(): void {
-    if (this.#isAiming) this.#aimedUntilMs = this.#scene.nowMs();
+    if (this.#isAiming) this.#endsMs.push(this.#scene.nowMs());
     this.#isAiming = false;
     if (this.#maker !== undefined) this.#read().#maker?.end();
   }
@@ -214,8 +210,9 @@ export class RunObserver {
       ...(purpose.type === "comparison" && { calm: calmUsesOf(activity, endedMs - lastMomentsMs) }),
       ...(purpose.type === "calm" && this.#learner ? { lessons: this.#learner.lessons(purpose.kinds) } : undefined),
     };
-    if (this.#maker === undefined) return { observation, faults: faults.begun, made: faults.made };
-    const { miss, ...result } = this.#maker.result;
+    if (this.#maker === undefined || purpose.type !== "situation")
+      return { observation, faults: faults.begun, made: faults.made };
+    const { miss, ...result } = { ...this.#maker.result, situation: nameOfAim(purpose) };
     const isJudged = this.#hasRecovered || findings.length > 0 || instances.length === 0;
     const early = "the program ended before it could recover; let it wait for heal() before its end";
     return {
@@ -230,7 +227,8 @@ export class RunObserver {
 
   /** The duration of an aimed fault is known only at its end. */
   #withDuration<Item extends ProgramFault | MadeFault>(item: Item): Item {
-    const forMs = Math.max(1, Math.round(this.#aimedUntilMs - item.atMs));
+    const endMs = this.#endsMs.find((atMs) => atMs >= item.atMs) ?? item.atMs;
+    const forMs = Math.max(1, Math.round(endMs - item.atMs));
     return item.forMs === undefined && mayHaveDuration(item.fault) ? { ...item, forMs } : item;
   }
 
@@ -251,6 +249,17 @@ export class RunObserver {
     return isObserved && concerns.every(({ dueMs }) => Number.isFinite(dueMs) && dueMs > endMs);
   }
 
+  /** Looks at the program after each message and periodically, until the next healing. */
+  #follow(): void {
+    const fire = (): boolean => {
+      this.#look();
+      return false;
+    };
+    const { moments } = this.#options.targets;
+    for (const after of ["request", "reply"] as const) moments.wait({ when: { after }, fromMs: 0, fire });
+    this.#step();
+  }
+
   #look(): void {
     if (!this.#isAiming) return;
     this.#read();
@@ -263,11 +272,22 @@ export class RunObserver {
     this.#look();
     this.#maker?.step();
     if (this.#maker?.isOver !== true) this.#options.targets.later(stepMs, () => this.#step());
-    else {
-      this.#maker.conclude();
-      this.stop();
-      this.#options.faults.heal();
-    }
+    else this.#conclude(this.#maker);
+  }
+
+  #conclude(maker: SituationMaker): void {
+    const { next } = maker;
+    maker.conclude();
+    if (next === undefined) this.stop();
+    else this.#endsMs.push(this.#scene.nowMs());
+    this.#options.faults.heal();
+    if (next === undefined) return;
+    this.untilRecovered(() => {
+      if (!this.#isAiming) return;
+      this.#hasRecovered = false;
+      this.#maker = new SituationMaker(next, this.#scene);
+      this.#follow();
+    });
   }
 
   #read(): this {

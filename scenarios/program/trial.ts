@@ -8,6 +8,7 @@ import { faultsCheck, verdictOfRun } from "../findings/run-verdict.ts";
 import { sumUntested, type Untested } from "../findings/untested.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
+import { isPairName } from "./aim/pairs.ts";
 import type { MadeFault } from "./fault-driver.ts";
 import type { ProgramFault } from "./faults.ts";
 import { type AimedRunName, allFiles, allSituations, type ProgramChecks } from "./program-checks.ts";
@@ -134,7 +135,9 @@ export function judgeTrial(
   if (failure !== undefined) return { run: failure.run, failure, warnings: [] };
   const warnings = [...findings.map(ofRule), ...[ofStore(ofMembers) ?? []].flat()];
   const idle = observation.hasCalled ? [] : [lackingResult(programCheck, "the program never called the store")];
-  if (situation?.miss === undefined) return { run: withChecks([...counted, ...idle]), failure, warnings };
+  // A correct program may offer no target after the first situation of a pair.
+  if (situation?.miss === undefined || isPairName(situation.situation))
+    return { run: withChecks([...counted, ...idle]), failure, warnings };
   const missed = unknownResult(allSituations, 0, `${situation.situation} was not reached: ${situation.miss}`);
   const run = withChecks([...counted, missed]);
   const named = { ...missedSituation(situation.situation, situation.miss), isRequired: true } as const;

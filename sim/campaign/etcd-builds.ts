@@ -2,11 +2,13 @@
  * Provides the builds of etcd that `--target` or a plan names.
  */
 
+import { isAbsolute } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
+import { buildNativeCommand } from "../guest/compile/build-command.ts";
 import { buildEtcd, buildNativeEtcd } from "../guest/compile/build-etcd.ts";
-import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
+import { type EtcdSource, etcdSourceOf } from "../guest/compile/etcd-source.ts";
 import type { Build } from "../guest/world/target.ts";
-import { whileCompiling } from "./compiling.ts";
+import { type ObserverOf, whileCompiling } from "./compiling.ts";
 
 /** Returns the releases and checkouts of etcd that `--target` names. Empty for Faultline's own core. @throws UsageError */
 export function etcdSourcesOf(target = "faultline"): readonly string[] {
@@ -24,13 +26,35 @@ export async function buildsOfTarget(target: string | undefined): Promise<readon
   return sources.length === 0 ? undefined : buildEtcds(sources);
 }
 
-/** Compiles each release or checkout of the target for this machine, and returns the paths. @throws UsageError */
+/** Compiles each source for this machine, and returns the paths. @throws BuildError */
+export async function buildNativeEtcds(
+  sources: readonly EtcdSource[],
+  observerOf: ObserverOf,
+): Promise<readonly string[]> {
+  const paths: string[] = [];
+  for (const source of sources) paths.push((await buildNativeEtcd(source, observerOf(`etcd@${source.name}`))).path);
+  return paths;
+}
+
+/** The same for the releases and checkouts of `--target`. @throws UsageError */
 export function nativeEtcdsOf(target: string): Promise<readonly string[]> {
   const sources = etcdSourcesOf(target).map(etcdSourceOf);
+  return whileCompiling((observerOf) => buildNativeEtcds(sources, observerOf));
+}
+
+/** Compiles one program of etcd for this machine, for a command whose members never change their release. @throws UsageError */
+export function nativeProgramOf(target: string, name: "etcd" | "etcdctl" | "etcdutl"): Promise<string> {
+  const [source, other] = etcdSourcesOf(target).map(etcdSourceOf);
+  if (source === undefined || other !== undefined)
+    throw new UsageError(`--target ${target}: on real processes, only faultline drill changes releases; give one`);
+  const written = isAbsolute(source.name) ? `./${name}` : `go.etcd.io/etcd/${name}/v3@v${source.version}`;
   return whileCompiling(async (observerOf) => {
-    const paths: string[] = [];
-    for (const source of sources) paths.push((await buildNativeEtcd(source, observerOf(`etcd@${source.name}`))).path);
-    return paths;
+    const observer = observerOf(`${name}@${source.name}`);
+    const built =
+      name === "etcd"
+        ? buildNativeEtcd(source, observer)
+        : buildNativeCommand({ name, written, base: source.name }, observer);
+    return (await built).path;
   });
 }
 

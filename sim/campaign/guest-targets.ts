@@ -5,9 +5,10 @@
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
+import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { PlannedStore } from "../../scenarios/plan/plan.ts";
-import { namesStore, readStoreName } from "../../scenarios/server/store/store-name.ts";
+import { namesStore } from "../../scenarios/server/store/store-name.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -75,14 +76,10 @@ async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
   return { ...plan, builds };
 }
 
-async function withOwnStore(plan: GuestPlan, { target, hash }: PlannedStore): Promise<GuestPlan> {
-  const named = readStoreName(target);
-  if ("name" in named && !named.isBuiltIn && !existsSync(named.name)) {
-    throw new UsageError(`the plan ran with ${named.name}, which does not exist here: replay it with --target FILE`);
-  }
-  const { store, builds } = await storeTargetOf(target);
+async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
+  const { store, builds } = await storeTargetOf(presentTargetOf(planned));
   const members = plan.members.map(({ name }) => name);
-  tellChange(`the file of ${target}`, hash, store.hash);
+  tellChange(`the file of ${planned.target}`, planned.hash, store.hash);
   for (const { command, source, hash: now } of builds) {
     tellChange(`${command} (${source})`, plan.builds.find((old) => old.command === command)?.hash, now);
   }

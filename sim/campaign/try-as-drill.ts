@@ -16,10 +16,11 @@ import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { isCommandOf } from "../guest/compile/build-command.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
-import { buildNativeEtcd, isSourceOf } from "../guest/compile/build-etcd.ts";
-import { etcdSourceOf } from "../guest/compile/etcd-source.ts";
+import { isSourceOf } from "../guest/compile/build-etcd.ts";
+import { type EtcdSource, etcdSourceOf } from "../guest/compile/etcd-source.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
-import { buildObserverOf } from "./compiling.ts";
+import { buildObservers } from "./compiling.ts";
+import { buildNativeEtcds } from "./etcd-builds.ts";
 import { goCommandsOf } from "./store-builds.ts";
 
 export interface DrillOrder {
@@ -40,7 +41,8 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
   }
   try {
     if (plan.store !== undefined) requireSameCode(plan.store.target, plan.builds);
-    const binaries = plan.store === undefined ? await binariesOf(plan.builds, order) : [];
+    const sources = plan.store === undefined ? plan.builds.map(sameSourceOf) : [];
+    const binaries = await buildNativeEtcds(sources, buildObservers(order.progress, order.signal));
     return await drill(causeOf(failed), binaries, order);
   } catch (error) {
     if (order.signal.aborted) return { problem: "the command was interrupted" };
@@ -59,16 +61,11 @@ function requireSameCode(target: string, builds: readonly PlannedBuild[]): void 
   }
 }
 
-async function binariesOf(builds: readonly PlannedBuild[], { progress, signal }: DrillOrder): Promise<string[]> {
-  const binaries: string[] = [];
-  for (const { source: name, hash } of builds) {
-    const source = etcdSourceOf(name);
-    // A maintainer may have repaired the bug while the search ran.
-    if (!isSourceOf(source, hash)) throw new BuildError(`etcd@${name} has changed since the simulation`);
-    const { path } = await buildNativeEtcd(source, buildObserverOf(`etcd@${name}`, progress, signal));
-    binaries.push(path);
-  }
-  return binaries;
+/** A maintainer may have repaired the bug while the search ran. @throws BuildError */
+function sameSourceOf({ source: name, hash }: PlannedBuild): EtcdSource {
+  const source = etcdSourceOf(name);
+  if (isSourceOf(source, hash)) return source;
+  throw new BuildError(`etcd@${name} has changed since the simulation`);
 }
 
 async function drill(symptom: string | undefined, binaries: readonly string[], order: DrillOrder): Promise<DrillTrial> {

@@ -4,7 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { defaultOut } from "../../reports/cli/flags.ts";
+import { defaultOut, refuseKeepGoing } from "../../reports/cli/flags.ts";
 import {
   type ChosenRun,
   chooseRuns,
@@ -50,6 +50,7 @@ export interface CampaignFlags {
   readonly target?: string;
   readonly searchS?: number;
   readonly searchRuns?: number;
+  readonly keepGoing?: boolean;
   readonly points?: true;
   readonly from?: readonly string[];
   readonly known?: string;
@@ -98,6 +99,8 @@ export interface Campaign {
 
 export interface ChosenSearch extends Omit<SearchOptions, "inherited"> {
   readonly budget: Budget;
+  /** False: it ends at its first new failure. */
+  readonly keepsGoing: boolean;
   /** One run of each scenario that the search takes in turn, with new seeds. Empty: it chooses its own. */
   readonly turns: readonly RunTask[];
 }
@@ -170,6 +173,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
 /** @param scenarios as the user typed them */
 function checkCombination(scenarios: readonly string[], flags: CampaignFlags): void {
   const { scope = scenarioScope } = flags;
+  if (searchBudgetOf(flags) === undefined) refuseKeepGoing(flags);
   if (scopes[scope].isSmall && scenarios.length > 0) {
     throw new UsageError(`--scope ${scope} has no scenarios: leave ${scenarios.join(" ")} out`);
   }
@@ -261,6 +265,8 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
     firstSeed: first,
     seedStep: step,
     isGuided: true,
+    // Another server has bugs that the user cannot repair first.
+    keepsGoing: flags.keepGoing ?? selection.guest !== undefined,
     budget,
   };
 }

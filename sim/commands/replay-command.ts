@@ -58,7 +58,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
     .option("--trace", "print every event instead of a report")
-    .addOption(flag("--without-invariants"))
+    .addOption(flag("--without-invariants").hideHelp())
     .addOption(flag("--shrink-s", `(default: ${shrinkSDefault} in a small scope, 0 for a cluster)`))
     .addOption(flag("--shrink-runs"))
     .addOption(flag("--no-shrink"))

@@ -69,7 +69,7 @@ class CampaignRunner {
       mode,
       jobs,
       excused: this.#excused,
-      searchesOn: campaign.search !== undefined && guest !== undefined,
+      searchesOn: campaign.search?.keepsGoing === true,
     });
   }
 
@@ -157,14 +157,13 @@ class CampaignRunner {
     }
   }
 
-  /** Only on Faultline's core it ends at the first failure. Another server has bugs that the user cannot repair first. */
   async #search(pool: Pool, options: ChosenSearch): Promise<void> {
     const search = searchOf(options, this.#campaign);
     const endMs = performance.now() + options.budget.ms;
     this.#tally.beginSearch(options.budget);
     for await (const finished of pool.run(search.batches, () => performance.now() >= endMs)) {
       search.learn?.(finished);
-      if (this.#add(finished, "searched") && this.#campaign.guest === undefined) break;
+      if (this.#add(finished, "searched") && !options.keepsGoing) break;
     }
     search.save?.();
   }

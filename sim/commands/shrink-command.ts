@@ -47,10 +47,11 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       new Option("--budget-s <n>", "the earlier name of --shrink-s")
         .argParser(wholeNumber({ min: 1, max: 86_400 }))
-        .conflicts("shrinkS"),
+        .conflicts("shrinkS")
+        .hideHelp(),
     )
     .addOption(flag("--build"))
-    .addOption(flag("--without-invariants"))
+    .addOption(flag("--without-invariants").hideHelp())
     .addOption(flag("--json"));
   return runVerb(program, argv, shrink);
 }

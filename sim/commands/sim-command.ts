@@ -37,14 +37,18 @@ export function run(argv: readonly string[]): Promise<number> {
       new Option(
         "--scope <scope>",
         `simulate only Raft, only the store, or only the calls of the API (server), ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all four)`,
-      ).choices(scopeNames),
+      )
+        .choices(scopeNames)
+        .hideHelp(),
     )
     .addOption(
       flag("--search-s", "it takes named scenarios in turn; without names, or after --seeds, coverage guides it"),
     )
     .addOption(flag("--search-runs"))
+    .addOption(flag("--keep-going", "(default in the search of a Go server)"))
+    .addOption(flag("--no-keep-going", "(default in the search of Faultline's core)"))
     .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
-    .option("--points", "list all coverage points, with the number of runs that reached each")
+    .addOption(new Option("--points", "list all coverage points, with the number of runs that reached each").hideHelp())
     .addOption(flag("--from"))
     .addOption(flag("--seed", "every chosen scenario runs with it (default: 1)"))
     .addOption(flag("--seeds"))
@@ -68,7 +72,7 @@ export function run(argv: readonly string[]): Promise<number> {
       wholeNumber({ min: 0, max: 100 }),
     )
     .addOption(flag("--verify", "also encode and decode every message"))
-    .addOption(flag("--without-invariants"))
+    .addOption(flag("--without-invariants").hideHelp())
     .addOption(
       flag(
         "--out",
@@ -76,22 +80,21 @@ export function run(argv: readonly string[]): Promise<number> {
       ),
     )
     .addOption(flag("--json", "one object for each seed, and for each other run that fails"))
-    .option("--exhaustive", "explore all interleavings of small scenarios (listed below) instead of random seeds")
-    .option(
-      "--depth <n>",
-      "with --exhaustive: maximum number of steps of a path",
-      wholeNumber({ min: 1, max: 1_000_000 }),
+    .addOption(
+      new Option(
+        "--exhaustive",
+        "explore all interleavings of small scenarios (listed below) instead of random seeds",
+      ).hideHelp(),
     )
-    .option(
-      "--states-max <n>",
-      `with --exhaustive: maximum number of states, about 60 bytes each (default: ${statesMaxDefault})`,
-      wholeNumber({ min: 1, max: 1_000_000_000 }),
+    .addOption(exhaustiveLimit("--depth", "maximum number of steps of a path", 1_000_000))
+    .addOption(
+      exhaustiveLimit(
+        "--states-max",
+        `maximum number of states, about 60 bytes each (default: ${statesMaxDefault})`,
+        1_000_000_000,
+      ),
     )
-    .option(
-      "--budget-s <n>",
-      "with --exhaustive: time limit for each scenario, in seconds",
-      wholeNumber({ min: 1, max: 1_000_000 }),
-    )
+    .addOption(exhaustiveLimit("--budget-s", "time limit for each scenario, in seconds", 1_000_000))
     .addHelpText(
       "after",
       () =>
@@ -106,6 +109,9 @@ export function run(argv: readonly string[]): Promise<number> {
     return flags.exhaustive ? exhaustive(names, flags) : campaign(names, flags);
   });
 }
+
+const exhaustiveLimit = (name: string, meaning: string, max: number): Option =>
+  new Option(`${name} <n>`, `with --exhaustive: ${meaning}`).argParser(wholeNumber({ min: 1, max })).hideHelp();
 
 const exhaustiveHelp = (): string =>
   `\nSmall scenarios, as in faultline sim --exhaustive new-leader-reads:\n${smallScenarioHelp()}` +

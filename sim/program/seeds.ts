@@ -2,10 +2,9 @@
  * Chooses the seeds of a simulation from its options and the environment, and reports their progress.
  */
 
-import { isSituationName } from "../../scenarios/program/aim/situations.ts";
 import type { CampaignSettings } from "../../scenarios/program/campaign.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
-import { calmRun } from "../../scenarios/program/program-checks.ts";
+import { isAimedRunName } from "../../scenarios/program/program-checks.ts";
 import { seedVariable } from "../../scenarios/program/program-failure.ts";
 
 /** The environment variable that replaces a number of seeds: `1000` or `501..1000` as in `--seeds`, or `501-1000`. */
@@ -46,7 +45,7 @@ export function chooseSeeds(seeds: number | readonly number[]): SeedChoice {
 }
 
 function choiceOf(text: string): SeedChoice {
-  if (text === calmRun || isSituationName(text)) return { seeds: [], areNamed: true, selected: undefined, aimed: text };
+  if (isAimedRunName(text)) return { seeds: [], areNamed: true, selected: undefined, aimed: text };
   const [, seed, positions] = /^(\d{1,16})(?::(none|\d+(?:,\d+)*))?$/.exec(text) ?? [];
   if (seed === undefined) {
     throw new MisuseError(

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { run as members } from "../../chaos/cluster/commands/members-command.ts";
 import { run as drill } from "../../chaos/drill/commands/drill-command.ts";
-import { run as runbook } from "../../chaos/runbook/commands/runbook-command.ts";
 import { run as all } from "../../entry/commands/main-job.ts";
+import { compileEtcd, runbook } from "../../entry/commands/real-commands.ts";
 import { run } from "../../entry/commands/run-job.ts";
 import { sharedFlags } from "../../reports/cli/flags.ts";
 import { merge } from "../../reports/cli/index.ts";
@@ -17,7 +17,8 @@ import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { failingScenario } from "../sim/scenario-texts.ts";
 import { productFolders, root, sourceFiles } from "../tidy/sources.ts";
 
-const commands = { all, sim, replay, shrink, bugs, drill, run, runbook, merge, etcd: members };
+const etcd = (argv: readonly string[]) => members(argv, compileEtcd);
+const commands = { all, sim, replay, shrink, bugs, drill, run, runbook, merge, etcd };
 
 function printedFor(line: string) {
   const [name, ...argv] = line.split(" ");
@@ -65,17 +66,25 @@ test.each(["all", "sim", "replay plan.json", "bugs", "drill", "run"])(
     ),
 );
 
-test.each(["run", "runbook", "etcd --members 1"])("%s tells how to run a release of etcd", async (name) => {
-  await expectRefusal(
-    `${name} --target etcd@3.7.5${name === "run" ? " true" : ""}`,
-    "set FAULTLINE_ETCD to its binary, and give --target etcd",
-  );
-});
+test.each(["run", "runbook stop-leader", "etcd --members 1"])(
+  "%s takes one release or checkout of etcd",
+  async (name) => {
+    const command = name === "run" ? " true" : "";
+    await expectRefusal(`${name} --target etcd@3.7${command}`, "give a complete release such as etcd@3.7.5");
+    await expectRefusal(
+      `${name} --target etcd@3.6.0,3.7.5${command}`,
+      "only faultline drill changes releases; give one",
+    );
+  },
+);
 
 test.each([
   ["sim --target etcd", "runs as real processes, in faultline drill"],
   ["replay plan.json --target nodes:staging.yaml", "Only faultline drill works on your own nodes"],
-  ["runbook --target raft", "takes faultline or etcd"],
+  ["runbook --target raft", "takes faultline, etcd"],
+  ["sim --seeds 5 --keep-going", "--keep-going applies to a search"],
+  ["drill --no-keep-going", "--no-keep-going applies to a search"],
+  ["run --pairs 4 true", "add --checks all"],
   ["run --jobs 65 true", "give at most 64"],
   ["run --seeds 1000001 true", "at most 1000000 seeds"],
   ["drill --known known", "give --excuse"],
@@ -147,6 +156,13 @@ test("a search of the simulator takes named scenarios in turn, with the seeds of
   const flags = `--search-s 1000000 --seed 7 --shard 1/3 --jobs 1 --no-shrink --json --out ${folder}/out`;
   const { code, stdout, stderr } = await printedFor(`sim ${from} ${flags}`);
   expect([code, namesOfRuns(stdout)], stderr).toEqual([1, ["mine 12"]]);
+});
+
+test("a search of the simulator that keeps going makes all its runs", async () => {
+  const folder = temporaryFolder({ "fails.ts": failingScenario });
+  const flags = `--search-runs 3 --keep-going --jobs 1 --no-shrink --json --out ${folder}/out`;
+  const { code, stdout, stderr } = await printedFor(`sim --from ${folder}/fails.ts ${flags}`);
+  expect([code, namesOfRuns(stdout)], stderr).toEqual([1, ["mine 1", "mine 2", "mine 3"]]);
 });
 
 test("a drill leaves the channel to the parent process alone", async () => {

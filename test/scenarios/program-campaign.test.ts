@@ -2,6 +2,7 @@
  * The order of a program's runs, in a world that only answers requests.
  */
 import { expect, test } from "vitest";
+import { nameOfAim } from "../../scenarios/program/aim/pairs.ts";
 import { CalmComparison } from "../../scenarios/program/calm-comparison.ts";
 import { Campaign, type CampaignOptions, type CampaignSettings } from "../../scenarios/program/campaign.ts";
 import { MisuseError, PlanError } from "../../scenarios/program/misuse.ts";
@@ -30,7 +31,7 @@ const withoutChecks = { enforced: [], areNamed: true, ignored: [] };
 const bug = { error: new Error("bug") };
 
 const nameOf = ({ purpose, plan }: TrialRequest): string =>
-  purpose.type === "situation" ? purpose.situation : purpose.type === "seed" ? `${plan.seed}` : purpose.type;
+  purpose.type === "situation" ? nameOfAim(purpose) : purpose.type === "seed" ? `${plan.seed}` : purpose.type;
 
 function resultFor(
   { plan, faults, purpose }: TrialRequest,
@@ -46,7 +47,7 @@ function resultFor(
     faultsMet: { count: faults.length, unnoticed: [] },
     uses: ["watches"],
     ...(purpose.type === "calm" && { lessons }),
-    ...(purpose.type === "situation" && { situation: { situation: purpose.situation, miss: undefined } }),
+    ...(purpose.type === "situation" && { situation: { situation: nameOfAim(purpose), miss: undefined } }),
     ...more,
   };
   const checks = [{ name: "watch", verdict: "holds", detail: "", violations: [], judged: 1 }] as const;
@@ -119,6 +120,46 @@ test.each<[string, Given, string[]]>([
   ["a failed seed is the last", { answer: (name) => name === "1" && bug }, ["calm", ...situations, "1"]],
 ])("%s", (_name, given, expected) => {
   expect(carryOut({ ...given, settings: { ...real, ...given.settings } }).made).toEqual(expected);
+});
+
+const pairs = [
+  "holder-cut-off+holder-cut-off",
+  "holder-cut-off+members-down",
+  "members-down+holder-cut-off",
+  "members-down+members-down",
+] as const;
+const ofPairs = ({ untested = [] }: ReturnType<typeof carryOut>) => untested.filter(({ name }) => name === "pairs");
+
+test("pairs in both orders follow the seeds, and those beyond the limit are listed as untested", () => {
+  const [all, some] = [carryOut({ pairsMax: 49 }), carryOut({ pairsMax: 3 })];
+  expect([all.made, ofPairs(all)]).toEqual([["calm", ...situations, "1", "2", ...pairs], []]);
+  expect(some.made).toEqual(all.made.slice(0, -1));
+  expect(ofPairs(some)).toEqual([{ kind: "situation", name: "pairs", reason: "1 of 4 not tried (--pairs)" }]);
+});
+
+test("a pair that is not reached makes the verdict unknown only if the user has named it", () => {
+  const [, situation] = pairs;
+  const answer: Given["answer"] = (name) => name === situation && { situation: { situation, miss: "too late" } };
+  const entry = { kind: "situation", name: "pairs", reason: `1 not reached, such as ${situation}: too late` };
+  expect(ofPairs(carryOut({ pairsMax: 49, answer }))).toEqual([entry]);
+  const named = carryOut({ answer, settings: { seeds: [], isRepeat: true, aimed: situation } });
+  expect([named.made, ofPairs(named)]).toEqual([["calm", situation], [{ ...entry, isRequired: true }]]);
+});
+
+test("a campaign that keeps going passes on further failures, and pairs only the situations that hold", () => {
+  const further: string[] = [];
+  const errors = new Map([
+    ["holder-cut-off", bug],
+    ["1", bug],
+    ["2", { error: new Error("other") }],
+  ]);
+  const { made, failure } = carryOut({
+    pairsMax: 49,
+    answer: (name) => errors.get(name) ?? false,
+    onFurtherFailure: ({ selection }, isNewCause) => further.push(`${selection} ${isNewCause ? "new" : "known"}`),
+  });
+  expect(made).toEqual(["calm", ...situations, "1", "2", "members-down+members-down"]);
+  expect([failure?.selection, further]).toEqual(["holder-cut-off", ["1 known", "2 new"]]);
 });
 
 test("a named seed first runs with the basic kinds, and only its second run is returned", () => {

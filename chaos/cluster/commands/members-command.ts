@@ -5,36 +5,47 @@
 
 import { once } from "node:events";
 import { newCommand, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
-import { flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
+import { flag, localTargets, namesEtcdBuild, targetFlag } from "../../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import type { Cluster, ClusterMember } from "../cluster.ts";
 import { ClusterError, OptionError } from "../cluster-error.ts";
+import type { ClusterOptions } from "../options.ts";
 import { crashReason } from "../process/crash-reason.ts";
 import { Interruption } from "../process/interruption.ts";
 import { startCluster } from "../start-cluster.ts";
+import type { CompileEtcd } from "../stock-etcd.ts";
 
-interface Flags {
+interface Flags<Target> {
   readonly members: number;
-  readonly target: "faultline" | "etcd";
+  readonly target: Target;
   readonly tls?: boolean;
   readonly rootPassword?: string;
 }
 
-export function run(argv: readonly string[]): Promise<number> {
+/** @param compileEtcd absent in the program faultline-etcd */
+export function run(argv: readonly string[], compileEtcd?: CompileEtcd): Promise<number> {
   // etcd's flags may have one dash.
   const words = argv.map((word) => word.replace(/^-(?=[a-z]{2})/, "--"));
   const program = newCommand("faultline etcd")
     .description("run a temporary cluster on free ports and print its endpoints; Ctrl-C ends it and deletes its data")
     .argument("[flags...]", "flags of etcd, for every member")
     .requiredOption("--members <n>", "number of members", wholeNumber({ min: 1, max: 9 }))
-    .addOption(targetFlag(localTargets).default("faultline"))
+    .addOption(
+      targetFlag(localTargets.filter((form) => form !== "build" || compileEtcd !== undefined)).default("faultline"),
+    )
     .addOption(flag("--tls"))
     .option("--root-password <password>", "enable authentication, with this password for the user root")
     .allowUnknownOption();
-  return runVerb(program, words, serve);
+  return runVerb(program, words, async (flags: readonly string[], given: Flags<"faultline" | "etcd">) => {
+    const binary = namesEtcdBuild(given.target) ? await compileEtcd?.(given.target, "etcd") : undefined;
+    return serve(flags, { ...given, target: binary === undefined ? given.target : { binary } });
+  });
 }
 
-async function serve(flags: readonly string[], { rootPassword: password, ...options }: Flags): Promise<number> {
+async function serve(
+  flags: readonly string[],
+  { rootPassword: password, ...options }: Flags<NonNullable<ClusterOptions["target"]>>,
+): Promise<number> {
   const interruption = new Interruption();
   const { signal } = interruption;
   const interrupted = once(signal, "abort");

@@ -9,7 +9,14 @@ import { basename, join } from "node:path";
 import { Option } from "commander";
 import { shellWord } from "../../../core/text.ts";
 import { newCommand, repeated, runVerb } from "../../../reports/cli/command.ts";
-import { applyNoShrink, defaultOut, drilledTargets, flag, targetFlag } from "../../../reports/cli/flags.ts";
+import {
+  applyNoShrink,
+  defaultOut,
+  drilledTargets,
+  flag,
+  refuseKeepGoing,
+  targetFlag,
+} from "../../../reports/cli/flags.ts";
 import {
   chooseRuns,
   rangeText,
@@ -24,7 +31,7 @@ import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { openKnownFailures } from "../../../reports/files/known-failures.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
-import { compileStore, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
+import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
@@ -32,7 +39,6 @@ import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
-import { readStoreName } from "../../../scenarios/server/store/store-name.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { type Ability, capabilityLines, capabilitySummary, type NetworkKind, whyNot } from "../machine/abilities.ts";
@@ -73,6 +79,8 @@ export function run(argv: readonly string[], compiler?: TargetOptions["compiler"
     .addOption(flag("--seeds", "seed s runs scenario s mod count").conflicts("plan"))
     .addOption(flag("--from"))
     .addOption(flag("--search-s", "the findings are grouped by cause"))
+    .addOption(flag("--keep-going", "(default in a search)"))
+    .addOption(flag("--no-keep-going"))
     .addOption(flag("--excuse", "a new cause fails it, and is added"))
     .addOption(flag("--accepted").conflicts("known"))
     .addOption(
@@ -111,7 +119,7 @@ Networks:
 
 Search:
   Without scenario names, --search-s combines loads, faults and settings in each run, and prefers what reached a
-  rare situation. chaos/drill/search/README.md lists them.
+  rare coverage point. chaos/drill/search/README.md lists them.
 
 Examples:
   faultline drill --search-s 600 --target etcd --accepted known-causes
@@ -135,7 +143,8 @@ type Work = (options: DrillOptions) => Promise<number>;
 
 async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
-  const target = await loadTarget(given.target ?? targetOfPlan(plan), given, (name) => compileStore(storePathOf(name)));
+  const text = given.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
+  const target = await loadTarget(text, given, (name) => compileStore(storePathOf(name)));
   if ("problem" in target) throw new UsageError(target.problem);
   const { network = target.prefersNamespaces === true ? "auto" : "proxy" } = given;
   const flags = { ...applyNoShrink(given), network };
@@ -185,6 +194,7 @@ function checkCombination(flags: DrillFlags, target: Target): void {
     if (isWrong) throw new UsageError(text);
   };
   if (searchS === undefined) {
+    refuseKeepGoing(flags);
     // In `faultline sim`, --known has the opposite meaning.
     refuseIf(flags.known !== undefined, "--known is the earlier name of --excuse in a search: give --excuse");
     refuseIf(shrinkS > 0, "a drill shrinks only the findings of a search: add --search-s, or leave --shrink-s out");
@@ -287,18 +297,6 @@ function readPlan({ searchS }: GivenFlags, path: string, names: readonly string[
   const { plan, file } = readPlanFile(path, "--plan ");
   if (!isStepPlan(plan)) return plan;
   throw new UsageError(`--plan ${file} has the steps of the scope ${plan.scope}, and no cluster; use faultline replay`);
-}
-
-/** @throws UsageError if the plan names a store file that is missing */
-function targetOfPlan(plan: Plan | undefined): string {
-  if (plan?.store === undefined) return "faultline";
-  const { target } = plan.store;
-  const named = readStoreName(target);
-  if ("problem" in named || named.isBuiltIn || existsSync(named.name)) return target;
-  const settings = target.slice(named.name.length);
-  throw new UsageError(
-    `the plan ran with ${named.name}, which does not exist here; add --target FILE${settings} with the path of that file`,
-  );
 }
 
 /**

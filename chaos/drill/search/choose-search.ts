@@ -20,6 +20,7 @@ import { chooseScenarios } from "./choose-scenarios.ts";
 
 export interface SearchFlags {
   readonly searchS?: number;
+  readonly keepGoing?: boolean;
   readonly excuse?: string;
   readonly accepted?: string;
   /** The earlier name of `excuse`. */
@@ -41,6 +42,8 @@ export interface Search {
   /** Lets the result of a run guide the next plans. */
   readonly learn: (run: RunResult) => void;
   readonly searchMs: number;
+  /** False: no run begins after the first new cause. */
+  readonly keepsGoing: boolean;
   readonly shrinkMs: number;
   readonly jobs: number;
   readonly known: KnownFailures | undefined;
@@ -97,6 +100,7 @@ export async function chooseSearch(
       learn: (run) =>
         guided.learn(run.plan, new Set([...reachedIn(run.history), ...situationsMetIn(run.situations ?? {})])),
       searchMs: searchS * 1_000,
+      keepsGoing: flags.keepGoing ?? true,
       shrinkMs: (shrinkS ?? shrinkSDefault) * 1_000,
       jobs: jobs ?? (flags.network === "proxy" ? Math.min(jobsDefaultMax, availableParallelism()) : 1),
       known: knownFailures,

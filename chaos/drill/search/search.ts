@@ -1,6 +1,6 @@
 /*
  * The search on real processes: runs generated plans until its time is over, and groups their findings by cause. It
- * continues after a finding, and keeps the directories of the first runs of each cause.
+ * keeps the directories of the first runs of each cause.
  *
  * A hanging member shows only as a missed time limit, which proves nothing on a busy machine. The search itself keeps
  * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
@@ -52,7 +52,7 @@ const failedStartsMax = 3;
  * @throws ClusterError when the first cluster does not start, or several in a row, or after a failure that would recur
  */
 export async function search(
-  { planOf, learn, searchMs, jobs }: Search,
+  { planOf, learn, searchMs, keepsGoing, jobs }: Search,
   options: DrillOptions,
   events: SearchEvents,
 ): Promise<void> {
@@ -61,11 +61,12 @@ export async function search(
   const failing = new AbortController();
   const signal = AbortSignal.any([options.signal, failing.signal]);
   let next = 0;
+  let isOver = false;
   let undecided = 0;
   let failedStarts = failedStartsMax - 1;
 
   const doubtful: { readonly plan: Plan; readonly first: SearchedRun }[] = [];
-  const hasTime = (): boolean => !signal.aborted && performance.now() - beganMs < searchMs;
+  const hasTime = (): boolean => !isOver && !signal.aborted && performance.now() - beganMs < searchMs;
 
   /** @returns undefined if the run was interrupted */
   const runOne = async (plan: Plan, onFinalReads: () => void): Promise<SearchedRun | undefined> => {
@@ -93,6 +94,7 @@ export async function search(
       else {
         const found: CauseGroup = { first, foundAfterMs: performance.now() - beganMs, plan, runs: [searched] };
         groups.set(first.cause, found);
+        isOver ||= !keepsGoing && options.excused?.nameOf(first) === undefined;
         events.onCause(found);
       }
     }

@@ -27,6 +27,8 @@ import type { Problem, Target } from "./target.ts";
 export interface TargetOptions {
   /** How a problem names the option that has chosen a stock etcd. Default: "--target". */
   readonly optionName?: string;
+  /** For the target "etcd": this binary in place of the installed one. */
+  readonly binary?: string | undefined;
   readonly tls?: boolean;
   readonly memberFlag?: readonly string[];
   readonly release?: readonly string[];
@@ -115,7 +117,7 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
   if (program !== undefined) {
     const setup = { flags, fileSystem, tls: tls || overTls !== undefined };
     if (program === "faultline") return programTarget(ownProgram, setup);
-    const binary = withPrefix(`${options.optionName ?? "--target"} etcd:`, () => findEtcd());
+    const binary = withPrefix(`${options.optionName ?? "--target"} etcd:`, () => findEtcd(options.binary));
     return programTarget(etcdAt(binary, release.map(releaseAt)), setup);
   }
   refuseIf(options.tls, "--tls works with --target faultline or etcd only: other servers have their own certificates");

@@ -18,9 +18,11 @@ import type { Job } from "../processes/job.ts";
 export interface RunFlags {
   readonly seeds?: SeedRange;
   readonly seed?: number;
+  readonly keepGoing?: boolean;
   readonly faults: readonly ProgramFaultKind[];
   readonly checks?: readonly ProgramRule[];
   readonly ignore?: readonly string[];
+  readonly pairs?: number;
   readonly instances: number;
   readonly members: number;
   readonly target: string;
@@ -46,14 +48,15 @@ export interface RunFlags {
 }
 
 export const seedsDefault = 5;
+export const pairsDefault = 49;
 
 /** Faultline controls neither the clock nor the threads of a real process. */
 const virtualKinds: readonly ProgramFaultKind[] = ["clockJumps", "stalls"];
 
 /** Where a value of `--target` can run. */
 interface RunTarget {
-  /** The program of real members. Absent: the target exists only in virtual time. */
-  readonly real?: "faultline" | "etcd";
+  /** The program of real members. */
+  readonly real: "faultline" | "etcd";
   /** The settings of its members in virtual time. Absent: they exist only as real processes. */
   readonly virtual?: { readonly takesUser: boolean; readonly takesFlags: boolean };
 }
@@ -65,25 +68,20 @@ const namedTargets = new Map<string, RunTarget>([
 
 /** Any other text that the flag accepts names a release or a checkout of etcd. */
 export const runTargetOf = (text: string): RunTarget =>
-  namedTargets.get(text) ?? { virtual: { takesUser: false, takesFlags: true } };
+  namedTargets.get(text) ?? { real: "etcd", virtual: { takesUser: false, takesFlags: true } };
 
 /** The parts that depend on whether a command runs in real or in virtual time. */
 export interface WorldOptions {
-  readonly target: NonNullable<RunTarget["real"]> | "sim";
+  readonly target: RunTarget["real"] | "sim";
   readonly faults: readonly ProgramFaultKind[];
 }
 
 /** For a command in real time. @throws UsageError if an option needs virtual time */
 export function realOptionsOf({ faults, target }: RunFlags): WorldOptions {
   const needsGo = "works only in virtual time, for which the command must be the folder of a Go package";
-  const { real } = runTargetOf(target);
-  if (real === undefined) {
-    const remedy = "for real processes, install that release, set FAULTLINE_ETCD to its binary, and give --target etcd";
-    throw new UsageError(`--target ${target} ${needsGo}; ${remedy}`);
-  }
   const virtual = faults === programFaultKinds ? undefined : faults.find((kind) => virtualKinds.includes(kind));
   if (virtual !== undefined) throw new UsageError(`--faults: "${virtual}" ${needsGo}; leave it out`);
-  return { target: real, faults: faults.filter((kind) => !virtualKinds.includes(kind)) };
+  return { target: runTargetOf(target).real, faults: faults.filter((kind) => !virtualKinds.includes(kind)) };
 }
 
 const meanings = (table: { readonly [name: string]: { readonly meaning: string } }): string =>
@@ -128,8 +126,15 @@ export function runCommand(): Command {
       "a list of rules, situations (or: situations) and checks of the store that do not count; files: a Go package may lack files of Linux",
       ignoredOf,
     )
-    .addOption(flag("--seeds", `the first failure ends them (default: ${seedsDefault})`))
+    .option(
+      "--pairs <N>",
+      `with --checks: at most so many runs with two situations (default: ${pairsDefault} in virtual time, 0 in real time)`,
+      wholeNumber({ min: 0, max: 1_000 }),
+    )
+    .addOption(flag("--seeds", `(default: ${seedsDefault})`))
     .addOption(flag("--seed", "without --seeds, no situation runs"))
+    .addOption(flag("--keep-going", "only the first one is shrunk"))
+    .addOption(flag("--no-keep-going", "(default)"))
     .addOption(
       new Option(
         "--faults <KINDS>",
@@ -164,7 +169,7 @@ export function runCommand(): Command {
     )
     .option("--then <COMMAND>", "a shell command that runs after healing, and judges the result", shellCommandOf)
     .option("--members <N>", "size of the cluster", wholeNumber({ min: 1, max: 9 }), 3)
-    .addOption(targetFlag([...localTargets, "build"], "a release needs a Go package").default("faultline"))
+    .addOption(targetFlag(localTargets).default("faultline"))
     .addOption(flag("--member-flag").argParser(memberFlagsOf))
     .addOption(flag("--tls", "commands get {cacert}, {cert} and {key}"))
     .option("--user <NAME:PASSWORD>", "enable authentication, with this user for all keys", userOf)

@@ -83,8 +83,18 @@ export class RunPrinter {
     discardLogs(run);
   };
 
-  printWorld(world: string): void {
-    note(`world    ${world}, ${this.#flags.target}`);
+  /** With --keep-going, for each failed run but the first, which comes last. */
+  readonly printFurtherFailure = (failure: ProgramFailure, isNewCause: boolean): void => {
+    const { run, aimed, selection } = failure;
+    const { message, report } = isNewCause ? explain(failure, this.#flags.out, this.#test) : {};
+    discardLogs(run);
+    this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
+    this.#count(run, selection, report);
+    if (message !== undefined) note(`\n${message}\n`);
+  };
+
+  printWorld(world: string, firstSeed: number | undefined): void {
+    note(`world    ${world}, ${this.#flags.target}${firstSeed === undefined ? "" : `, from seed ${firstSeed}`}`);
   }
 
   /** The calls and watches that the explanation of a failure will mark. */

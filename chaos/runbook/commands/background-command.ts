@@ -26,6 +26,8 @@ import { Terminal } from "../terminal.ts";
 
 export interface Job extends Programs {
   readonly runbook: Runbook;
+  /** The value of `--target`. */
+  readonly selection: string;
   readonly tls: boolean;
   readonly seed: number;
   readonly stepMs: number;
@@ -136,8 +138,8 @@ function mismatchLines({ step, answer }: Mismatch): string[] {
 }
 
 /** The arguments that run the same steps under the same load. */
-const argumentsOf = ({ runbook, seed, target, tls, etcdctl, stepMs }: Job): string[] => [
-  ...["runbook", runbook.name, "--target", target.name, "--seed", String(seed)],
+const argumentsOf = ({ runbook, seed, selection, tls, etcdctl, stepMs }: Job): string[] => [
+  ...["runbook", runbook.name, "--target", selection, "--seed", String(seed)],
   ...(tls ? ["--tls"] : []),
   ...(etcdctl === undefined ? [] : ["--etcdctl", etcdctl]),
   ...(stepMs === stepSDefault * 1_000 ? [] : ["--step-timeout", String(stepMs / 1_000)]),

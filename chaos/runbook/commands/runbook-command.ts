@@ -9,7 +9,7 @@ import { resolve } from "node:path";
 import { Option } from "commander";
 import { tableLines } from "../../../core/text.ts";
 import { newCommand, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
-import { defaultOut, flag, localTargets, targetFlag } from "../../../reports/cli/flags.ts";
+import { defaultOut, flag, localTargets, namesEtcdBuild, targetFlag } from "../../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../../reports/files/output.ts";
 import { runbookNamed, runbooks } from "../../../scenarios/runbooks/index.ts";
@@ -23,13 +23,13 @@ import { ownProgram } from "../../cluster/own-program.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import { createTemporaryDirectory } from "../../cluster/process/temporary-directory.ts";
 import { faultlineCommand, programNamed } from "../../cluster/programs.ts";
-import { etcdAt, findEtcd } from "../../cluster/stock-etcd.ts";
+import { type CompileEtcd, etcdAt, findEtcd } from "../../cluster/stock-etcd.ts";
 import { attach, socketIn, type TerminalRequest } from "../terminal.ts";
 import type { Job, Started } from "./background-command.ts";
 import { type PageFlags, pageFor } from "./print-command.ts";
 
 interface RunbookFlags extends PageFlags {
-  readonly target?: Program;
+  readonly target?: string;
   readonly tls?: boolean;
   readonly print?: boolean;
   readonly etcdctl?: string;
@@ -45,7 +45,7 @@ interface RunbookFlags extends PageFlags {
 }
 
 /** @param argv the arguments after `runbook` @returns the exit code */
-export function run(argv: readonly string[]): Promise<number> {
+export function run(argv: readonly string[], compileEtcd: CompileEtcd): Promise<number> {
   const ofRun = ["etcdctl", "seed", "stepTimeout", "keep", "out", "json"];
   const ofStart = [...ofRun, "target", "tls", "print"];
   const program = newCommand("faultline runbook")
@@ -76,7 +76,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(new Option("--stop <dir>", "end the members and delete their files").conflicts(ofStart))
     .addOption(new Option("--background").hideHelp())
     .addHelpText("after", examples);
-  return runVerb(program, argv, (name: string | undefined, flags: RunbookFlags) => act(name, flags, argv));
+  return runVerb(program, argv, (name: string | undefined, flags: RunbookFlags) => act(name, flags, argv, compileEtcd));
 }
 
 const examples = `
@@ -86,7 +86,12 @@ Examples:
   faultline runbook rolling-restart --print --members a=10.0.0.1,b=10.0.0.2,c=10.0.0.3
 `;
 
-async function act(name: string | undefined, flags: RunbookFlags, argv: readonly string[]): Promise<number> {
+async function act(
+  name: string | undefined,
+  flags: RunbookFlags,
+  argv: readonly string[],
+  compileEtcd: CompileEtcd,
+): Promise<number> {
   if (flags.skip === true && flags.continue === undefined) throw new UsageError("--skip needs --continue");
   if (flags.print !== true && (flags.members ?? flags.dataDir ?? flags.service) !== undefined) {
     throw new UsageError("--members, --data-dir and --service need --print: a run uses only new local members");
@@ -106,8 +111,15 @@ async function act(name: string | undefined, flags: RunbookFlags, argv: readonly
     process.stdout.write(pageFor(runbook, flags, { program, tls }));
     return exitCodes.passed;
   }
-  const job = { runbook, tls, target: targetOf(program), ...settingsOf(flags) };
-  if (flags.background !== true) return follow(() => startBackground(argv), "continue");
+  const settings = settingsOf(flags);
+  const selection = namesEtcdBuild(flags.target ?? "") && program === "etcd" ? (flags.target ?? program) : program;
+  // The background process finds the programs in the cache.
+  const target = selection === program ? targetOf(program) : await compiledTargetOf(selection, compileEtcd);
+  if (flags.background !== true) {
+    process.stderr.write(`world    real processes, ${selection}, seed ${settings.seed}\n`);
+    return follow(() => startBackground(["--seed", String(settings.seed), ...argv]), "continue");
+  }
+  const job = { runbook, tls, target, selection, ...settings };
   const { runInBackground } = await import("./background-command.ts");
   await runInBackground(job, (started) => process.connected && process.send?.(started));
   return exitCodes.passed;
@@ -136,7 +148,7 @@ function select(name: string, flags: RunbookFlags): { runbook: Runbook; program:
     const known = runbooks.map((each) => each.name);
     throw new UsageError(`no runbook is named "${name}"; ${didYouMean(name, known, "faultline runbook lists them")}`);
   }
-  const program = runbook.program ?? flags.target ?? "faultline";
+  const program = runbook.program ?? ((flags.target ?? "faultline") === "faultline" ? "faultline" : "etcd");
   if (program === "etcd" && runbook.ownMembersWhy !== undefined) {
     throw new UsageError(`runbook ${name} works with --target faultline only: ${runbook.ownMembersWhy}`);
   }
@@ -153,7 +165,14 @@ function targetOf(program: Program): MemberProgram {
   }
 }
 
-function settingsOf(flags: RunbookFlags): Omit<Job, "runbook" | "tls" | "target"> {
+/** The tools of another release may lack commands of the steps, or write data that the members refuse. */
+async function compiledTargetOf(text: string, compile: CompileEtcd): Promise<MemberProgram> {
+  const etcd = await compile(text, "etcd");
+  const tools = { etcd, etcdctl: await compile(text, "etcdctl"), etcdutl: await compile(text, "etcdutl") };
+  return { ...etcdAt(etcd), tools: () => tools };
+}
+
+function settingsOf(flags: RunbookFlags): Omit<Job, "runbook" | "tls" | "target" | "selection"> {
   const etcdctl = flags.etcdctl === undefined ? undefined : resolve(flags.etcdctl);
   if (etcdctl !== undefined && !existsSync(etcdctl))
     throw new UsageError(`--etcdctl ${etcdctl} does not exist; give the path of the program`);

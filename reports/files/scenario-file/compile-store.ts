@@ -7,7 +7,8 @@ import { isBuiltin } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { OnResolveArgs, Plugin, PluginBuild, ResolveResult } from "esbuild";
-import { builtInStores, type StoreName } from "../../../scenarios/server/store/store-name.ts";
+import type { PlannedStore } from "../../../scenarios/plan/plan.ts";
+import { builtInStores, readStoreName, type StoreName } from "../../../scenarios/server/store/store-name.ts";
 import { UsageError } from "../../exit-code.ts";
 import { compileUsersFile, placeOf, scriptName } from "./compile.ts";
 import { entryName } from "./module-places.ts";
@@ -19,6 +20,16 @@ export function storePathOf({ name, isBuiltIn }: StoreName): string {
   const path = isBuiltIn ? join(root, "chaos/drill/targets/store/examples", `${name}.ts`) : name;
   if (existsSync(path)) return path;
   throw new UsageError(`${name} does not exist; give a store file, or one of ${builtInStores.join(", ")}`);
+}
+
+/** The value of `--target` with which a plan ran. @throws UsageError if its store file is missing here */
+export function presentTargetOf({ target }: PlannedStore): string {
+  const named = readStoreName(target);
+  if ("problem" in named || named.isBuiltIn || existsSync(named.name)) return target;
+  const settings = target.slice(named.name.length);
+  throw new UsageError(
+    `the plan ran with ${named.name}, which does not exist here; add --target FILE${settings} with the path of that file`,
+  );
 }
 
 /** Resolves packages as Node does. */

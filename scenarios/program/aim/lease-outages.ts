@@ -5,7 +5,7 @@ import type { MessageMoment } from "../faults.ts";
 import { directoryOf, overlaps } from "../rules/key-ranges.ts";
 import type { Lease, LeasedKey } from "../rules/leases.ts";
 import type { Call } from "../rules/records.ts";
-import { type Opening, patienceMs, type Scene, successionMs } from "./scene.ts";
+import { awaitFault, type Opening, patienceMs, type Scene, successionMs } from "./scene.ts";
 
 /** An instance that polls for a lock asks again within this time. */
 const pollMsMax = 12_000;
@@ -74,11 +74,12 @@ export function beforeNextWrite(scene: Scene, held: LeasedKey, { fault }: Openin
   const when = nextWriteOf(scene, held);
   const atOnce = untilExpired(scene, held, [{ fault }]);
   if (when === undefined) return atOnce;
+  const wasMade = awaitFault(scene, fault.fault);
   let endMs = nowMs() + writeWaitMs;
   let outage: Opening | undefined;
   const proceed = (): void => {
     if (outage !== undefined) outage.proceed?.();
-    else if (activity.faults.some((made) => made.fault === fault.fault)) {
+    else if (wasMade()) {
       // The instance may have taken the lock again meanwhile.
       const now = activity.leases
         .heldAt(nowMs())

@@ -13,6 +13,8 @@ export interface Aim {
   readonly habits: readonly string[];
   /** It takes its weaker form. */
   readonly isFallback?: true;
+  /** In a pair: the situation that follows the recovery from this one. */
+  readonly next?: Aim;
 }
 
 export interface Lessons {

@@ -38,6 +38,12 @@ export interface Opening {
   readonly healsAt: (reachedMs: number) => number;
 }
 
+/** Returns a test whether such a fault has been made from now on. An earlier situation may have made one too. */
+export function awaitFault({ activity: { faults } }: Scene, name: string): () => boolean {
+  const { length } = faults;
+  return () => faults.slice(length).some(({ fault }) => fault === name);
+}
+
 /** The time for a successor to act after a lease has expired. */
 export const successionMs = 3_000;
 /** The longest wait for a call of Faultline or of the program, beyond the time that it needs without load. */

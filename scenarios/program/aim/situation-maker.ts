@@ -3,11 +3,12 @@
  * until the situation is reached.
  */
 import type { Aim } from "./lessons.ts";
+import type { PairName } from "./pairs.ts";
 import type { Opening, Scene } from "./scene.ts";
 import { type SituationName, situationOf, situations } from "./situations.ts";
 
 export interface SituationResult {
-  readonly situation: SituationName;
+  readonly situation: SituationName | PairName;
   /** Why it was not reached. Undefined: it was. */
   readonly miss: string | undefined;
   readonly warning?: string;
@@ -38,14 +39,17 @@ export class SituationMaker {
     return this.#isLate || this.#scene.nowMs() >= (healsMs ?? Number.POSITIVE_INFINITY);
   }
 
-  get result(): SituationResult {
-    const { situation } = this.#aim;
-    if (this.#reachedMs !== undefined)
-      return { situation, miss: undefined, ...(this.#warning && { warning: this.#warning }) };
-    if (!this.#isLate) return { situation, miss: "the program ended too early; let it run longer" };
-    if (this.#opening === undefined)
-      return { situation, miss: `unlike in the calm run, ${situations[situation].lack}` };
-    return { situation, miss: `its faults did not have that effect within ${this.#opening.waitMs / 1_000} s` };
+  /** The second situation of a pair, if this one is reached. */
+  get next(): Aim | undefined {
+    return this.#reachedMs === undefined ? undefined : this.#aim.next;
+  }
+
+  get result(): Omit<SituationResult, "situation"> {
+    if (this.#reachedMs !== undefined && this.next === undefined)
+      return { miss: undefined, ...(this.#warning && { warning: this.#warning }) };
+    if (!this.#isLate) return { miss: "the program ended too early; let it run longer" };
+    if (this.#opening === undefined) return { miss: `unlike in the calm run, ${situations[this.#aim.situation].lack}` };
+    return { miss: `its faults did not have that effect within ${this.#opening.waitMs / 1_000} s` };
   }
 
   /** Makes the faults if the program offers a target. Call this after each message, because a lock may be held briefly. */

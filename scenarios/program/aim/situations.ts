@@ -7,7 +7,7 @@ import { accessesOf } from "../rules/key-ranges.ts";
 import type { LeasedKey } from "../rules/leases.ts";
 import type { ProgramFaultKind } from "../seeds/program-faults.ts";
 import { beforeNextWrite, leasedKeys, untilExpired } from "./lease-outages.ts";
-import { type Opening, patienceMs, type Scene, successionMs } from "./scene.ts";
+import { awaitFault, type Opening, patienceMs, type Scene, successionMs } from "./scene.ts";
 import { adviceOnQuietWatches, warningOfSilence, whileOtherKeyChanges, whileRangeChanges } from "./watch-outages.ts";
 
 export interface Situation {
@@ -56,7 +56,7 @@ export const situations = {
     findOpening(scene) {
       if (scene.instances().length === 0) return undefined;
       const faults = [{ fault: { fault: "killAll", powerLoss: false } }] as const;
-      return { faults, isReached: () => wasMade(scene, "killAll"), waitMs: patienceMs, healsAt: after(scene.outageMs) };
+      return { faults, isReached: awaitFault(scene, "killAll"), waitMs: patienceMs, healsAt: after(scene.outageMs) };
     },
   },
   "watcher-away": {
@@ -103,7 +103,7 @@ export const situations = {
       const sinceMs = scene.nowMs();
       const warning = (): string | undefined => warningOfSilence(scene, instance, member, sinceMs);
       if (held !== undefined) return { ...untilExpired(scene, held, faults), warning };
-      const isReached = (): boolean => wasMade(scene, "isolate");
+      const isReached = awaitFault(scene, "isolate");
       return { faults, isReached, warning, waitMs: patienceMs, healsAt: after(scene.outageMs) };
     },
   },
@@ -117,7 +117,6 @@ export const situationNames = Object.keys(situations).filter(isSituationName);
 const cutOff = ({ write, instance }: LeasedKey) =>
   ({ fault: { fault: "cutOff", client: write.call.event.caller ?? instance.last.client } }) as const;
 const after = (holdMs: number) => (reachedMs: number) => reachedMs + holdMs;
-const wasMade = ({ activity }: Scene, name: string): boolean => activity.faults.some(({ fault }) => fault === name);
 
 /** Loses the reply to a write that is on its way, and then the next reply to each other kind of write. */
 function loseReplies(scene: Scene): Opening | undefined {
@@ -130,5 +129,5 @@ function loseReplies(scene: Scene): Opening | undefined {
   const faults = writeCalls.map(
     (call) => ({ fault: { fault: "loseReply", client }, when: { before: "reply", call, client } }) as const,
   );
-  return { faults, isReached: () => wasMade(scene, "loseReply"), waitMs: patienceMs, healsAt: after(successionMs) };
+  return { faults, isReached: awaitFault(scene, "loseReply"), waitMs: patienceMs, healsAt: after(successionMs) };
 }

@@ -39,8 +39,12 @@ export function explainFailure(
   const culprit = withC ?? blamed[0];
   const chain = culprit === undefined ? [] : importChainTo(culprit.ImportPath, packages);
   const imports = chain.length < 2 ? [] : [`The chain of imports:\n  ${chain.join("\n  imports ")}`];
-  return new BuildError([message, ...imports, advice].join("\n"));
+  // Any other error in the user's own module is a mistake, which real processes would have too.
+  const isOfPlatform = reason !== "" || lacksFiles.test(output) || blamed.some(({ Module }) => Module?.Main !== true);
+  return new BuildError([message, ...imports, ...(isOfPlatform ? [advice] : [])].join("\n"));
 }
+
+const lacksFiles = /build constraints exclude|missing function body|relocation target/;
 
 /** Generators, and files for another compiler or an unusual system. */
 const ofNoUsualBuild = /^\/\/ ?(?:go:build|\+build) (?:ignore|gccgo|aix|hurd|zos)\b/m;

@@ -70,6 +70,13 @@ test.skipIf(whyNoStockEtcd !== undefined)(
   },
 );
 
+test.skipIf(whyNoStockEtcd !== undefined)("with --no-keep-going, a search ends at its first new cause", async () => {
+  writeScenario();
+  const endless = search.replace("--search-s 1", "--search-s 1000000");
+  const { code, stdout } = await faultline(`${endless} --target etcd --no-keep-going --no-shrink`);
+  expect([code, stdout]).toEqual([1, expect.stringContaining("new      watch: watch-progress-early")]);
+});
+
 test.skipIf(whyNoStockEtcd !== undefined)(
   "a drill without a search adds a new cause, and then excuses it",
   async () => {

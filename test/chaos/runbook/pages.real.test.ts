@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { run } from "../../../chaos/runbook/commands/runbook-command.ts";
+import { runbook as run } from "../../../entry/commands/real-commands.ts";
 import { runbooks } from "../../../scenarios/runbooks/index.ts";
 import { checkNoFailedRequest } from "../../../scenarios/runbooks/load.ts";
 import { isExpected, type Step } from "../../../scenarios/runbooks/runbook.ts";

@@ -74,6 +74,11 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(readdirSync(cacheFolder())).toEqual([]);
   });
 
+  test("a mistake in the code gets no advice, because a drill would not compile either", async () => {
+    const folder = temporaryFolder({ "go.mod": goMod, "main.go": "package main\nfunc main() { absent() }\n" });
+    await expect(buildIn(folder)).rejects.toThrow(/main\.go:2:\d+: undefined: absent$/);
+  });
+
   test.for([
     ["a library", ".", /is the library "kv"; give a package main, such as a.test\/kv\/cmd$/],
     ["a missing dependency", "./cmd", /cannot download a module that \.\/cmd needs/],

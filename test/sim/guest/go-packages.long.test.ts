@@ -28,7 +28,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test("a correct service reaches its situations, and passing runs have reports on request", async () => {
-    const options = "--checks all --server --instances 2 --seeds 2 --report-all";
+    const options = "--checks all --server --instances 2 --seeds 2 --pairs 2 --report-all";
     const { code, stdout, stderr } = await runWith(options, "--", service, "register-again");
     expect(stdout).toMatch(/^reached +.*holder-cut-off/m);
     expect(stdout).toMatch(/seed 2 .*\n +report .*report\.html/);
@@ -37,6 +37,23 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(membersDown.match(/"connection refused".*/g)?.length).toBeLessThanOrEqual(2);
     expect(stdout + stderr).not.toContain("warning");
     expect(code).toBe(0);
+  });
+
+  test("a recovery that works only once holds in each situation and seed, and fails in a pair", async () => {
+    const { code, stdout, stderr } = await runWith("--checks all --server", "--", service, "register-twice");
+    expect(stdout.match(/^violated .*/gm)).toEqual([
+      expect.stringContaining("situation holder-cut-off+holder-cut-off"),
+    ]);
+    expect(stderr).toMatch(/^leased-key-lost: .*FAULTLINE_SEED=holder-cut-off\+holder-cut-off /ms);
+    expect(code).toBe(1);
+  });
+
+  test("with --keep-going, all runs are made, and their common cause is explained once", async () => {
+    const options = "--checks all --server --seeds 1 --pairs 0 --keep-going";
+    const { code, stdout, stderr } = await runWith(options, "--", service, "register");
+    expect(stdout).toMatch(/^violated .* situation holder-paused .* seed 1 .*^violated .* situation holder-cut-off /ms);
+    expect(stderr.match(/^usual repair: /gm)).toHaveLength(1);
+    expect(code).toBe(1);
   });
 
   test.for([

@@ -151,7 +151,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test.for([
-    ["offsets", 0, /^world +virtual time, faultline\ntested/],
+    ["offsets", 0, /^world +virtual time, faultline, from seed 1\ntested/],
     ["hoard", 3, /instance 1 needs more than 512 MiB/],
     ["recurse", 3, /WebAssembly stops .* calls cannot nest as deeply.*main\.depth/s],
   ] as const)("the program %s gets exit code %i", async ([name, code, text]) => {

@@ -9,6 +9,7 @@ import { repetitions } from "../../kit/repetitions.ts";
 import { failureOf, temporaryOut } from "./kit.ts";
 import {
   candidate,
+  carelessAfterCompaction,
   checksThenWrites,
   controller,
   deafHolder,
@@ -75,6 +76,22 @@ test.each(correct.slice(0, repetitions({ short: 1, full: correct.length })))(
     expect(runs.flatMap(({ warnings }) => warnings)).toEqual([]);
   },
 );
+
+test("a recovery that fails only after a compaction holds in each situation, and fails in one order of a pair", async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const program = running(carelessAfterCompaction, writer);
+  const reachedBy = async (): Promise<unknown[]> =>
+    (await simulate(checked, program)).map(({ situation }) => situation);
+  expect(await reachedBy()).toEqual(expect.arrayContaining(["members-down", "watcher-away"]));
+  vi.stubEnv("FAULTLINE_SEED", "members-down+watcher-away");
+  expect(await reachedBy()).toEqual(["calm", "members-down+watcher-away"]);
+  vi.stubEnv("FAULTLINE_SEED", "watcher-away+members-down");
+  const { message, faults } = await failureOf(checked, program);
+  expect(message).toMatch(/^watch-lost: .*The situation watcher-away\+members-down fails with 3 faults/s);
+  const [away, , down] = faults;
+  expect(faults.map(({ fault }) => fault.fault)).toEqual(["disconnect", "compact", "killAll"]);
+  expect((away?.atMs ?? 0) + (away?.forMs ?? Number.POSITIVE_INFINITY)).toBeLessThan(down?.atMs ?? 0);
+});
 
 test("a watch meets a compaction without a writer, and a program that watches all keys sees none of Faultline", async () => {
   const options = { ...checked, ignore: ["members-down", "cut-off-with-member"] };

@@ -99,6 +99,28 @@ export const follower =
     }
   };
 
+/** Opens a broken watch again. After a compaction it lists the range and opens a watch that nothing looks after. */
+export const carelessAfterCompaction: Service = async (etcd, _name, sleep) => {
+  const range = { key: key("config/"), range_end: key("config0") };
+  let [next, wasCompacted] = [0, false];
+  for (; ; await sleep(1_000)) {
+    const isLast = wasCompacted;
+    if (isLast) next = Number((await etcd.kv.range(range)).header.revision) + 1;
+    const stream = await etcd.watchClient.watch().catch(nothing);
+    if (stream === undefined) continue;
+    stream.write({ create_request: { ...range, start_revision: next } });
+    await new Promise((resolve) => {
+      stream.on("error", resolve);
+      stream.on("data", ({ events, canceled }: IWatchResponse) => {
+        for (const { kv } of events) next = Number(kv.mod_revision) + 1;
+        wasCompacted ||= canceled;
+        if (canceled) stream.cancel();
+      });
+    });
+    if (isLast) return sleep(600_000);
+  }
+};
+
 interface Leading {
   readonly isFenced: boolean;
   /** The pause between two attempts to take the lock. */

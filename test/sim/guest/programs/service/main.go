@@ -21,7 +21,7 @@ var instance, mode = os.Getenv("FAULTLINE_INSTANCE"), os.Args[1]
 func main() {
 	client := etcd.New()
 	switch mode {
-	case "register", "register-again":
+	case "register", "register-twice", "register-again":
 		register(client)
 	case "surroundings":
 		describe(client)
@@ -35,9 +35,9 @@ func main() {
 	}
 }
 
-// register keeps a key with a lease of 10 s. Only "register-again" notices that the lease has expired.
+// register keeps a key with a lease of 10 s. After an expiry, "register" gives up. "register-twice" recovers only once.
 func register(client *etcd.Client) {
-	for {
+	for expiries := 0; ; {
 		number, _ := strconv.Atoi(instance)
 		lease := uint64(time.Now().UnixMicro()*10) + uint64(number)
 		if client.Grant(lease, 10) != nil || client.Put("service/"+instance, "up", lease) != nil {
@@ -47,7 +47,7 @@ func register(client *etcd.Client) {
 		for !client.KeepAlive(lease) {
 			time.Sleep(time.Second)
 		}
-		if mode == "register" {
+		if expiries++; mode == "register" || mode == "register-twice" && expiries == 2 {
 			time.Sleep(time.Hour)
 		}
 	}
