@@ -58,6 +58,14 @@ export function requiredRights(operation: KvOperation): readonly RequiredRight[]
   }
 }
 
+/** Whether the end of one of its ranges does not follow the start. */
+export function hasEmptyRange(operation: KvOperation): boolean {
+  const isEmpty = ({ key, rangeEnd = "\0" }: { readonly key: string; readonly rangeEnd?: string }): boolean =>
+    rangeEnd !== "\0" && rangeEnd <= key;
+  if (operation.op !== "txn") return isEmpty(operation);
+  return operation.compares.some(isEmpty) || [...operation.success, ...operation.failure].some(hasEmptyRange);
+}
+
 /** A setting that is on or off, with the periods in which it was changed. */
 class Toggle {
   readonly #ons: Window[] = [];

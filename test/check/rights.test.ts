@@ -147,6 +147,10 @@ describe("refused", () => {
     rejects(new Story().refused("u", put("a")), "refused-with-right");
   });
 
+  test("a refusal of a range whose end precedes its start proves nothing", () => {
+    accepts(begun().accepted("u", put("a")).refused("u", range("b", "a")));
+  });
+
   test("a token from before a password change", () => {
     const story = begun().login("u");
     const { lastId } = story;

@@ -92,6 +92,8 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
   const waitsMs = topic.hasLongWaits === true ? longWaits(random.fork("waits"), timersOf(topic), pace) : [];
   const complete: Topic = {
     ...topic,
+    // Heartbeats would be most of the cost of a long run.
+    config: { ...(totalOf(waitsMs) > topicMsDefault && { tickMs: 60 }), ...topic.config },
     durationMs: main.durationMs ?? topicMsDefault,
     flags: [...(topic.flags ?? []), ...flagsFor(exercises)],
     faults: withWaits(waitsMs, (context) => {

@@ -204,6 +204,9 @@ const settings: Features = {
     compactionPauseMs: upTo(random, 50),
   })),
   watchProgress: setting((random) => ({ watchProgressMs: upTo(random, 2_000, 100) })),
+  initialHashOfOne: {
+    generate: () => ({ memberConfig: (_random, _world, name) => ({ initialCorruptCheck: name === "n1" }) }),
+  },
   leaseCheckpoints: {
     generate: (random) => ({
       config: { leaseCheckpointMs: upTo(random, 1_000, 100) },

@@ -1,6 +1,7 @@
 /*
  * Search topics that aim at no part of a server. They take what they do from the tables of options, jobs and faults.
  */
+import { slowDisksThroughout } from "../../generate/load-faults.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
 import { anyTarget } from "../../generate/swarm.ts";
 import { anyRequests } from "../../generate/workload/any-request.ts";
@@ -64,7 +65,12 @@ export const backgroundJobs: NamedTopic = {
   isOnlyCombined: true,
   takes: { job: [35, 60], fault: [0] },
   share: 6,
-  generate: (random) => ({ voters: oneOf(random, [1, 3, 3, 3]), load: everydayLoad, durationMs: 9_000 }),
+  generate: (random) => ({
+    voters: oneOf(random, [1, 3, 3, 3, 3]),
+    load: everydayLoad,
+    faults: slowDisksThroughout,
+    durationMs: 8_000,
+  }),
 };
 
 /** Takes one member out while it works on a write, for example by a disk that answers no call. */

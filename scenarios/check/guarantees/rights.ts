@@ -13,6 +13,7 @@ import { isKv, type KvOperation } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op } from "../../history/operations.ts";
 import {
+  hasEmptyRange,
   intervalOf,
   type KeyInterval,
   type RequiredRight,
@@ -62,6 +63,8 @@ export function checkRights(context: CheckContext): CheckResult {
       judged += 1;
       // The lease may have other keys that the history does not show, so a refused put on a lease proves nothing.
       if (leases.length > 0) continue;
+      // etcd allows such a range only if one permission spans both of its ends.
+      if (hasEmptyRange(source)) continue;
       // A transaction without keys is refused if its user does not exist.
       const isGranted = needs.length > 0 && needs.every((need) => model.certainlyHas(op.user ?? "", need, window));
       if (!model.mayBeEnabled(window) || isGranted) violations.push(wrong("refused-with-right", op, "was refused"));
