@@ -38,7 +38,10 @@ export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
   const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
   const features = new Map<string, Feature>();
   for (const [kind, { features: rows, percents, tunedPercents }] of Object.entries(featureKinds)) {
-    const percent = oneOf(random, faults.takes?.[kind] ?? (isTuned({ load, faults }) ? tunedPercents : percents));
+    const percent = oneOf(
+      random,
+      faults.takes?.[kind] ?? load.takes?.[kind] ?? (isTuned({ load, faults }) ? tunedPercents : percents),
+    );
     for (const [name, feature] of Object.entries(rows)) {
       const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
       if (isChosen && isPossible(feature)) features.set(`${kind}/${name}`, feature);

@@ -15,11 +15,15 @@ import { commonFaults } from "./applications.ts";
 import { everydayLoad } from "./operations.ts";
 import { type NamedTopic, times } from "./search-scenario.ts";
 
+/** A wrong answer shows only while the members answer. */
+const fewDisturbances = { schedule: [0, 0, 20], job: [0, 10], fault: [0, 10] } as const;
+
 export const everyOption: NamedTopic = {
   name: "every-option",
   why: "Each option of a request must work in each place that accepts it, for each kind of caller.",
   isOnlyCombined: true,
   hasAnyFaults: true,
+  takes: fewDisturbances,
   share: 4,
   generate: (random) => ({
     voters: oneOf(random, [1, 3, 3]),
@@ -47,6 +51,7 @@ export const everyOptionOfUsers: NamedTopic = {
   needs: ["users"],
   isOnlyCombined: true,
   hasAnyFaults: true,
+  takes: fewDisturbances,
   share: 2,
   generate: (random, pace) => {
     const operationsPerSecond = Math.min(200, pace.callsMax / 8);

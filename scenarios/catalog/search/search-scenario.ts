@@ -22,7 +22,7 @@ export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
   readonly isOnlyCombined?: true;
   /** True: its load suits all faults, so it mostly takes those of another topic. */
   readonly hasAnyFaults?: true;
-  /** Its faults come from these kinds of features. A run has one of the percentages of their rows. */
+  /** By kind of feature: a run has one of these percentages of its rows. Absent: those of the kind. */
   readonly takes?: { readonly [kind: string]: readonly [number, ...number[]] };
   /** Replaces fields of its scenario. */
   readonly alone?: Partial<Scenario>;
