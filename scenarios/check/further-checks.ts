@@ -35,6 +35,10 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "A Go program breaks none of its own assertions, which it makes with Antithesis' SDK.",
     addedBy: ["simulator", "drill", "program"],
   },
+  leaks: {
+    meaning: "No member gathers goroutines, open files or sockets that outlive its clients and all timeouts.",
+    addedBy: ["etcd simulator"],
+  },
   shutdowns: {
     meaning: "A member that is shut down ends in time and without an error.",
     addedBy: ["etcd simulator", "drill"],

@@ -163,7 +163,7 @@ const member = objectOf(
     clockOffsetMs: signedMs,
     clockDriftPpm: driftPpm,
   },
-  { joins: trueOrFalse, flags: listOf(memberFlag) },
+  { joins: trueOrFalse, flags: listOf(memberFlag), etcdVerify: oneOfTexts(["all", "assert"]) },
 );
 
 const home = wholeNumber({ min: 0, max: 1_000 });

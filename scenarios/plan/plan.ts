@@ -24,6 +24,8 @@ export interface PlannedMember {
   readonly config: { readonly [field: string]: number | boolean };
   /** Further flags of its process in a drill, such as `--backend-batch-limit=1`. The simulator ignores them. */
   readonly flags?: readonly string[];
+  /** The variable ETCD_VERIFY of its process, which turns on the assertions of a stock etcd. Absent: not set. */
+  readonly etcdVerify?: "all" | "assert";
   /** Offset of the clock at the start, and deviation of its speed. */
   readonly clockOffsetMs: number;
   readonly clockDriftPpm: number;

@@ -18,6 +18,7 @@ import { isCommandOf } from "../guest/compile/build-command.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
 import { isSourceOf } from "../guest/compile/build-etcd.ts";
 import { type EtcdSource, etcdSourceOf } from "../guest/compile/etcd-source.ts";
+import { leaksCheck } from "../guest/world/leaks.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { buildObservers } from "./compiling.ts";
 import { buildNativeEtcds } from "./etcd-builds.ts";
@@ -39,6 +40,7 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
   if (plan.store === undefined && plan.builds.filter(({ members }) => members.length > 0).length > 1) {
     return { problem: "a drill starts all members with one release" };
   }
+  if (causeOf(failed)?.startsWith(`${leaksCheck}:`)) return { problem: "a drill does not look for leaks" };
   try {
     if (plan.store !== undefined) requireSameCode(plan.store.target, plan.builds);
     const sources = plan.store === undefined ? plan.builds.map(sameSourceOf) : [];

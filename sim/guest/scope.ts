@@ -6,13 +6,12 @@ import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink-plan.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import { goroutinesIn } from "../../scenarios/program/go/stacks.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import { reachedIn } from "../../scenarios/search/reached.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
 import type { GuestProcess } from "./host/process.ts";
 import { subjectOf } from "./subject-of.ts";
-import { blockedText, type StuckProcess } from "./world/goroutines.ts";
+import { blockedText } from "./world/goroutines.ts";
 import { checkRepetition, Effects } from "./world/repetition.ts";
 import { resultOfWorld } from "./world/result.ts";
 import { shrinkOnGuests } from "./world/shrink.ts";
@@ -40,23 +39,20 @@ export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = def
     }),
   );
   if (!verify) return { result, reached };
-  await withWorld(plan, { untilMs, onEffect: second.add }, () => undefined);
+  await checkedRunOf(plan, { untilMs, onEffect: second.add }, () => undefined);
   const checks = [...result.checks, checkRepetition(first, second)];
   return { result: { ...result, ...verdictOfRun({ ...result, checks }) }, reached };
 }
 
 async function explain(plan: Plan): Promise<RunResult> {
-  const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, (world, { checks }) => ({
-    trace: (world.trace?.events ?? []).filter(({ isRoutine, isLog }) => isLog ?? !isRoutine),
-    stuck: processesOf(world, silentMembersOf(checks, plan)),
-  }));
-  const { trace, stuck } = seen;
-  if (stuck.length === 0) return { ...result, trace };
-  // Printing the stacks would change the run, so those of the calm cluster need a start of their own.
-  const calm = await withWorld({ ...plan, faults: [], clients: [], watches: [] }, { untilMs: 0 }, (world) =>
-    processesOf(world, namesOf(plan)).flatMap(({ goroutines }) => goroutines),
-  );
-  return { ...result, trace, goroutines: stuck.map((process) => blockedText(process, calm)).join("\n\n") };
+  const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, ({ ending, calm }, { checks }) => {
+    const silent = silentMembersOf(checks, plan);
+    const stuck = ending.processes.filter(({ name }) => silent.includes(name));
+    const texts = stuck.map((process) => blockedText(process, [...calm.values()].flat()));
+    const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
+    return { trace, ...(texts.length > 0 && { goroutines: texts.join("\n\n") }) };
+  });
+  return { ...result, ...seen };
 }
 
 const namesOf = ({ members }: Plan): string[] => members.map(({ name }) => name);
@@ -68,21 +64,13 @@ function silentMembersOf(checks: RunResult["checks"], plan: Plan): readonly stri
   return violations.flatMap(({ rule, member }) => (["final-reads", "watch-behind"].includes(rule) && member) || []);
 }
 
-function processesOf({ server }: GuestWorld, names: readonly string[]): StuckProcess[] {
-  return server.nodes.flatMap(({ name, process, machine }) => {
-    if (!names.includes(name) || process === undefined || process.isRunning) return [];
-    const isOwn = (goFunction: string): boolean => machine.stalls.siteOf(goFunction, goFunction) > 0;
-    return { name, goroutines: goroutinesIn(process.stacks()), isOwn };
-  });
-}
-
 async function checkedRunOf<Seen>(
   plan: Plan,
   options: WorldOptions,
   look: (world: GuestWorld, result: Pick<RunResult, "checks">) => Seen,
 ) {
   const startedMs = performance.now();
-  const { result, seen } = await withWorld(plan, options, (world) => {
+  const { result, seen } = await withWorld(plan, { ...options, findsLeaks: options.untilMs === undefined }, (world) => {
     const result = resultOfWorld(world);
     return { result, seen: look(world, result) };
   });

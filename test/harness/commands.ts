@@ -9,6 +9,7 @@ import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
 import { readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
+import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
 import { programs } from "../chaos/run/programs.ts";
 import { builtProgram } from "../kit/build.ts";
 import type { StoreSubject, Subject } from "./subjects.ts";
@@ -49,6 +50,12 @@ export async function withCommands<Result>(
       const target = `etcd@${checkOutEtcd(subject.changes, folder)}`;
       await buildsOfTarget(target);
       return use(commandsOfSim([builtProgram, "sim", "--target", target], folder));
+    }
+    case "guest": {
+      const target = `${join(import.meta.dirname, "../sim/guest/tiny-store/tiny.mjs")}:server=${subject.server}`;
+      await guestOfTarget(target);
+      const scenario = 'cluster: { voters: 1 }, faults: [at(500).pause("n1"), at(600).resume("n1")]';
+      return use(commandsOfSim([builtProgram, "sim", "--target", target], folder, scenario));
     }
     case "program": {
       for (const [name, text] of Object.entries(programs)) writeFileSync(join(folder, name), text);

@@ -21,6 +21,8 @@ export type Subject =
   | { readonly kind: "core"; readonly scenario?: string; readonly changes?: readonly Replacement[] }
   /** A checkout of etcd in the simulator. The paths begin in its module `server`. */
   | { readonly kind: "etcd"; readonly changes: readonly Replacement[] }
+  /** The Go server of ../sim/guest/tiny-store in the simulator, with this value of its setting `server`. */
+  | { readonly kind: "guest"; readonly server: string }
   /** The arguments of `faultline run`, in a folder with the programs of ../chaos/run/programs.ts. */
   | { readonly kind: "program"; readonly options: readonly string[]; readonly command: readonly string[] };
 
@@ -138,6 +140,8 @@ export const brokenRows: readonly BrokenRow[] = [
     ],
     shows: /linearizable/,
   },
+  { kind: "guest", name: "leaks goroutines", server: "goroutine-leak", shows: /goroutines from main\.hold/ },
+  { kind: "guest", name: "leaks open files", server: "file-leak", shows: /descriptors of \/data\/config/ },
   {
     kind: "program",
     name: "never calls the store",
@@ -200,5 +204,7 @@ export const correctRows: readonly Row[] = [
     name: "is asked for the check of leases, and grants some",
     scenario: 'workload: workload({ operations: { put: 1, lease: 1 } }), checks: ["leases"]',
   },
+  { kind: "guest", name: "keeps a goroutine and a file for five hours after each call", server: "timers" },
+  { kind: "guest", name: "starts a worker for each call, until its pool is full", server: "pool" },
   { kind: "program", name: "makes a single call", options: noFaults, command: [node, "once.mjs"] },
 ];

@@ -309,6 +309,7 @@ export class MemberProcesses extends LocalMembers {
         ...this.points.environmentOf(name),
         ...this.clocks.environmentOf(name),
         [failpointVariable]: this.#failpointAddresses.get(name),
+        ...(planned.etcdVerify && { ETCD_VERIFY: planned.etcdVerify }),
       },
       mayLeaveGroup: this.setup.mayLeaveGroup,
       onGone: (pid) => this.clocks.forget(pid),

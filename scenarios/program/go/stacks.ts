@@ -13,6 +13,8 @@ export interface Goroutine {
   readonly state: string;
   /** The innermost first. */
   readonly frames: readonly Frame[];
+  /** The `go` statement. The main goroutine has none. */
+  readonly creator?: Frame;
 }
 
 const goroutinesMax = 6;
@@ -42,7 +44,26 @@ export function framesIn(lines: readonly string[]): readonly Frame[] {
 
 export function goroutinesIn(lines: readonly string[]): readonly Goroutine[] {
   const [, ...blocks] = `\n${lines.join("\n")}`.split(/\ngoroutine \d+ [^[\n]*\[/);
-  return blocks.map((block) => ({ state: block.replace(/[,\]].*/s, ""), frames: framesIn([block]) }));
+  return blocks.map((block) => {
+    const [, name, file = "", line] = /^created by (\S+).*\n\t(.+):(\d+)/m.exec(block) ?? [];
+    const creator = name === undefined ? {} : { creator: { function: name, file, line: Number(line) } };
+    return { state: block.replace(/[,\]].*/s, ""), frames: framesIn([block]), ...creator };
+  });
+}
+
+/** Returns a text for each of the first `max` different stacks, with the number of its goroutines. */
+export function countedStacks(
+  goroutines: readonly Goroutine[],
+  linesOf: (goroutine: Goroutine) => readonly string[],
+  max: number,
+): string[] {
+  const counts = new Map<string, number>();
+  for (const goroutine of goroutines) {
+    const text = [`[${goroutine.state}]`, ...linesOf(goroutine)].join("\n");
+    counts.set(text, (counts.get(text) ?? 0) + 1);
+  }
+  const texts = [...counts].map(([text, count]) => `${count === 1 ? "goroutine" : `${count} goroutines`} ${text}`);
+  return texts.length > max ? [...texts.slice(0, max), `and ${texts.length - max} further stacks`] : texts;
 }
 
 /** `backend.(*batchTx).Lock (batch_tx.go:57)` */
@@ -74,16 +95,12 @@ export function ownStacksOf(all: readonly Goroutine[]): OwnStacks | undefined {
   const chosen = all.filter(({ frames }) => frames.some(isWanted)).sort((a, b) => rankOf(a) - rankOf(b));
   const first = chosen[0]?.frames.find(isWanted);
   if (first === undefined) return undefined;
-  const counts = new Map<string, number>();
-  for (const { state, frames } of chosen) {
+  const linesOf = ({ frames }: Goroutine): string[] => {
     const callee = frames.slice(0, frames.findIndex(isWanted)).findLast((frame) => frame.function !== "sync.simPoint");
     const shown = [...(callee ? [callee] : []), ...frames.filter(isWanted).slice(0, framesMax)];
-    const text = [`[${state}]`, ...shown.map((frame) => `    ${frameText(frame)}`)].join("\n");
-    counts.set(text, (counts.get(text) ?? 0) + 1);
-  }
-  const texts = [...counts].map(([text, count]) => `${count === 1 ? "goroutine" : `${count} goroutines`} ${text}`);
-  const more = texts.length > goroutinesMax ? [`and ${texts.length - goroutinesMax} further stacks`] : [];
-  return { place: frameText(first), lines: [...texts.slice(0, goroutinesMax), ...more].join("\n").split("\n") };
+    return shown.map((frame) => `    ${frameText(frame)}`);
+  };
+  return { place: frameText(first), lines: countedStacks(chosen, linesOf, goroutinesMax).join("\n").split("\n") };
 }
 
 /** A goroutine that runs comes first, then a test that waits for something other than its subtests. */

@@ -35,8 +35,9 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
     // The second leaves time for reads that lag, and for a slow machine.
     plans: [planOf(store, randomOf, 1_500), planOf(store, randomOf, 3_000 + 2 * failoverMsOf(store))],
     judge({ checks, history, plan }) {
-      // No file can cause a broken assertion of the server. The runs report it, where it can also be excused.
-      const [broken, ...others] = checks.filter((check) => check.verdict === "violated" && check.name !== "assertions");
+      // No file can cause a broken assertion or a leak of the server. The runs report it, where it can also be excused.
+      const ofFile = checks.filter((check) => check.name !== "assertions" && check.name !== "leaks");
+      const [broken, ...others] = ofFile.filter(({ verdict }) => verdict === "violated");
       // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
       const isOfReads =
         store.nodes > 1 &&

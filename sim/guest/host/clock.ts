@@ -54,6 +54,11 @@ export class Clock {
     this.#offsetUs += byMs * 1_000;
   }
 
+  /** Advances both clocks, as if the machine had been suspended for that time. */
+  skip(byMs: number): void {
+    this.#changed = { ...this.#changed, ownNs: this.#changed.ownNs + byMs * nsPerMs };
+  }
+
   setDrift(ppm: number): void {
     this.#changed = { trueNs: this.#timeline.nowNs, ownNs: this.#ownNs };
     this.#rate = 1 + ppm / 1e6;

@@ -40,6 +40,10 @@ export class Descriptors {
   /** Numbers are not used again, so a late call cannot reach another file. */
   #next = 0;
 
+  get all(): Iterable<Descriptor> {
+    return this.#open.values();
+  }
+
   add(descriptor: Descriptor): number {
     this.#open.set(this.#next, descriptor);
     return this.#next++;

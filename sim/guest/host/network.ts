@@ -72,6 +72,9 @@ export class Network {
   readonly #links = new Map<string, Link>();
   readonly #localListeners = new Ports<Listener>();
   readonly #usedPorts = new Map<number, number>();
+  readonly #hosts = new Set<number>();
+  /** The connections of clients, which are the machines without a name. Undefined while they are shut out. */
+  #ofClients: Socket[] | undefined = [];
 
   constructor(options: NetworkOptions) {
     this.#options = options;
@@ -79,6 +82,18 @@ export class Network {
 
   addHost(name: string, ip: number): void {
     this.hostsFile += `${ipText(ip)} ${name}\n`;
+    this.#hosts.add(ip);
+  }
+
+  /** Resets the connections of all clients, and refuses their new ones. */
+  shutOutClients(): void {
+    const sockets = this.#ofClients ?? [];
+    this.#ofClients = undefined;
+    for (const socket of sockets) socket.abort();
+  }
+
+  admitClients(): void {
+    this.#ofClients ??= [];
   }
 
   link({ from, to }: { readonly from: number; readonly to: number }): Link {
@@ -108,11 +123,14 @@ export class Network {
     const { later } = this.#options.timeline;
     const onLoss = (): void => near.abort();
     const [out, back] = [this.#linkOf(machine, target), this.#linkOf(target, machine)];
+    const isClient = !this.#hosts.has(machine);
+    const isAdmitted = !isClient || this.#ofClients !== undefined;
     const near = Socket.connect(
       { address: client, later, carry: this.#carrierOf(`${name}>`, out, taps?.request, onLoss) },
       { address: server, later, carry: this.#carrierOf(`${name}<`, back, taps?.response, onLoss) },
-      (socket) => offer(socket, this.listeners.find(target, server)?.owner),
+      (socket) => isAdmitted && offer(socket, this.listeners.find(target, server)?.owner),
     );
+    if (isClient) this.#ofClients?.push(near);
     return near;
   }
 

@@ -7,7 +7,7 @@ import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { framesIn } from "../../../scenarios/program/go/stacks.ts";
 import { bsdCalls } from "./bsd-calls.ts";
-import { Descriptors } from "./descriptors.ts";
+import { type Descriptor, Descriptors } from "./descriptors.ts";
 import { errno } from "./errno.ts";
 import { FileCalls } from "./file-calls.ts";
 import type { Guest, Machine } from "./guest.ts";
@@ -90,7 +90,7 @@ export class GuestProcess {
   readonly #spin: SpinWatch | undefined;
   #unfinishedLine = "";
   /** Receives the output while the host asks for stacks. */
-  #stackText: string[] | undefined;
+  #stackText: Buffer[] | undefined;
 
   constructor(options: ProcessOptions) {
     const { machine, image, instance } = options;
@@ -125,6 +125,10 @@ export class GuestProcess {
     return this.#layout;
   }
 
+  get descriptors(): Iterable<Descriptor> {
+    return this.#descriptors.all;
+  }
+
   pause(): void {
     this.#isPaused = true;
   }
@@ -153,19 +157,23 @@ export class GuestProcess {
   }
 
   /**
-   * The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. Asking changes
-   * neither the time nor the digest.
+   * The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. Asking does not
+   * change the run.
    */
   stacks(): readonly string[] {
     const { timeline } = this.#options.machine;
     const { nowNs } = timeline;
-    const pieces: string[] = [];
+    const pieces: Buffer[] = [];
+    // The runtime takes random numbers for its caches while it prints. Their state lies among these variables.
+    const { firstWritable = 0, controlAt = 0 } = this.#layout ?? {};
+    const variables = Buffer.from(this.#memory.all.subarray(firstWritable, controlAt));
     this.#stackText = pieces;
     if (!this.isRunning) this.#set("printsStacks", 1);
     this.#options.instance.resume();
     this.#stackText = undefined;
     timeline.nowNs = nowNs;
-    return pieces.join("").split("\n").slice(0, -1);
+    this.#memory.all.set(variables, firstWritable);
+    return `${Buffer.concat(pieces)}`.split("\n").slice(0, -1);
   }
 
   #set(field: keyof typeof control, value: number): void {
@@ -230,7 +238,7 @@ export class GuestProcess {
     };
     const write = (bytes: Uint8Array): number => {
       if (this.#stackText !== undefined) {
-        this.#stackText.push(`${Buffer.from(bytes)}`);
+        this.#stackText.push(Buffer.from(bytes));
         return bytes.length;
       }
       this.#spin?.noteWrite();

@@ -41,7 +41,7 @@ export function optimizeLate(): void {
 export class Program {
   readonly #module: WasmModule;
   readonly #environment: readonly string[];
-  readonly #images = new Map<number, Image>();
+  readonly #images = new Map<string, Image>();
   readonly #freeInstances: Instance[] = [];
 
   /** @param environment lines such as GOGC=400 */
@@ -50,18 +50,23 @@ export class Program {
     this.#environment = environment;
   }
 
-  /** @param variant selects the image */
+  /**
+   * @param variant selects the image
+   * @param variables further lines of the environment. Go reads them before `main`, so each list needs its own images
+   */
   start(
     options: Omit<ProcessOptions, "instance" | "environment" | "image" | "onRelease">,
     variant: number,
+    variables: readonly string[] = [],
   ): GuestProcess {
-    const image = this.#imageOf(variant % imageCount);
+    const environment = [...this.#environment, ...variables];
+    const image = this.#imageOf(variant % imageCount, environment);
     const instance = this.#freeInstances.pop() ?? new Instance(this.#module);
     const onRelease = (): void => {
       const usedBytes = [...this.#freeInstances, instance].reduce((sum, each) => sum + each.usedBytes(image), 0);
       if (usedBytes <= freeBytesMax) this.#freeInstances.push(instance);
     };
-    return new GuestProcess({ ...options, instance, environment: this.#environment, image, onRelease });
+    return new GuestProcess({ ...options, instance, environment, image, onRelease });
   }
 
   /** Runs the program on a machine of its own until it exits, and returns what it printed. */
@@ -77,18 +82,19 @@ export class Program {
     return lines.join("\n");
   }
 
-  #imageOf(variant: number): Image {
-    const image = this.#images.get(variant) ?? this.#initialize(variant);
-    this.#images.set(variant, image);
+  #imageOf(variant: number, environment: readonly string[]): Image {
+    const key = [variant, ...environment].join(" ");
+    const image = this.#images.get(key) ?? this.#initialize(variant, environment);
+    this.#images.set(key, image);
     return image;
   }
 
-  #initialize(variant: number): Image {
+  #initialize(variant: number, environment: readonly string[]): Image {
     const lines: string[] = [];
     const [machine, instance] = [loneMachine(initializedAtMs + variant), new Instance(this.#module)];
     const process = new GuestProcess({
       instance,
-      environment: this.#environment,
+      environment,
       machine,
       random: new SimRandom(variant),
       onLine: (line) => lines.push(line),

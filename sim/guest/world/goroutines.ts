@@ -1,10 +1,9 @@
 /*
- * Tells the blocked goroutines of a process from its idle ones. A server has about a hundred, and nearly all of them
- * wait for work at the same places as just after its start.
+ * Describes the goroutines that explain a failure. A server has about a hundred, and nearly all of them wait for work
+ * at the same places as just after its start.
  */
-import { type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
+import { countedStacks, type Frame, type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
 
-const groupsMax = 8;
 const framesMax = 8;
 
 const placeOf = ({ frames }: Goroutine): string => frames.map(({ file, line }) => `${file}:${line}`).join(" ");
@@ -19,28 +18,32 @@ export interface StuckProcess {
   readonly isOwn: (name: string) => boolean;
 }
 
-/** Goroutines at the same place are told once. @param calm the goroutines of all nodes before the first fault */
+/** @param calm the goroutines of all nodes before the first fault */
 export function blockedText({ name, goroutines, isOwn }: StuckProcess, calm: readonly Goroutine[]): string {
   const idlePlaces = new Set(calm.map(placeOf));
   const isUnusual = (it: Goroutine): boolean =>
     it.state !== "IO wait" && !idlePlaces.has(placeOf(it)) && it.frames.some((frame) => isOwn(frame.function));
   const blocked = [...goroutines.filter(isStuck), ...goroutines.filter((it) => !isStuck(it) && isUnusual(it))];
-  const groups = new Map<string, { readonly first: Goroutine; count: number }>();
-  for (const goroutine of blocked) {
-    const group = groups.get(placeOf(goroutine)) ?? { first: goroutine, count: 0 };
-    groups.set(placeOf(goroutine), { ...group, count: group.count + 1 });
-  }
-  const stacks = [...groups.values()].slice(0, groupsMax).map(({ first: { state, frames }, count }) => {
-    const shown = frames
-      .filter((it) => !/^(?:internal\/|runtime\.|sync\.)/.test(it.function))
-      .slice(0, framesMax)
-      .map((it) => `  ${withoutPath(it.function)}  ${sourcePathOf(it.file)}:${it.line}`);
-    return [`${count} ${count === 1 ? "goroutine" : "goroutines"} [${state}]`, ...shown].join("\n");
-  });
-  const more = groups.size > groupsMax ? [`and ${groups.size - groupsMax} more stacks`] : [];
-  const idle = goroutines.length - blocked.length;
-  return [`${name}: ${blocked.length} blocked, ${idle} idle and left out`, ...stacks, ...more].join("\n\n");
+  const heading = `${name}: ${blocked.length} blocked, ${goroutines.length - blocked.length} idle and left out`;
+  return [heading, ...countedStacks(blocked, linesOf, 8)].join("\n\n");
 }
+
+/** The newest goroutines come first, because the oldest may be those of the calm server. */
+export function leakedText(goroutines: readonly Goroutine[]): string {
+  const withCreator = (it: Goroutine): string[] => [
+    ...linesOf(it),
+    ...(it.creator ? [`  created by ${lineOf(it.creator)}`] : []),
+  ];
+  return countedStacks(goroutines.toReversed(), withCreator, 4).join("\n\n");
+}
+
+const linesOf = ({ frames }: Goroutine): string[] =>
+  frames
+    .filter((it) => !/^(?:internal\/|runtime\.|sync\.)/.test(it.function))
+    .slice(0, framesMax)
+    .map((it) => `  ${lineOf(it)}`);
+
+const lineOf = ({ function: name, file, line }: Frame): string => `${withoutPath(name)}  ${sourcePathOf(file)}:${line}`;
 
 /** A file of etcd gets its path in etcd's repository. Others keep the path of their module. */
 const sourcePathOf = (file: string): string =>

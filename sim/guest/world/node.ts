@@ -6,6 +6,7 @@ import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { type ExitReason, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { type Goroutine, goroutinesIn } from "../../../scenarios/program/go/stacks.ts";
 import { Clock } from "../host/clock.ts";
 import { Disk } from "../host/disk.ts";
 import type { Machine } from "../host/guest.ts";
@@ -19,8 +20,8 @@ export type Launch = Pick<ProcessOptions, "machine" | "random" | "onLine" | "onE
 
 interface Place {
   readonly ip: number;
-  /** Whether a goroutine may stall in the Go function of that name. */
-  readonly mayStall: (name: string) => boolean;
+  /** Whether the Go function of that name belongs to the server, and not to a library. Only those stall. */
+  readonly isOwn: (name: string) => boolean;
 }
 
 /** More than the stacks of all goroutines. */
@@ -30,6 +31,7 @@ export abstract class GuestNode {
   readonly name: string;
   readonly machine: Machine;
   readonly times: ProcessTimes;
+  readonly isOwn: Place["isOwn"];
   membership: "later" | "now" | "nevermore";
   isLearner = false;
   /** A node has applied its removal. It may end then, although the operator learns the outcome later, or never. */
@@ -47,12 +49,13 @@ export abstract class GuestNode {
   /** Set when it is asked to shut down. It runs when the process has ended. */
   #afterEnd: ((exit?: Exit) => void) | undefined;
 
-  constructor(stage: Stage, planned: PlannedMember, { ip, mayStall }: Place) {
+  constructor(stage: Stage, planned: PlannedMember, { ip, isOwn }: Place) {
     const { timeline, network, plan, diskFaults: faults } = stage;
     const { name } = planned;
     this.stage = stage;
     this.planned = planned;
     this.name = name;
+    this.isOwn = isOwn;
     this.times = new ProcessTimes(() => timeline.nowMs);
     this.membership = planned.joins ? "later" : "now";
     const clock = new Clock(timeline);
@@ -61,7 +64,7 @@ export abstract class GuestNode {
     network.addHost(name, ip);
     const random = stage.random.fork(`disk/${name}`);
     const disk = new Disk({ timeline, clock, name, faults, syncMs: plan.syncMs, random });
-    this.machine = { name, ip, timeline, network, clock, disk, stalls: new Stalls(mayStall) };
+    this.machine = { name, ip, timeline, network, clock, disk, stalls: new Stalls(isOwn) };
     this.resetDrift();
   }
 
@@ -81,6 +84,17 @@ export abstract class GuestNode {
 
   get isRunning(): boolean {
     return this.process?.isPaused === false;
+  }
+
+  /** Empty if it is down, or if the watchdog has interrupted it. */
+  goroutines(): readonly Goroutine[] {
+    return this.process?.isRunning === false ? goroutinesIn(this.process.stacks()) : [];
+  }
+
+  /** Lets all timers of that time expire at once. */
+  skipTime(byMs: number): void {
+    this.machine.clock.skip(byMs);
+    if (this.isRunning) this.process?.resume();
   }
 
   resetDrift(): void {

@@ -11,23 +11,28 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import type { GuestWorld } from "./world.ts";
 
 export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
-  const { plan, timeline, server } = world;
+  const { plan, server, ending } = world;
   const { history } = world.recorder;
   const { target, tested } = server.origin;
   const situations = situationsOf(history, world.installedSnapshots);
-  const checks = checksOf(world, situations);
+  const checks = checksOf(world, ending.checks, situations);
   return {
     ...{ scenario: plan.scenario, seed: plan.seed, world: "sim", target, tested, plan, history },
     ...verdictOfRun({
       checks,
       history,
       plan: world.outcome === undefined ? withoutChecks(plan) : plan,
-      untested: [...(server.untested ?? []), ...world.assertions.untested, ...(world.outcome?.untested ?? [])],
+      untested: [
+        ...(server.untested ?? []),
+        ...world.assertions.untested,
+        ...(world.outcome?.untested ?? []),
+        ...(world.leaks?.untested ?? []),
+      ],
     }),
     situations,
-    digest: timeline.digest,
-    events: timeline.events,
-    simulatedMs: Math.floor(world.nowMs()),
+    digest: ending.digest,
+    events: ending.events,
+    simulatedMs: Math.floor(ending.atMs),
     operations: history.filter(({ type }) => type === "call").length,
   };
 }
@@ -36,9 +41,8 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
  * The history of an incomplete run lacks answers that could not arrive any more, so it is not checked. A run that was only
  * stopped at `untilMs` keeps the violations that it has shown so far.
  */
-function checksOf(world: GuestWorld, met: SituationCounts): readonly CheckResult[] {
+function checksOf(world: GuestWorld, ofNodes: readonly CheckResult[], met: SituationCounts): readonly CheckResult[] {
   const { plan, recorder, faults, outcome, obstacle } = world;
-  const ofNodes = world.checkNodes();
   if (outcome === undefined) {
     const soFar = world.isStopped && obstacle === undefined ? checkRun(recorder.history, plan) : [];
     const violated = soFar.filter(({ verdict }) => verdict === "violated");
@@ -48,6 +52,7 @@ function checksOf(world: GuestWorld, met: SituationCounts): readonly CheckResult
     ...checkRun(recorder.history, plan),
     ...ofNodes,
     resultOf("final-reads", outcome.missing, plan.members.length * 2, "every member answered the final reads"),
+    ...(world.leaks === undefined ? [] : [world.leaks.check]),
     ...faults.checks,
     ...checkFlags(recorder.history),
     ...(plan.meets === undefined ? [] : [checkSituations(plan.meets, met)]),

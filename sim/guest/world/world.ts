@@ -8,15 +8,19 @@ import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import { Assertions } from "../../../scenarios/drive/assertions.ts";
 import { crashReasonIn, crashViolation } from "../../../scenarios/drive/member-log.ts";
-import { type PlanOutcome, PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
+import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { Goroutine } from "../../../scenarios/program/go/stacks.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 import { SimRandom } from "../../random.ts";
 import { Network } from "../host/network.ts";
 import type { Address } from "../host/socket.ts";
 import { Timeline } from "../host/timeline.ts";
+import type { StuckProcess } from "./goroutines.ts";
+import { LeakSearch } from "./leaks.ts";
 import { limitOf } from "./limits.ts";
 import { settingsOf } from "./links.ts";
 import { withHistoryTime } from "./log-time.ts";
@@ -30,10 +34,23 @@ import type { Watched } from "./watchdog.ts";
 export interface WorldOptions {
   /** The world keeps a trace of the logs and the messages. */
   readonly isRecorded?: boolean;
+  /** The world goes on after the plan, for the check `leaks`. */
+  readonly findsLeaks?: boolean;
   /** The time of the history at which the world stops. */
   readonly untilMs?: number | undefined;
   /** Receives all that enters the digest, with the time of the history. */
   readonly onEffect?: (atMs: number, effect: string, bytes?: Uint8Array) => void;
+}
+
+/** The state of a world at the end of its plan. */
+interface Ending {
+  readonly atMs: number;
+  readonly digest: string;
+  readonly events: number;
+  readonly checks: readonly CheckResult[];
+  /** Empty unless the run is recorded. */
+  readonly trace: readonly TraceEvent[];
+  readonly processes: readonly StuckProcess[];
 }
 
 const clientLink = settingsOf({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
@@ -49,7 +66,11 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   /** The places in the server's code that have logged a line, as feedback for the search. */
   readonly reached = new Set<string>();
   readonly assertions = new Assertions();
-  /** Undefined until the run has ended. */
+  /** With `findsLeaks`: the goroutines of each node before the first call. */
+  readonly calm = new Map<GuestNode, readonly Goroutine[]>();
+  /** With `findsLeaks`, once the history has begun. */
+  leaks: LeakSearch | undefined;
+  /** Undefined until the plan has ended. */
   outcome: PlanOutcome | undefined;
   /** Why the run cannot give a verdict. */
   obstacle: string | undefined;
@@ -58,15 +79,22 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   /** It has reached `untilMs`. */
   isStopped = false;
   readonly #untilMs: number | undefined;
+  readonly #findsLeaks: boolean;
+  readonly #stage: Stage;
   readonly #crashes: Violation[] = [];
+  /** Set while and after it looks for leaks. Nothing of that time is recorded, or counts for another check. */
+  #ending: Ending | undefined;
+  #seeksLeaks = false;
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
 
-  constructor(plan: Plan, kind: ServerKind<Described>, { isRecorded, untilMs, onEffect }: WorldOptions = {}) {
+  constructor(plan: Plan, kind: ServerKind<Described>, options: WorldOptions = {}) {
+    const { isRecorded, findsLeaks = false, untilMs, onEffect } = options;
     const { timeline, nowMs } = this;
     timeline.onNote = onEffect && ((effect, bytes) => onEffect(nowMs(), effect, bytes));
     this.plan = plan;
     this.#untilMs = untilMs;
+    this.#findsLeaks = findsLeaks;
     this.recorder = new Recorder({ plan });
     const historyLength = (): number => this.recorder.history.length;
     this.trace = isRecorded ? new TraceRecorder(() => ({ atMs: nowMs(), historyLength: historyLength() })) : undefined;
@@ -85,6 +113,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
         this.obstacle ??= reason;
       },
     };
+    this.#stage = stage;
     this.server = kind.create(stage);
     this.faults = new GuestFaults(stage, this.server);
   }
@@ -94,7 +123,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     Math.round((this.timeline.nowMs - (this.#zeroMs ?? this.timeline.nowMs)) * 1_000) / 1_000;
 
   get isOver(): boolean {
-    return this.outcome !== undefined || this.obstacle !== undefined || this.isStopped;
+    return (this.outcome !== undefined && !this.#seeksLeaks) || this.obstacle !== undefined || this.isStopped;
   }
 
   step(): boolean {
@@ -116,10 +145,35 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
 
   /** Runs the clients and faults of a plan, and the final reads. */
   run(plan: Plan): void {
-    const { recorder, server, nowMs, faults } = this;
+    this.#carryOut({ plan, recorder: this.recorder, nowMs: this.nowMs, ended: this.#end });
+    if (this.#untilMs === undefined) return;
+    this.timeline.later(this.#untilMs, () => {
+      this.isStopped = true;
+    });
+  }
+
+  /** The present state, until the plan has ended. */
+  get ending(): Ending {
+    if (this.#ending !== undefined) return this.#ending;
+    const { digest, events } = this.timeline;
+    const nodes =
+      this.trace === undefined ? [] : this.server.nodes.filter(({ process }) => process?.isRunning === false);
+    const processes = nodes.map((node) => ({ name: node.name, isOwn: node.isOwn, goroutines: node.goroutines() }));
+    return {
+      atMs: this.nowMs(),
+      digest,
+      events,
+      checks: this.checkNodes(),
+      trace: this.trace?.events ?? [],
+      processes,
+    };
+  }
+
+  #carryOut(run: Pick<PlanWorld, "plan" | "recorder" | "nowMs" | "ended">): void {
+    const { server, faults } = this;
     const { nodes } = server;
     new PlanRunner({
-      ...{ plan, recorder, members: nodes.map(({ name }) => name), nowMs, later: this.timeline.later },
+      ...{ ...run, members: nodes.map(({ name }) => name), later: this.timeline.later },
       ...server.finalReads,
       clientsOf: ({ user }) => server.clientsOf(user),
       // The end of a node is a violation already, and its final reads would only delay the verdict.
@@ -131,16 +185,25 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
       makeFault: faults.make,
       skipFault: faults.log.skip,
       allServe: (answer) => server.allServe(answer),
-      ended: (outcome) => {
-        this.outcome = outcome;
-        faults.conclude(recorder.history);
-      },
     }).begin();
-    if (this.#untilMs === undefined) return;
-    this.timeline.later(this.#untilMs, () => {
-      this.isStopped = true;
-    });
   }
+
+  readonly #end = (outcome: PlanOutcome): void => {
+    this.outcome = outcome;
+    this.faults.conclude(this.recorder.history);
+    // The calls of a node that does not serve pile up, which is no leak.
+    if (this.leaks === undefined || outcome.missing.length > 0 || this.#crashes.length > 0) return;
+    this.#ending = this.ending;
+    this.#seeksLeaks = true;
+    this.leaks.begin(() => {
+      this.#seeksLeaks = false;
+    });
+  };
+
+  readonly #repeat = (plan: Plan, ended: () => void): void => {
+    const zeroMs = this.nowMs();
+    this.#carryOut({ plan, recorder: new Recorder({ plan }), nowMs: () => this.nowMs() - zeroMs, ended });
+  };
 
   /** The checks of what no client sees. */
   checkNodes(): readonly CheckResult[] {
@@ -171,6 +234,9 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
       if (belief !== undefined) recorder.record({ type: "role", atMs: 0, member, ...belief });
     }
     server.begin();
+    if (!this.#findsLeaks) return;
+    for (const node of server.nodes) this.calm.set(node, node.goroutines());
+    this.leaks = new LeakSearch({ ...this.#stage, nodes: server.nodes, calm: this.calm, run: this.#repeat });
   }
 
   readonly #handleExit = (name: string, exit: Exit): void => {
@@ -198,11 +264,12 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   }
 
   readonly #notice = (name: string, moment: CriticalMoment): void => {
-    if (moment === "snapshotInstalled") this.installedSnapshots += 1;
+    if (moment === "snapshotInstalled" && this.#ending === undefined) this.installedSnapshots += 1;
     this.faults.notice(name, moment);
   };
 
   readonly #log = (lane: string, { text, place, describe }: LogLine): void => {
+    if (this.#ending !== undefined) return;
     if (place !== undefined) this.reached.add(place);
     if (this.trace === undefined) return;
     const { label, isNotable } = describe();
@@ -216,7 +283,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   };
 
   readonly #record = (event: HistoryEvent): void => {
-    if (this.#zeroMs !== undefined) this.recorder.record(event);
+    if (this.#zeroMs !== undefined && this.#ending === undefined) this.recorder.record(event);
   };
 
   readonly #tapsOf = (client: Address, server: Address) => {

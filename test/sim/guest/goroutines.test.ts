@@ -26,7 +26,7 @@ test("goroutines that wait for a lock come first, then those at unusual places, 
   expect(blockedText({ name: "n2", goroutines, isOwn }, goroutinesIn(idle)).split("\n\n")).toEqual([
     "n2: 3 blocked, 2 idle and left out",
     "2 goroutines [sync.RWMutex.RLock]\n  mvcc.(*store).Read  server/mvcc/store.go:30",
-    "1 goroutine [chan receive]\n  mvcc.(*store).Restore  server/mvcc/store.go:20",
+    "goroutine [chan receive]\n  mvcc.(*store).Restore  server/mvcc/store.go:20",
   ]);
 });
 

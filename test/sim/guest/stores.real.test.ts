@@ -4,6 +4,7 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
@@ -74,6 +75,27 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const report = readFileSync(join(directory, "report.md"), "utf8");
     expect(report).toMatch(blocked);
     expect(report).toMatch(/tiny, build \w+.*Real processes:\*\* not tried.*## Steps.*replay shrunk\.json --target/s);
+  });
+
+  test.for([
+    ["goroutine-leak", "leaks: goroutine-leak at main.hold"],
+    ["file-leak", "leaks: file-leak at /data/config"],
+    ["socket-leak", expect.stringMatching(/^leaks: socket-leak at port \d+$/)],
+    ["timers", undefined],
+    ["pool", undefined],
+  ] as const)("the check of leaks judges the server with %s", async ([server, cause]) => {
+    const run = await guestScope.run({ ...(await planOn(`${file}:server=${server}`)), faults: [] });
+    expect([causeOf(run), run.checks.find(({ name }) => name === "leaks")?.judged]).toEqual([cause, 1]);
+  });
+
+  test("the page of a leak shows its growth, and the stack and the creator of its goroutines", async () => {
+    const out = temporaryFolder();
+    const flags = ["--seed", "1", "--jobs", "1", "--shrink-runs", "2", "--drills", "0", "--out", out];
+    const { stderr } = await faultline(["sim", "store-faults", ...flags, "--target", `${file}:server=goroutine-leak`]);
+    const page = /(\S+report\.html)/.exec(stderr)?.[1] ?? expect.unreachable(stderr);
+    expect(readFileSync(page, "utf8")).toMatch(
+      /\d+ in the calm cluster, \d+ after the plan.*\d+ goroutines \[chan send\].*created by main\.hold +\S*main\.go:\d+/s,
+    );
   });
 
   test("a replay takes the recorded build or the current one, and writes the files of a moment", async () => {

@@ -6,14 +6,19 @@ import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Plan, PlannedBuild, PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
+import { withProbability } from "../../../../scenarios/random-values.ts";
 import { SimRandom } from "../../../random.ts";
 import { etcdProfile } from "../../world/profile.ts";
 import type { Build } from "../../world/target.ts";
 import { programOf } from "./etcd-program.ts";
 
 /** The plan that a seed generates for these builds. */
-export const etcdPlanOf = (scenario: Scenario, seed: number, builds: readonly Build[]): Plan =>
-  withBuilds(generatePlan(scenario, { seed, random: new SimRandom(seed), world: etcdProfile }), builds);
+export function etcdPlanOf(scenario: Scenario, seed: number, builds: readonly Build[]): Plan {
+  const plan = generatePlan(scenario, { seed, random: new SimRandom(seed), world: etcdProfile });
+  // "all" also prints a stack for each lock of the backend, which is slow. etcd 3.5 ignores "assert".
+  const etcdVerify = withProbability(new SimRandom(seed).fork("etcdVerify"), 10) ? "all" : "assert";
+  return withBuilds({ ...plan, members: plan.members.map((member) => ({ ...member, etcdVerify })) }, builds);
+}
 
 /** The members begin with the builds in turn. If the plan changes releases, all begin with the first. */
 export function withBuilds(plan: Plan, builds: readonly Build[]): Plan {

@@ -33,7 +33,7 @@ export class EtcdMember extends GuestNode {
 
   constructor(stage: Stage, planned: PlannedMember, observer: MemberObserver) {
     const ip = ipOf(stage.plan.members.indexOf(planned));
-    super(stage, planned, { ip, mayStall: (name) => name.startsWith("go.etcd.io/") });
+    super(stage, planned, { ip, isOwn: (name) => name.startsWith("go.etcd.io/") });
     this.#observer = observer;
     this.program = programOf(buildOf(stage.plan, planned));
     if (hasUsers(stage.plan)) storeKey(this.machine.disk.tree);
@@ -59,7 +59,9 @@ export class EtcdMember extends GuestNode {
   protected launch(options: Launch): GuestProcess {
     const { plan } = this.stage;
     const input = inputOf([...this.#placeFlags(), ...this.settings.flags, ...(hasUsers(plan) ? userFlags : [])]);
-    return this.program.program.start({ ...options, input }, plan.seed + plan.members.indexOf(this.planned));
+    const { etcdVerify } = this.planned;
+    const variables = etcdVerify === undefined ? [] : [`ETCD_VERIFY=${etcdVerify}`];
+    return this.program.program.start({ ...options, input }, plan.seed + plan.members.indexOf(this.planned), variables);
   }
 
   protected read(line: string): void {

@@ -36,7 +36,7 @@ export class StoreNode extends GuestNode {
   constructor(stage: Stage, planned: PlannedMember, command: NodeCommand, files: PreparedNode["files"]) {
     super(stage, planned, {
       ip: ipOf(stage.plan.members.indexOf(planned)),
-      mayStall: (name) => !neverStalls.test(name),
+      isOwn: (name) => !neverStalls.test(name),
     });
     this.#command = command;
     this.#addFiles(files);

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 )
 
 var (
@@ -30,6 +31,7 @@ func must[Value any](value Value, err error) Value {
 func answer(log *os.File, words []string) string {
 	mutex.Lock()
 	defer mutex.Unlock()
+	hold()
 	if words[0] == "put" {
 		if flaw == "deadlock" && hasRecovered {
 			mutex.Lock()
@@ -41,6 +43,35 @@ func answer(log *os.File, words []string) string {
 		values[words[1]] = words[2]
 	}
 	return values[words[1]]
+}
+
+var (
+	forgotten []any
+	workers   = make(chan bool, 40)
+)
+
+// hold takes resources for a request. A timer and a pool with a limit are no mistakes.
+func hold() {
+	switch flaw {
+	case "goroutine-leak":
+		go func() { make(chan bool) <- true }()
+	case "file-leak":
+		forgotten = append(forgotten, must(os.Open(os.Args[1])))
+	case "timers":
+		file := must(os.Open(os.Args[1]))
+		go func() {
+			for attempt := 0; attempt < 10; attempt++ {
+				time.Sleep(30 * time.Minute)
+			}
+			file.Close()
+		}()
+	case "pool":
+		select {
+		case workers <- true:
+			go func() { select {} }()
+		default:
+		}
+	}
 }
 
 func main() {
@@ -69,7 +100,11 @@ func main() {
 }
 
 func serve(log *os.File, connection net.Conn) {
-	defer connection.Close()
+	if flaw == "socket-leak" {
+		forgotten = append(forgotten, connection)
+	} else {
+		defer connection.Close()
+	}
 	for lines := bufio.NewScanner(connection); lines.Scan(); {
 		fmt.Fprintln(connection, answer(log, strings.Fields(lines.Text())))
 	}

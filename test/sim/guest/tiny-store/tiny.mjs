@@ -7,7 +7,8 @@ import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { setting, store } from "faultline";
 
-const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec"]);
+const resources = ["goroutine-leak", "file-leak", "socket-leak", "timers", "pool"];
+const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources]);
 const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
 
 async function ask(socket, line) {

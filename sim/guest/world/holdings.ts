@@ -1,0 +1,61 @@
+/*
+ * Counts what a process holds, by the place to which it belongs: goroutines by their creator, open files by their name,
+ * and sockets by their port.
+ */
+import { pathOf } from "../../../scenarios/disk/file-tree.ts";
+import { type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
+import type { Descriptor } from "../host/descriptors.ts";
+import { GuestSocket } from "../host/guest-socket.ts";
+import { Socket } from "../host/socket.ts";
+import type { GuestNode } from "./node.ts";
+
+export interface Holding {
+  readonly kind: "goroutine" | "file" | "socket";
+  /** A function, a file name or a port. It is the same in all runs. */
+  readonly place: string;
+  readonly count: number;
+  readonly goroutines: readonly Goroutine[];
+}
+
+/** By kind and place. */
+export type Holdings = ReadonlyMap<string, Holding>;
+
+export function holdingsOf(node: GuestNode, goroutines: readonly Goroutine[]): Holdings {
+  const holdings = new Map<string, Holding & { count: number; goroutines: Goroutine[] }>();
+  const add = (kind: Holding["kind"], place: string): Goroutine[] => {
+    const holding = holdings.get(`${kind} ${place}`) ?? { kind, place, count: 0, goroutines: [] };
+    holdings.set(`${kind} ${place}`, holding);
+    holding.count += 1;
+    return holding.goroutines;
+  };
+  for (const goroutine of goroutines) add("goroutine", originOf(goroutine, node)).push(goroutine);
+  const opened = new Set<object>();
+  for (const descriptor of node.process?.descriptors ?? []) {
+    if (descriptor.type === "socket") add("socket", portOf(descriptor));
+    if (descriptor.type !== "file") continue;
+    // A server may keep each of its files open once, so their number grows with its data.
+    const { node: file } = descriptor;
+    if (opened.has(file) || file.links === 0) add("file", pathOf(file).replace(/[\da-f]*\d[\da-f]*/g, "N") || "/");
+    opened.add(file);
+  }
+  return holdings;
+}
+
+/** A library such as net/http creates the goroutines of all handlers, so the server's outermost function is added. */
+function originOf({ creator, frames }: Goroutine, { isOwn }: GuestNode): string {
+  const name = creator?.function ?? "main.main";
+  const handler = isOwn(name) ? undefined : frames.findLast((frame) => isOwn(frame.function));
+  return `${withoutPath(name)}${handler === undefined ? "" : ` for ${withoutPath(handler.function)}`}`;
+}
+
+/** The kernel gives the connecting end a higher port than servers have. */
+function portOf(socket: Descriptor): string {
+  const ends =
+    socket instanceof Socket
+      ? [socket.address, socket.peerAddress]
+      : socket instanceof GuestSocket
+        ? [socket.address, socket.peer]
+        : [];
+  const ports = ends.flatMap((end) => (end?.ip ? end.port : []));
+  return ports.length < 2 ? "no connection" : `port ${Math.min(...ports)}`;
+}
