@@ -24,7 +24,7 @@ const duringStartMs = 100;
 const servesWithinMs = 4_000;
 const stepMs = 20;
 
-/** Calls `done` after the last fault, or when the fault phase is over. */
+/** Calls `done` after the last fault and the rest of `faultsMs`, or when the fault phase is over. */
 export function makePacedFaults(plan: Plan, world: FaultWorld, done: () => void): void {
   const { nowMs, later, makeFault, skipFault, allServe } = world;
   const faults = plan.faults.toSorted((a, b) => a.atMs - b.atMs);
@@ -36,22 +36,20 @@ export function makePacedFaults(plan: Plan, world: FaultWorld, done: () => void)
     if (allServe === undefined || leftMs(untilMs) <= 0) next();
     else allServe((serve) => (serve ? next() : later(stepMs, () => afterServing(untilMs, next))));
   };
-  const make = (fault: Fault, next: () => void): void => {
-    if (leftMs(Number.POSITIVE_INFINITY) > 0) makeFault(fault, next);
-    else {
-      // The healing that follows replaces a late repair.
-      if (!isRepair(fault)) skipFault?.(fault, phaseEnded);
-      next();
-    }
-  };
-  const continueAt = (position: number): void => {
-    const [previous, planned] = [faults[position - 1], faults[position]];
-    if (planned === undefined) {
-      done();
+  const make = (position: number): void => {
+    const planned = faults[position];
+    if (planned !== undefined && leftMs(Number.POSITIVE_INFINITY) > 0) {
+      makeFault(planned.fault, () => continueAt(position + 1));
       return;
     }
-    const gapMs = planned.atMs - (previous?.atMs ?? 0);
-    const afterGap = (): void => at(nowMs() + gapMs, () => make(planned.fault, () => continueAt(position + 1)));
+    // The healing that follows replaces a late repair.
+    for (const { fault } of faults.slice(position)) if (!isRepair(fault)) skipFault?.(fault, phaseEnded);
+    done();
+  };
+  const continueAt = (position: number): void => {
+    const previous = faults[position - 1];
+    const gapMs = (faults[position]?.atMs ?? plan.phases.faultsMs ?? 0) - (previous?.atMs ?? 0);
+    const afterGap = (): void => at(nowMs() + gapMs, () => make(position));
     if (previous?.fault.fault === "restart" && gapMs >= duringStartMs) afterServing(nowMs() + servesWithinMs, afterGap);
     else afterGap();
   };

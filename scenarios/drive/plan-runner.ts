@@ -90,7 +90,15 @@ export class PlanRunner {
   begin(): void {
     const { plan, nowMs } = this.#world;
     if (plan.phases.awaitsRestarts === true) {
-      this.#inTurn((done) => makePacedFaults(plan, { ...this.#world, later: this.#later }, done));
+      this.#inTurn((done) =>
+        makePacedFaults(plan, { ...this.#world, later: this.#later }, () => {
+          done();
+          if (plan.phases.faultsMs === undefined) return;
+          this.endFaults();
+          // The calls that measure progress are due earlier now.
+          this.#sessions.start();
+        }),
+      );
     }
     this.#carryOut(this.#schedule.wake(nowMs()));
     this.#sessions.start();

@@ -34,10 +34,9 @@ export function generatePlan(
   const spares = names.slice(voters);
   const config = generateConfig(scenario, root.fork("config"), profile);
   const link = scenario.link ?? (pace.plansDelays ? generateLink(root.fork("link")) : plainLink);
-  const safetyMs = short?.safetyMs ?? lengthOf(scenario.durationMs[world], root.fork("duration"));
-  const callsUntilMs = safetyMs + progressBoundMs;
+  const faultsMs = short?.safetyMs ?? lengthOf(scenario.durationMs[world], root.fork("duration"));
   const isShort = short !== undefined;
-  const contextOf = (random: Random): GenerationContext => ({
+  const contextOf = (random: Random, safetyMs: number): GenerationContext => ({
     world,
     pace,
     members,
@@ -45,12 +44,15 @@ export function generatePlan(
     config,
     link,
     safetyMs,
-    callsUntilMs,
+    callsUntilMs: safetyMs + progressBoundMs,
     isShort,
     random,
   });
-  const workload = scenario.workload(contextOf(root.fork("workload")));
-  const faults = faultsOf(scenario, contextOf(root.fork("faults")));
+  const faults = faultsOf(scenario, contextOf(root.fork("faults"), faultsMs));
+  const isPaced = scenario.awaitsRestarts === true && pace.awaitsRestarts;
+  const awaitsFaults = isPaced && variant.awaitsFaults === true;
+  const safetyMs = faultsMs + (awaitsFaults ? Math.min(overtimeFactorMax * faultsMs, faultTakesMs * faults.length) : 0);
+  const workload = scenario.workload(contextOf(root.fork("workload"), safetyMs));
   const core = generateCore(scenario, root.fork("core"), { members, faults, config });
   const overrides = overridesOf(config);
   return {
@@ -75,7 +77,8 @@ export function generatePlan(
       ...(core === undefined ? undefined : { core }),
       progressBoundMs,
       settleMs: scenario.settleMs ?? pace.settleMs,
-      ...(scenario.awaitsRestarts === true && pace.awaitsRestarts ? { awaitsRestarts: true } : undefined),
+      ...(isPaced ? { awaitsRestarts: true } : undefined),
+      ...(awaitsFaults ? { faultsMs } : undefined),
     },
     checks: scenario.checks,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
@@ -104,6 +107,9 @@ export function memberNames(count: number): string[] {
 
 /** Enough for several failed elections with the slowest timers, and for clients to reconnect. */
 const progressBoundMs = 20_000;
+/** A drill that awaits its faults gets this much more load for each fault or repair, up to a multiple of its length. */
+const faultTakesMs = 600;
+const overtimeFactorMax = 2;
 
 function generateConfig(scenario: Scenario, random: Random, profile: WorldProfile): MemberConfig {
   const generated = scenario.cluster.swarm === false ? {} : generateTuning(random, profile);

@@ -223,7 +223,7 @@ export const planShape = objectOf(
     watches: listOf(watch),
     phases: objectOf(
       { safetyMs: milliseconds, progressBoundMs: milliseconds, settleMs: milliseconds },
-      { core: listOf(name), awaitsRestarts: trueOrFalse },
+      { core: listOf(name), awaitsRestarts: trueOrFalse, faultsMs: milliseconds },
     ),
     checks: listOf(name),
   },

@@ -204,6 +204,11 @@ export interface Plan {
      * serve again. Faults that do not fit into the phase any more are left out. The simulator ignores this field.
      */
     readonly awaitsRestarts?: true;
+    /**
+     * With `awaitsRestarts`: the faults are planned for this time. A drill ends the phase when it has made them and waited
+     * for the rest of this time, so `safetyMs` is only its limit. Absent: the phase lasts for `safetyMs`.
+     */
+    readonly faultsMs?: number;
   };
   /** Names of checks. */
   readonly checks: readonly string[];

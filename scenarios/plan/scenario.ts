@@ -124,7 +124,10 @@ export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "w
 
 /** The parts of a scenario that one seed replaces. */
 export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs" | "checks">> &
-  Pick<Plan, "features" | "exercises">;
+  Pick<Plan, "features" | "exercises"> & {
+    /** With `awaitsRestarts`: the load of a drill goes on until its faults are made. See `phases.faultsMs` of a plan. */
+    readonly awaitsFaults?: true;
+  };
 
 /** Short runs of this length in 19 of 20 seeds. */
 export const inMostSeeds =

@@ -106,13 +106,14 @@ export class PhaseSchedule {
 
   /**
    * The time of a call that is planned for that time. The clients have calls only for one time limit, so they must not
-   * use them up while the repairs are late.
+   * use them up while the repairs are late. If the faults decide the end of their phase, the later calls move with it.
    */
   dueMsOf(plannedMs: number, nowMs: number): number {
-    const isEarly = plannedMs < this.#healedAtMs + postponedFrom * this.#plan.phases.progressBoundMs;
-    if (this.#phase !== "liveness" || isEarly) return plannedMs;
-    if (this.#repairedAtMs > nowMs) return Math.max(plannedMs, nowMs + progressCheckMs);
-    return plannedMs + Math.floor(this.#repairedAtMs - this.#healedAtMs);
+    const { safetyMs, faultsMs, progressBoundMs } = this.#plan.phases;
+    const dueMs = faultsMs === undefined || plannedMs < safetyMs ? plannedMs : plannedMs - safetyMs + this.#safetyMs;
+    if (this.#phase !== "liveness" || dueMs < this.#healedAtMs + postponedFrom * progressBoundMs) return dueMs;
+    if (this.#repairedAtMs > nowMs) return Math.max(dueMs, nowMs + progressCheckMs);
+    return dueMs + Math.floor(this.#repairedAtMs - this.#healedAtMs);
   }
 
   /** Call this when the FinalSession has finished. */

@@ -86,6 +86,7 @@ export class ExerciseRun {
   readonly #sessions: readonly MemberSession[];
   readonly #facts: Fact[] = [];
   readonly #violations: Violation[] = [];
+  readonly #faultsOver = new AbortController();
   readonly #closing = new AbortController();
   /** Stories beside the load, and background tasks. */
   readonly #running: Promise<unknown>[] = [];
@@ -107,16 +108,18 @@ export class ExerciseRun {
   /** Starts the exercises that run beside the load. They end with the faults. */
   begin(): void {
     const { during, pauseMs } = this.#options.plan.exercises;
-    const faultsOver = new AbortController();
-    setTimeout(() => faultsOver.abort(), this.#options.plan.phases.safetyMs).unref();
+    setTimeout(this.endFaults, this.#options.plan.phases.safetyMs).unref();
     const mayWrite = during.some((name) => exercises[name].beside === "unordered");
-    const phase = this.#phaseOf({ isCalm: false, mayWrite, pauseMs }, faultsOver.signal);
+    const phase = this.#phaseOf({ isCalm: false, mayWrite, pauseMs }, this.#faultsOver.signal);
     const verifyOne: Exercise = async (story) => {
       for (const fact of someOf(story.random, this.#facts, 1)) await story.read(fact);
     };
     for (const name of during) this.#inBackground(this.#repeat(name, exerciseOf[name], phase));
     if (during.length > 0) this.#inBackground(this.#repeat("facts", verifyOne, phase));
   }
+
+  /** Call this if the fault phase ends before its limit. */
+  readonly endFaults = (): void => this.#faultsOver.abort();
 
   /** Call this when the history is complete and the cluster is healthy. It stops at the first violation. */
   async finish(): Promise<void> {

@@ -13,7 +13,7 @@ const overheadMs = 2_000;
 export async function reduce(given: Plan, fails: (plan: Plan) => Promise<boolean | undefined>, leftMs: () => number) {
   const smallest = new SmallestPlan(given);
   for (const attempt of shrinkSlowPlan(smallest)) {
-    if (leftMs() <= (repeatsMax + 1) * (smallest.plan.phases.safetyMs + overheadMs)) break;
+    if (leftMs() <= (repeatsMax + 1) * (plannedMsOf(smallest.plan) + overheadMs)) break;
     attempt.fails = (await fails(attempt.plan)) === true;
   }
   const repeats = { failed: 0, of: 0 };
@@ -25,6 +25,8 @@ export async function reduce(given: Plan, fails: (plan: Plan) => Promise<boolean
   }
   return { plan: smallest.plan, repeats };
 }
+
+const plannedMsOf = ({ phases: { safetyMs, faultsMs = safetyMs } }: Plan): number => Math.min(safetyMs, faultsMs);
 
 /** The size of a plan in words. */
 export const sizeText = ({ phases, faults, clients, watches }: Plan): string =>

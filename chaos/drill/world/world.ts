@@ -285,6 +285,7 @@ class DrillRun {
     if (this.#closing.signal.aborted) return;
     this.#logs?.endCalm();
     const heals = fault.fault === "healAll" || fault.fault === "healCore";
+    if (heals) this.#exercises?.endFaults();
     if (heals && pids !== undefined) this.#lostTime.observe(pids);
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await this.#faults?.make(fault);

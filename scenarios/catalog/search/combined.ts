@@ -110,6 +110,7 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
     ...variantOf(complete, random, pace, factor, totalOf(waitsMs)),
     checks: hasUnrecordedWrites(topic) ? checksWithoutOrder : checksOf(main, profile),
     ...(exercises === undefined ? undefined : { exercises }),
+    awaitsFaults: true,
     features: namesOf({ ...recipe, features: new Map(features) }),
   };
 }

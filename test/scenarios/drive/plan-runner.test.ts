@@ -61,7 +61,7 @@ function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromM
   };
   const runner = new PlanRunner(world);
   runner.begin();
-  return { runner, later, run, faults, ends };
+  return { runner, later, run, faults, ends, recorder: world.recorder };
 }
 
 const crashes: PlannedFault[] = [100, 500].flatMap((atMs) => [
@@ -83,6 +83,31 @@ test.each([
   const { run, faults } = worldOf({ faults: crashes, phases: { ...phases, awaitsRestarts: true } }, { servesFromMs });
   run();
   expect(faults).toEqual(expected);
+});
+
+const awaited = { ...phases, safetyMs: 3_000, faultsMs: 1_000, awaitsRestarts: true } as const;
+
+test.each([
+  [0, ["100 kill", "200 restart", "500 kill", "600 restart", "1000 healAll"]],
+  [800, ["100 kill", "200 restart", "1100 kill", "1200 restart", "1600 healAll"]],
+  [2_800, ["100 kill", "200 restart", "3000 skipped kill", "3000 healAll"]],
+])("the phase lasts until its faults are made or its limit, if a member serves from %d ms", (servesFromMs, expected) => {
+  const { run, faults } = worldOf({ faults: crashes, phases: awaited }, { servesFromMs });
+  run();
+  expect(faults).toEqual(expected);
+});
+
+test("the load goes on while the faults are late, and the calls that measure progress follow the healing", () => {
+  const clientOf = (client: number, ...times: number[]) => ({
+    ...{ client, home: 0, timeoutMs: 100, failover: false },
+    calls: times.map((atMs) => ({ id: atMs, atMs, operation: { op: "range", key: "k" } as const })),
+  });
+  const clients = [clientOf(1, 900, 1_500), clientOf(2, 3_050, 3_150)];
+  const parts = { faults: crashes, clients, phases: { ...awaited, progressBoundMs: 1_000 } };
+  const { run, recorder } = worldOf(parts, { servesFromMs: 800 });
+  run();
+  const times = recorder.history.flatMap((event) => (event.type === "call" ? event.atMs : []));
+  expect(times.filter((atMs) => atMs < 2_600)).toEqual([900, 1_500, 1_650, 1_750]);
 });
 
 test("a run waits for a watch as long as its events arrive, however slowly", () => {
