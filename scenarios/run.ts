@@ -100,8 +100,10 @@ export interface RunCause {
   /** Its violation is at this position of that check. */
   readonly check: string;
   readonly position: number;
+  /** Another cause of the run, whose damage it shows. See `toldCausesOf`. */
+  readonly follows?: string | undefined;
   /** Its directory below `--excuse`. Absent: the cause is new. */
-  readonly known?: string;
+  readonly known?: string | undefined;
 }
 
 /** One line of the explanation of a failure. */

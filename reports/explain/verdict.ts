@@ -3,6 +3,7 @@
  */
 
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
+import { harmsOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import { type Judgement, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
@@ -16,6 +17,8 @@ import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanatio
 import { groupBy } from "./groups.ts";
 import { repeatLine } from "./repeat-line.ts";
 import { linesOfUntested, untoldOf } from "./untested-text.ts";
+
+export const linesOfHarms = (harms: readonly string[]): string[] => harms.map((harm) => `  with     ${harm}`);
 
 /** Only "holds" passes; "unknown" fails. */
 export const exitCodeOfVerdict = (verdict: VerdictWord): number =>
@@ -101,7 +104,9 @@ export function jsonOfRun(
     ...(run.limit === undefined ? {} : { limit: run.limit }),
     ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
-    ...(run.causes && { causes: run.causes.map(({ cause, known }) => ({ cause, isKnown: known !== undefined })) }),
+    ...(run.causes && {
+      causes: run.causes.map(({ cause, known, follows }) => ({ cause, isKnown: known !== undefined, follows })),
+    }),
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),
     tested: testedOf(run),
@@ -159,8 +164,13 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
   if (run.limit !== undefined) lines.push(`  limit    the run ended early: ${run.limit}`);
   if (run.lossUndone) lines.push("  undone   a member got its lost state back, because no answer revealed the loss");
   if (run.known !== undefined) lines.push(`  known    ${run.known}`);
-  for (const { cause, known } of run.causes ?? [])
-    lines.push(`  ${known === undefined ? "new     " : "known   "} ${cause}`);
+  const { causes = [] } = run;
+  for (const { cause, known } of toldCausesOf(causes)) {
+    lines.push(
+      `  ${known === undefined ? "new     " : "known   "} ${cause}`,
+      ...linesOfHarms(harmsOf(cause, [causes])),
+    );
+  }
   const finding = findingOf(run);
   if (finding !== undefined) lines.push(`  finding  ${finding}`);
   lines.push(...linesOfUntested(untoldOf(run)).map((line) => `  ${line}`));

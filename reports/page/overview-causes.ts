@@ -22,7 +22,10 @@ export function causeSection(causes: readonly PicturedCause[]): string {
   return [`<h2 id="causes">${title}</h2>`, ...causes.map(sectionOf)].join("\n");
 }
 
-function sectionOf({ example: { summary }, runs, pictured, link, excuse }: PicturedCause, position: number): string {
+function sectionOf(
+  { example: { summary }, runs, pictured, link, excuse, harms }: PicturedCause,
+  position: number,
+): string {
   const shown = pictured ?? { ...summary, history: [] };
   const hasPicture = summary.verdict === "violated" && position < picturesMax && (pictured ?? summary.explanation);
   const [own] = summary.causes ?? [];
@@ -34,6 +37,7 @@ function sectionOf({ example: { summary }, runs, pictured, link, excuse }: Pictu
     ...(excuse === undefined
       ? (summary.causes ?? []).map(({ cause }) => warning("New cause", cause))
       : [warning("Excused", excuse)]),
+    ...harms.map((harm) => `<p class="quiet">With it: ${escapeHtml(harm)}</p>`),
     findingNote(summary),
     `<p class="quiet">${amountText(runs.length, "run")}: ${escapeHtml(seedsText(runs))}${report}</p>`,
     commandBox(["repeat", summary.explanation?.repeat ?? repeatLine(summary)]),

@@ -3,7 +3,8 @@
  *
  * A cause is a broken rule with its evidence, because many bugs break the same rule. One bug also breaks many rules: a
  * member that lost a write gives wrong reads and events. A violation has no cause of its own only if the history shows
- * that it is such a consequence.
+ * that it is such a consequence. A further harm to the stored data keeps its cause, because it needs an excuse of its
+ * own, but reports tell it with the cause that it follows.
  */
 import { type CheckResult, type Violation, withoutValues } from "../check/verdict.ts";
 import type { RunCause } from "../run.ts";
@@ -15,6 +16,8 @@ import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } fr
 export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
   /** For example "watch: watch-gap of a slow watcher". */
   readonly cause: string;
+  /** The cause of its origin. */
+  readonly follows?: string | undefined;
 }
 
 type Checked = { readonly checks: readonly CheckResult[] };
@@ -61,9 +64,29 @@ export function findingsOf(run: CheckedRun): Finding[] {
   const findings = new Map<string, Finding>();
   for (const evidence of [...ofStore, ...others]) {
     const cause = causeTextOf(evidence);
-    if (!findings.has(cause)) findings.set(cause, { ...evidence, cause });
+    const follows = evidence.origin && causeTextOf(evidence.origin);
+    const earlier = findings.get(cause);
+    // A second loss with the same words must not disappear behind the origin of the first.
+    if (earlier === undefined || (earlier.follows !== undefined && follows === undefined)) {
+      findings.set(cause, { ...evidence, cause, follows });
+    }
   }
   return [...findings.values()];
+}
+
+type ToldCause = Pick<RunCause, "cause" | "follows" | "known">;
+
+/** The causes of a run that count as bugs. One that follows another counts only if it is new and the other is known. */
+export function toldCausesOf<Cause extends ToldCause>(causes: readonly Cause[]) {
+  const covers = (origin: Cause, { follows, known }: Cause): boolean =>
+    origin.cause === follows && (origin.known === undefined || known !== undefined);
+  return causes.filter((cause) => !causes.some((origin) => covers(origin, cause)));
+}
+
+/** The further harms that these runs show as a part of that cause. */
+export function harmsOf(origin: string, runs: readonly (readonly ToldCause[])[]): string[] {
+  const untold = runs.flatMap((causes) => causes.filter((cause) => !toldCausesOf(causes).includes(cause)));
+  return [...new Set(untold.filter(({ follows }) => follows === origin).map(({ cause }) => cause))];
 }
 
 function circumstanceOf(run: CheckedRun, check: string, violation: Violation): string {
@@ -79,27 +102,36 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): s
  * Returns the run with its findings as `causes`. The finding with the lowest rank comes first, also among the checks.
  * Undefined if no finding has a finite rank.
  *
+ * @param rankOf also learns whether the cause is among `toldCausesOf`
  * @param knownAs the directory that excuses a finding. Excused findings come last.
  */
 export function focusedOn<Run extends CheckedRun>(
   run: Run,
-  rankOf: (cause: string) => number,
+  rankOf: (cause: string, isTold: boolean) => number,
   knownAs?: (finding: Finding) => string | undefined,
 ) {
-  const isKnown = (finding: Finding): number => Number(knownAs?.(finding) !== undefined);
-  const findings = findingsOf(run).sort(
-    (a, b) => isKnown(a) - isKnown(b) || Math.sign(rankOf(a.cause) - rankOf(b.cause)) || 0,
-  );
+  const all = findingsOf(run).map((finding) => ({ ...finding, known: knownAs?.(finding) }));
+  const told = toldCausesOf(all);
+  const findings = all
+    .map((finding) => ({ ...finding, rank: rankOf(finding.cause, told.includes(finding)) }))
+    .sort((a, b) => Number(a.known !== undefined) - Number(b.known !== undefined) || Math.sign(a.rank - b.rank) || 0);
   const [first] = findings;
-  if (first === undefined || !Number.isFinite(rankOf(first.cause))) return undefined;
+  if (first === undefined || !Number.isFinite(first.rank)) return undefined;
   const checks = withViolationFirst(run.checks, first.check, runCauseOf(run, first).position);
-  return { ...run, checks, causes: findings.map((finding) => runCauseOf({ checks }, finding, knownAs?.(finding))) };
+  return { ...run, checks, causes: findings.map((finding) => runCauseOf({ checks }, finding, finding.known)) };
 }
 
 /** @param known the directory that excuses the finding */
-export function runCauseOf({ checks }: Checked, { cause, check, violation }: Finding, known?: string): RunCause {
+export function runCauseOf({ checks }: Checked, finding: Finding, known?: string): RunCause {
+  const { cause, check, violation, follows } = finding;
   const position = checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
-  return { cause, check, position: Math.max(0, position), ...(known !== undefined && { known }) };
+  return {
+    cause,
+    check,
+    position: Math.max(0, position),
+    ...(follows && { follows }),
+    ...(known !== undefined && { known }),
+  };
 }
 
 /** Puts a violation first, where reports look for the one to explain. */

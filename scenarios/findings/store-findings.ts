@@ -1,6 +1,7 @@
 /*
  * The findings of the checks of the stored data. Each violated check has findings of its own: a stale read, a lost write
- * and different replicas are different harms, and a user who accepts one has not accepted the others.
+ * and different replicas are different harms, and a user who accepts one has not accepted the others. If they show the
+ * same damage, the later ones name the first as their origin.
  */
 import type { CheckResult, Violation } from "../check/verdict.ts";
 import { unreported } from "../history/operations.ts";
@@ -13,6 +14,8 @@ export interface Evidence {
   readonly violation: Violation;
   /** The end of the cause. May be empty. */
   readonly circumstance: string;
+  /** The violation of another check that proves the same damage. */
+  readonly origin?: Evidence;
 }
 
 export interface StoreFinding extends Evidence {
@@ -121,13 +124,17 @@ function findingsByRevisions(run: CheckedRun): StoreFinding[] {
       const same = wrong.find(
         (other) => isSameLoss(finding, other) || (diverged !== undefined && other.damage !== undefined),
       );
-      if (same !== undefined) return showing(finding, same);
+      if (same !== undefined) return showing(finding, same, diverged !== undefined);
       const { during = [], circumstance = "" } = faults.ofLosses(violation) ?? {};
       return during.length > 0 && diverged === undefined ? { ...finding, circumstance } : finding;
     });
   const damaged = [...wrong, ...lost].find(({ damage }) => damage !== undefined);
   const different = [diverged ?? replicas[0]].flatMap((violation) => (violation ? own("replicas", violation) : []));
-  return [...wrong, ...lost, ...different.map((finding) => (damaged ? showing(finding, damaged) : finding))];
+  return [
+    ...wrong,
+    ...lost,
+    ...different.map((finding) => (damaged ? showing(finding, damaged, diverged !== undefined) : finding)),
+  ];
 }
 
 /** Both name the same revision or call, or both prove damage with the same mechanism. */
@@ -138,9 +145,17 @@ function isSameLoss(lost: StoreFinding, other: StoreFinding): boolean {
   return other.damage !== undefined && other.damage.mechanism === lost.damage?.mechanism;
 }
 
-/** The finding shows the same damage as an earlier one, whose evidence lies closer to its origin. */
-function showing(finding: StoreFinding, origin: StoreFinding): StoreFinding {
+/**
+ * The finding takes the circumstance of an earlier one, whose evidence lies closer to the mechanism. That one is also its
+ * origin if it proves damage at the same time. A loss at another time may come from a second bug.
+ *
+ * @param lasts the members differ until the end
+ */
+function showing(finding: StoreFinding, origin: StoreFinding, lasts: boolean): StoreFinding {
   const circumstance =
     origin.check === "linearizable" ? (origin.recordedAs[0]?.onset.mechanism ?? "") : origin.circumstance;
-  return { ...finding, circumstance, recordedAs: [...finding.recordedAs, ...origin.recordedAs] };
+  const { rule, calls } = finding.violation;
+  const follows = origin.damage !== undefined && (rule === "replica-hash" || origin.damage.meets(calls, lasts));
+  const recordedAs = [...finding.recordedAs, ...origin.recordedAs];
+  return { ...finding, circumstance, recordedAs, ...(follows && { origin }) };
 }

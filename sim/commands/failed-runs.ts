@@ -13,7 +13,7 @@ import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import { findingsOf, focusedOn } from "../../scenarios/findings/causes.ts";
+import { findingsOf, focusedOn, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -76,7 +76,8 @@ export class FailedRuns {
   #withCauses(run: RunResult<AnyPlan>): RunResult<AnyPlan> {
     const { excused } = this.#options;
     // A bug that shows in most runs must not hide a rare one.
-    const rankOf = (cause: string): number => this.#groups.get(cause)?.count ?? 0;
+    const rankOf = (cause: string, isTold: boolean): number =>
+      isTold ? (this.#groups.get(cause)?.count ?? 0) : Number.MAX_SAFE_INTEGER;
     if (excused === undefined) return scopeOf(run.plan).focus?.(run, rankOf) ?? run;
     return focusedOn(run, rankOf, (finding) => excused.nameOf(finding)) ?? run;
   }
@@ -102,7 +103,9 @@ export class FailedRuns {
 
   /** The page of a run explains each of its causes. */
   #tellFound(summary: ListedRun["summary"], path: string): void {
-    const causes = (summary.causes ?? []).filter(({ cause, known }) => known === undefined && !this.#told.has(cause));
+    const causes = toldCausesOf(summary.causes ?? []).filter(
+      (it) => it.known === undefined && !this.#told.has(it.cause),
+    );
     if (summary.causes !== undefined && causes.length === 0) return;
     for (const { cause } of causes) this.#told.add(cause);
     this.#options.progress.print([

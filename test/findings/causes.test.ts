@@ -5,15 +5,17 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { causesOf, linesOfCause } from "../../reports/explain/campaign/causes.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { type CheckResult, resultOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../scenarios/drive/member-log.ts";
-import { causeOf, type Finding, findingsOf } from "../../scenarios/findings/causes.ts";
+import { causeOf, type Finding, findingsOf, focusedOn, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { syntheticRun } from "../reports/synthetic.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
 
 function violated(name: string, ...found: readonly (Partial<Violation> & { readonly rule: string })[]): CheckResult {
@@ -130,6 +132,43 @@ describe("a wrong store", () => {
       "watch: watch-range",
       "watch: watch-ghost",
     ]);
+  });
+});
+
+describe("further harms to the stored data", () => {
+  const history = [...rightPuts, ...collision, ...[30, 31, 32, 33].flatMap((id) => put(id, "n1"))];
+  const own = "linearizable: revision-claimed-twice";
+  const toldIn = (...checks: CheckResult[]) => toldCausesOf(findingsIn(history, ...checks)).map(({ cause }) => cause);
+
+  test("count as the bug that damaged the store", () => {
+    expect(toldIn(twice, lost, hashes)).toEqual([own]);
+    expect(toldIn(lost, hashes)).toEqual(["durable: lost-write"]);
+  });
+
+  test("count as another bug after a stale read, and at another time", () => {
+    const stale = violated("linearizable", { rule: "real-time", calls: [20, 21], revision: 20 });
+    expect(toldIn(stale, lost)).toEqual(["linearizable: real-time", "durable: lost-write"]);
+    const later = violated("durable", { rule: "lost-write", calls: [33], revision: 33 });
+    expect(toldIn(twice, later)).toEqual([own, "durable: lost-write"]);
+  });
+
+  const reportOf = (...known: string[]) => {
+    const run = { ...syntheticRun(), history, checks: [twice, lost] };
+    const knownAs = ({ cause }: Finding) => known.find((it) => it === cause);
+    const summary = focusedOn(run, () => 0, knownAs) ?? expect.fail("the run has findings");
+    return causesOf([{ summary, directory: undefined }]);
+  };
+
+  test("are listed with that bug", () => {
+    expect(reportOf().map(({ key }) => key)).toEqual([own]);
+    expect(reportOf().flatMap(linesOfCause)).toContain("  with     durable: lost-write");
+  });
+
+  test("are new causes if only that bug is excused", () => {
+    const newIn = (...known: string[]) => reportOf(...known).flatMap(({ key, excuse }) => (excuse ? [] : key));
+    expect(newIn(own)).toEqual(["durable: lost-write"]);
+    expect(newIn("durable: lost-write")).toEqual([own]);
+    expect(newIn(own, "durable: lost-write")).toEqual([]);
   });
 });
 

@@ -11,7 +11,7 @@ import type { KnownCauses } from "../../../reports/files/known-causes.ts";
 import { replaceTextFile } from "../../../reports/files/output.ts";
 import { fileNameOf } from "../../../reports/files/run-directory.ts";
 import { textWithLosses } from "../../../scenarios/check/guarantees/lost-writes.ts";
-import { findingsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
+import { findingsOf, harmsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import type { RunSummary } from "../../../scenarios/run.ts";
@@ -45,15 +45,13 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
     chosen,
     { ...options, excused: known },
     {
-      onRun: (run) => {
+      onRun: (run, plan) => {
         runs.push(run);
+        // Stored at once, so that a job that is killed later does not lose them.
+        for (const finding of run.findings) if (finding.known === undefined) known?.offer(finding, plan);
         process.stderr.write(`${lineOfSearchedRun(run, performance.now() - beganMs)}\n`);
       },
-      onCause: (group) => {
-        groups.push(group);
-        // Stored at once, so that a job that is killed later does not lose it.
-        if (!isKnown(group)) known?.offer(group.first, group.plan);
-      },
+      onCause: (group) => void groups.push(group),
     },
   ).catch((error: unknown) => errors.push(error));
   // The runs before an error still get their reports.
@@ -64,7 +62,7 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
       ...["--seed", String(seed)],
       ...memberFlags.map((flag) => `--member-flag=${flag}`),
     ]);
-  const listed = runs.map((run) => listedRunOf(run, known, repeatOf));
+  const listed = runs.map((run) => listedRunOf(run, repeatOf));
   const campaign = judgeCampaign({
     runs: listed,
     planned: runs.length + errors.length,
@@ -103,11 +101,10 @@ export async function runSearch(chosen: Search, options: DrillOptions, how: Outp
 /** @param repeatOf the command for a run whose plan was not kept */
 function listedRunOf(
   { summary, directory, findings, wasRepeated }: SearchedRun,
-  knownCauses: KnownCauses | undefined,
   repeatOf: (run: RunSummary) => string,
 ): ListedRun {
   const { repeat = repeatOf(summary), explanation } = summary;
-  const marked = findings.map((finding) => runCauseOf(summary, finding, knownCauses?.nameOf(finding)));
+  const marked = findings.map((finding) => runCauseOf(summary, finding, finding.known));
   return {
     summary: {
       ...summary,
@@ -128,6 +125,10 @@ function causeReportOf(
   const [{ summary, directory = options.out }] = runs;
   return {
     cause: first.cause,
+    harms: harmsOf(
+      first.cause,
+      runs.map(({ findings }) => findings),
+    ),
     isKnown,
     check: first.check,
     rule: first.violation.rule,

@@ -6,10 +6,10 @@
  * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
  */
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
-import { type Finding, findingsOf } from "../../../scenarios/findings/causes.ts";
+import { type Finding, findingsOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { RunCause, RunResult } from "../../../scenarios/run.ts";
 import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
 import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
 import type { Search } from "./choose-search.ts";
@@ -18,7 +18,8 @@ export interface SearchedRun {
   readonly summary: ExplainedSummary;
   /** undefined: it was not kept. */
   readonly directory: string | undefined;
-  readonly findings: readonly Finding[];
+  /** With the directories that excuse them. */
+  readonly findings: readonly (Finding & Pick<RunCause, "known">)[];
   /** Faults that were made, without repairs, and those that were skipped. */
   readonly faults: { readonly made: number; readonly skipped: number };
   /** The search ran its plan again. */
@@ -37,7 +38,7 @@ export interface CauseGroup {
 }
 
 export interface SearchEvents {
-  readonly onRun: (run: SearchedRun) => void;
+  readonly onRun: (run: SearchedRun, plan: Plan) => void;
   readonly onCause: (group: CauseGroup) => void;
 }
 
@@ -70,14 +71,14 @@ export async function search(
 
   /** @returns undefined if the run was interrupted */
   const runOne = async (plan: Plan, onFinalReads: () => void): Promise<SearchedRun | undefined> => {
-    let findings: readonly Finding[] = [];
+    let findings: SearchedRun["findings"] = [];
     let isKept = false;
     const keeps = (checked: RunResult): boolean => {
-      findings = findingsOf(checked);
+      findings = findingsOf(checked).map((finding) => ({ ...finding, known: options.excused?.nameOf(finding) }));
       const isUndecided = checked.verdict === "unknown" && !signal.aborted;
       isKept = isUndecided
         ? undecided++ < keptPerCause
-        : findings.some(({ cause }) => (groups.get(cause)?.runs.length ?? 0) < keptPerCause);
+        : toldCausesOf(findings).some(({ cause }) => (groups.get(cause)?.runs.length ?? 0) < keptPerCause);
       return isKept;
     };
     const { run, summary, directory, failure } = await drillOne(plan, { ...options, signal }, { keeps, onFinalReads });
@@ -87,8 +88,8 @@ export async function search(
     if (failure !== undefined && (wouldRecur || failedStarts >= failedStartsMax)) throw failure;
     learn(run);
     const searched = searchedRunOf(run, { summary, directory: isKept ? directory : undefined, findings });
-    events.onRun(searched);
-    for (const first of findings) {
+    events.onRun(searched, plan);
+    for (const first of toldCausesOf(findings)) {
       const group = groups.get(first.cause);
       if (group !== undefined) group.runs.push(searched);
       else {

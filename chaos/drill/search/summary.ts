@@ -3,8 +3,10 @@
  */
 
 import { linesOfUntested } from "../../../reports/explain/untested-text.ts";
+import { linesOfHarms } from "../../../reports/explain/verdict.ts";
 import { countText } from "../../../reports/html.ts";
 import { causeAnchor } from "../../../reports/page/cause-sections.ts";
+import { toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import type { Judgement } from "../../../scenarios/findings/judgement.ts";
 import { skippedOf } from "../../../scenarios/findings/untested.ts";
 import { testedByAll, testedText } from "../../../scenarios/history/tested.ts";
@@ -13,6 +15,8 @@ import type { SearchedRun } from "./search.ts";
 
 export interface CauseReport {
   readonly cause: string;
+  /** The causes that only follow from it. Each has an excuse of its own. */
+  readonly harms: readonly string[];
   /** It was in the directory of `--excuse` when the search began. */
   readonly isKnown: boolean;
   /** The first violation. */
@@ -82,7 +86,7 @@ const textMax = 300;
 export function lineOfSearchedRun({ summary, findings, faults }: SearchedRun, atMs: number): string {
   const { verdict, scenario, seed, operations, checks } = summary;
   const undecided = checks.filter((check) => check.verdict === "unknown").map(({ name }) => name);
-  const notes = verdict === "unknown" ? undecided : findings.map(({ cause }) => cause);
+  const notes = verdict === "unknown" ? undecided : toldCausesOf(findings).map(({ cause }) => cause);
   const run = `${verdict.padEnd(8)} ${scenario} seed ${seed}: ${countText(operations)} calls, ${faults.made} faults`;
   return [`${String(Math.round(atMs / 1_000)).padStart(4)} s  ${run}`, ...notes].join("; ");
 }
@@ -92,6 +96,7 @@ function linesOfCause(report: CauseReport): string[] {
   const count = runs === 1 ? "" : `, ${runs} runs`;
   return [
     `${isKnown ? "known   " : "new     "} ${cause} (after ${foundAfterS} s${count})`,
+    ...linesOfHarms(report.harms),
     `  ${rule}: ${text.length > textMax ? `${text.slice(0, textMax)}…` : text}`,
     `  report   ${report.run}/report.html#${causeAnchor(cause)} (${scenario} seed ${seed})`,
     ...(reduced === undefined || reduced.from === reduced.to

@@ -1,12 +1,12 @@
 /*
  * Groups failed runs by their cause, so that each cause is told once.
  */
-import { causeOf, withViolationFirst } from "../../../scenarios/findings/causes.ts";
+import { causeOf, harmsOf, toldCausesOf, withViolationFirst } from "../../../scenarios/findings/causes.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 import { countText } from "../../html.ts";
 import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
-import { headlineOf, linesOfRun } from "../verdict.ts";
+import { headlineOf, linesOfHarms, linesOfRun } from "../verdict.ts";
 
 /** A run of a campaign. */
 export interface ListedRun {
@@ -20,11 +20,15 @@ export interface Cause {
   readonly key: string;
   /** Why its runs do not fail the command. */
   readonly excuse?: string | undefined;
+  /** The causes that only follow from it. Each has an excuse of its own. */
+  readonly harms: readonly string[];
   /** The smallest of the runs that have an explanation. */
   readonly example: ListedRun;
   /** All runs of the cause, with the example. */
   readonly runs: readonly ListedRun[];
 }
+
+type Found = Pick<Cause, "key" | "excuse"> & { readonly run: ListedRun; readonly causes: RunSummary["causes"] };
 
 const seedsShownMax = 12;
 
@@ -33,18 +37,22 @@ export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `$
 
 /** Violations first, excused causes last, and then the causes with the most runs. */
 export function causesOf(runs: readonly ListedRun[], excuses?: ReadonlyMap<RunSummary, string>): Cause[] {
-  const found = runs.flatMap((run) => {
+  const found = runs.flatMap((run): Found | Found[] => {
     const { summary } = run;
     if (summary.verdict === "holds") return [];
-    if (summary.causes === undefined) return { run, key: groupOf(summary), excuse: excuses?.get(summary) };
-    return summary.causes.map((cause) => {
-      return { run: showing(run, cause), key: cause.cause, excuse: cause.known && `known cause: ${cause.cause}` };
+    const { causes } = summary;
+    if (causes === undefined) return { run, key: groupOf(summary), excuse: excuses?.get(summary), causes };
+    return toldCausesOf(causes).map((cause) => {
+      const excuse = cause.known && `known cause: ${cause.cause}`;
+      return { run: showing(run, cause), key: cause.cause, excuse, causes };
     });
   });
   const causes = groupBy(found, ({ key, excuse }) => `${key} ${excuse}`).map(([, group]): Cause => {
     const [{ key, excuse }] = group;
     const all = group.map(({ run }) => run);
-    return { key, excuse, example: all.reduce((best, run) => (isBetterExample(run, best) ? run : best)), runs: all };
+    const example = all.reduce((best, run) => (isBetterExample(run, best) ? run : best));
+    const ofRuns = group.map(({ causes = [] }) => causes);
+    return { key, excuse, harms: harmsOf(key, ofRuns), example, runs: all };
   });
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
@@ -76,12 +84,13 @@ export function seedsText(runs: readonly ListedRun[]): string {
 }
 
 /** The example in full, and the seeds of the other runs. An excused cause has one line. */
-export function linesOfCause({ example, runs, excuse }: Cause): string[] {
+export function linesOfCause({ example, runs, excuse, harms }: Cause): string[] {
   if (excuse !== undefined) return [`excused  ${excuse}: ${seedsText(runs)}`];
   const others = runs.filter((run) => run !== example);
   const count = others.length === 1 ? "1 more run fails" : `${countText(others.length)} more runs fail`;
   return [
     ...linesOfRun(example.summary, example.directory),
+    ...linesOfHarms(harms),
     ...(others.length === 0 ? [] : [`  seeds    ${count} in this way: ${seedsText(others)}`]),
   ];
 }
@@ -91,7 +100,7 @@ export class ToldCauses {
   readonly #first = new Map<string, string>();
 
   linesOf(run: ExplainableRun, directory: string): string[] {
-    const group = run.causes?.map(({ cause }) => cause).join("\n") ?? groupOf(run);
+    const group = (run.causes && toldCausesOf(run.causes))?.map(({ cause }) => cause).join("\n") ?? groupOf(run);
     const name = explanationOf(run)?.name;
     if (name === undefined) return linesOfRun(run, directory);
     const first = this.#first.get(group);

@@ -91,11 +91,14 @@ test.each([
   [0, ["100 kill", "200 restart", "500 kill", "600 restart", "1000 healAll"]],
   [800, ["100 kill", "200 restart", "1100 kill", "1200 restart", "1600 healAll"]],
   [2_800, ["100 kill", "200 restart", "3000 skipped kill", "3000 healAll"]],
-])("the phase lasts until its faults are made or its limit, if a member serves from %d ms", (servesFromMs, expected) => {
-  const { run, faults } = worldOf({ faults: crashes, phases: awaited }, { servesFromMs });
-  run();
-  expect(faults).toEqual(expected);
-});
+])(
+  "the phase lasts until its faults are made or its limit, if a member serves from %d ms",
+  (servesFromMs, expected) => {
+    const { run, faults } = worldOf({ faults: crashes, phases: awaited }, { servesFromMs });
+    run();
+    expect(faults).toEqual(expected);
+  },
+);
 
 test("the load goes on while the faults are late, and the calls that measure progress follow the healing", () => {
   const clientOf = (client: number, ...times: number[]) => ({
