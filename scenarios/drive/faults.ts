@@ -36,6 +36,8 @@ interface Run {
   readonly damaged: Set<string>;
   /** The members whose disks have had errors since their last repair. */
   readonly failing: Set<string>;
+  /** A cut has been made since the network was healed. */
+  isCut: boolean;
   /** Membership changes and operations. The first one is in progress. */
   readonly turns: ((next: () => void) => void)[];
 }
@@ -52,7 +54,8 @@ export class Faults {
       record: (interrupt, { member, ...result }) => log.record(interrupt, { members: [member], ...result }),
     });
     this.#world = world;
-    this.#run = { machines, log, interrupts, healed: new Set(), damaged: new Set(), failing: new Set(), turns: [] };
+    const members = { healed: new Set<string>(), damaged: new Set<string>(), failing: new Set<string>() };
+    this.#run = { machines, log, interrupts, ...members, isCut: false, turns: [] };
   }
 
   /** The faults of a plan come one after the other. Those of interrupts come at any time. */
@@ -138,7 +141,10 @@ const withOperator = <Result>({ machines: { operator } }: Run, make: (operator: 
 
 const lacking = skipped("this world does not have the fault");
 
-const cut = ifLinked<Cut>((fault, { machines }) => makeCut(fault, machines));
+const cut = ifLinked<Cut>((fault, run) => {
+  run.isCut = true;
+  return makeCut(fault, run.machines);
+});
 
 const shutDown = onMember<FaultOf<"terminate" | "shutDown">>((name, fault, { machines }) => {
   if (machines.stateOf(name) === "down") return skipped("it is down already", [name]);
@@ -202,8 +208,10 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
     }),
   ),
   silenceConnections: ifLinked(onMember((name, _, { machines }) => machines.own.silenceConnections?.(name) ?? lacking)),
-  healNetwork: (_, { machines }) =>
-    after(machines.healLinks(machines.names), () => ({ members: [], detail: "every link works" })),
+  healNetwork: (_, run) => {
+    run.isCut = false;
+    return after(run.machines.healLinks(run.machines.names), () => ({ members: [], detail: "every link works" }));
+  },
 
   slowDisk,
   slowFile: slowDisk,
@@ -413,7 +421,9 @@ function changeMembers(fault: MembershipFault, run: Run): Soon<FaultResult | und
         const unknown = namesOf(change).find((name) => !machines.names.includes(name));
         return unknown === undefined ? operator.change(change, leader) : withoutMember(unknown);
       });
-    return operator.delaysFaults ? make() : besideOthers(fault, run, make);
+    // A transfer to a member that is cut off would hold back the repair that it waits for, until it is given up.
+    const mayNeedRepair = fault.fault === "transferLeader" && run.isCut;
+    return operator.delaysFaults && !mayNeedRepair ? make() : besideOthers(fault, run, make);
   });
 }
 

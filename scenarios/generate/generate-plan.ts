@@ -5,7 +5,7 @@
 
 import { defaultMemberConfig, type MemberConfig, type Random, withFields } from "../../core/index.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
-import type { LinkParameters } from "../plan/faults.ts";
+import { type Fault, faultTable, type LinkParameters } from "../plan/faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
 import { type Pace, profiles, type WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Variant, World } from "../plan/scenario.ts";
@@ -48,9 +48,11 @@ export function generatePlan(
     isShort,
     random,
   });
-  const faults = faultsOf(scenario, contextOf(root.fork("faults"), faultsMs));
   const isPaced = scenario.awaitsRestarts === true && pace.awaitsRestarts;
   const awaitsFaults = isPaced && variant.awaitsFaults === true;
+  const faults = faultsOf(scenario, contextOf(root.fork("faults"), faultsMs)).filter(
+    ({ fault }) => !awaitsFaults || names.length > 1 || !needsPeer(fault),
+  );
   const safetyMs = faultsMs + (awaitsFaults ? Math.min(overtimeFactorMax * faultsMs, faultTakesMs * faults.length) : 0);
   const workload = scenario.workload(contextOf(root.fork("workload"), safetyMs));
   const core = generateCore(scenario, root.fork("core"), { members, faults, config });
@@ -179,6 +181,10 @@ function generateCore(
   if (members.length < 3 || withProbability(random, 50)) return undefined;
   return someOf(random, members, Math.floor(members.length / 2) + 1);
 }
+
+/** A drill does not wait for these faults at a sole member, where they have no effect. */
+const needsPeer = ({ fault }: Fault): boolean =>
+  faultTable[fault].repair === "healNetwork" || ["healNetwork", "silenceConnections", "transferLeader"].includes(fault);
 
 /** Sorted by time; faults at the same time keep the order of the scenario. */
 function faultsOf(scenario: Scenario, context: GenerationContext): Plan["faults"] {

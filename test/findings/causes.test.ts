@@ -8,6 +8,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { causesOf, linesOfCause } from "../../reports/explain/campaign/causes.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { summaryOf } from "../../reports/files/run-directory.ts";
 import { type CheckResult, resultOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../scenarios/drive/member-log.ts";
 import { causeOf, type Finding, findingsOf, focusedOn, toldCausesOf } from "../../scenarios/findings/causes.ts";
@@ -156,7 +157,7 @@ describe("further harms to the stored data", () => {
     const run = { ...syntheticRun(), history, checks: [twice, lost] };
     const knownAs = ({ cause }: Finding) => known.find((it) => it === cause);
     const summary = focusedOn(run, () => 0, knownAs) ?? expect.fail("the run has findings");
-    return causesOf([{ summary, directory: undefined }]);
+    return causesOf([{ summary: summaryOf(summary), directory: undefined }]);
   };
 
   test("are listed with that bug", () => {

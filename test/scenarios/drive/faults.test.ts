@@ -282,4 +282,20 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     expect(events.map((event) => event.split(" ")[0])).toEqual(order);
     expect(events).toContain("removeMember n2 done: removed");
   });
+
+  test("a leadership transfer delays the next fault, but not the repair of a cut", () => {
+    const { make } = worldOf(3, ({ slow }) => {
+      const unused = (): FaultResult => expect.fail("the plan has no such fault");
+      const others = { disarm: unused, defragment: unused, enableDowngrade: unused, changeRelease: unused };
+      return { operator: { delaysFaults: true, change: () => slow({ members: [], detail: "" }, 1_000), ...others } };
+    });
+    const orderOf = (...planned: PlannedFault[]) => make(...planned).map((event) => event.split(" ")[0]);
+    const transfer = now.transferLeader("n2");
+    expect(orderOf(now.isolate("n2"), transfer, now.healNetwork())).toEqual([
+      "isolate",
+      "healNetwork",
+      "transferLeader",
+    ]);
+    expect(orderOf(transfer, now.kill("n3"))).toEqual(["transferLeader", "kill"]);
+  });
 });
