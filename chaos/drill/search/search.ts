@@ -5,6 +5,7 @@
  * A hanging member shows only as a missed time limit, which proves nothing on a busy machine. The search itself keeps
  * the machine busy. It therefore repeats an undecided plan once, with no other cluster beside it.
  */
+import { availableParallelism } from "node:os";
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { type Finding, findingsOf, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
@@ -108,7 +109,9 @@ export async function search(
     if (first?.summary.tooBusy !== undefined) doubtful.push({ plan, first });
   };
 
-  /** The next cluster starts while the previous run is read and checked. Network namespaces have room for only one. */
+  // A cluster needs about a core. Network namespaces have room for only one.
+  const overlaps = options.machine.network === "proxy" && 2 * jobs <= availableParallelism();
+  /** If the runs overlap, the next cluster starts while the previous run is read, exercised and checked. */
   const work = async (): Promise<void> => {
     let previous = Promise.resolve();
     while (hasTime() && doubtful.length === 0) {
@@ -116,7 +119,7 @@ export async function search(
       const finalReads = new Promise<void>((resolve) => {
         current = runNext(resolve).catch((error: unknown) => failing.abort(error));
       });
-      await (options.machine.network === "proxy" ? Promise.race([finalReads, current]) : current);
+      await (overlaps ? Promise.race([finalReads, current]) : current);
       await previous;
       previous = current;
     }

@@ -80,6 +80,8 @@ export const combined: GuidedScenario = {
 
 export function combine(random: Random, profile: WorldProfile, recipe = recipeOf(random, profile)): Variant {
   const { pace } = profile;
+  // Starts and cold members make the end of a drill as costly as its faults. So it has fewer exercises, and its full length.
+  const isDrill = pace.awaitsRestarts;
   const main = mainTopicOf(recipe, random, profile);
   const features = [...recipe.features].filter(([, { fits }]) => fits?.(main) ?? true);
   const added = features.map(([name, { generate }]) => generate(random.fork(name), pace));
@@ -90,7 +92,7 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
   // The main topic comes last, because it needs its settings.
   const topic = joinTopics([...added, main]);
   const exercises = profile.abilities.has("exercises")
-    ? exercisesOf(topic, random.fork("exercises"), profile, isTuned(recipe) ? 20 : 55)
+    ? exercisesOf(topic, random.fork("exercises"), profile, (isTuned(recipe) ? 20 : 55) / (isDrill ? 3 : 1))
     : undefined;
   const waitsMs = topic.hasLongWaits === true ? longWaits(random.fork("waits"), timersOf(topic), pace) : [];
   const complete: Topic = {
@@ -105,7 +107,10 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
     }),
   };
   // A topic is tuned to its length, so it is only shortened when it meets another one.
-  const factor = Math.max(oneOf(random.fork("length"), pace.lengthFactors), recipe.load === recipe.faults ? 1 : 0);
+  const factor = Math.max(
+    oneOf(random.fork("length"), pace.lengthFactors),
+    isDrill || recipe.load === recipe.faults ? 1 : 0,
+  );
   return {
     ...variantOf(complete, random, pace, factor, totalOf(waitsMs)),
     checks: hasUnrecordedWrites(topic) ? checksWithoutOrder : checksOf(main, profile),
