@@ -65,11 +65,7 @@ export function findingsOf(run: CheckedRun): Finding[] {
   for (const evidence of [...ofStore, ...others]) {
     const cause = causeTextOf(evidence);
     const follows = evidence.origin && causeTextOf(evidence.origin);
-    const earlier = findings.get(cause);
-    // A second loss with the same words must not disappear behind the origin of the first.
-    if (earlier === undefined || (earlier.follows !== undefined && follows === undefined)) {
-      findings.set(cause, { ...evidence, cause, follows });
-    }
+    if (!findings.has(cause)) findings.set(cause, { ...evidence, cause, follows });
   }
   return [...findings.values()];
 }
