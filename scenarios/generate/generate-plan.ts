@@ -5,11 +5,12 @@
 
 import { defaultMemberConfig, type MemberConfig, type Random, withFields } from "../../core/index.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
-import { type Fault, faultTable, type LinkParameters } from "../plan/faults.ts";
+import type { LinkParameters } from "../plan/faults.ts";
 import { type Plan, type PlannedMember, planFormat, planVersion } from "../plan/plan.ts";
 import { type Pace, profiles, type WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Variant, World } from "../plan/scenario.ts";
 import { between, oneOf, someOf, withProbability } from "../random-values.ts";
+import { awaitedFaults } from "./awaited-faults.ts";
 import { generateTuning } from "./tuning.ts";
 
 /**
@@ -34,7 +35,7 @@ export function generatePlan(
   const spares = names.slice(voters);
   const config = generateConfig(scenario, root.fork("config"), profile);
   const link = scenario.link ?? (pace.plansDelays ? generateLink(root.fork("link")) : plainLink);
-  const faultsMs = short?.safetyMs ?? lengthOf(scenario.durationMs[world], root.fork("duration"));
+  const plannedMs = short?.safetyMs ?? lengthOf(scenario.durationMs[world], root.fork("duration"));
   const isShort = short !== undefined;
   const contextOf = (random: Random, safetyMs: number): GenerationContext => ({
     world,
@@ -49,11 +50,10 @@ export function generatePlan(
     random,
   });
   const isPaced = scenario.awaitsRestarts === true && pace.awaitsRestarts;
-  const awaitsFaults = isPaced && variant.awaitsFaults === true;
-  const faults = faultsOf(scenario, contextOf(root.fork("faults"), faultsMs)).filter(
-    ({ fault }) => !awaitsFaults || names.length > 1 || !needsPeer(fault),
-  );
-  const safetyMs = faultsMs + (awaitsFaults ? Math.min(overtimeFactorMax * faultsMs, faultTakesMs * faults.length) : 0);
+  const planned = faultsOf(scenario, contextOf(root.fork("faults"), plannedMs));
+  const awaited =
+    isPaced && variant.awaitsFaults === true ? awaitedFaults(planned, { plannedMs, members: names.length }) : undefined;
+  const { faults, safetyMs } = awaited ?? { faults: planned, safetyMs: plannedMs };
   const workload = scenario.workload(contextOf(root.fork("workload"), safetyMs));
   const core = generateCore(scenario, root.fork("core"), { members, faults, config });
   const overrides = overridesOf(config);
@@ -80,7 +80,7 @@ export function generatePlan(
       progressBoundMs,
       settleMs: scenario.settleMs ?? pace.settleMs,
       ...(isPaced ? { awaitsRestarts: true } : undefined),
-      ...(awaitsFaults ? { faultsMs } : undefined),
+      ...(awaited && { faultsMs: awaited.faultsMs }),
     },
     checks: scenario.checks,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
@@ -109,9 +109,6 @@ export function memberNames(count: number): string[] {
 
 /** Enough for several failed elections with the slowest timers, and for clients to reconnect. */
 const progressBoundMs = 20_000;
-/** A drill that awaits its faults gets this much more load for each fault or repair, up to a multiple of its length. */
-const faultTakesMs = 600;
-const overtimeFactorMax = 2;
 
 function generateConfig(scenario: Scenario, random: Random, profile: WorldProfile): MemberConfig {
   const generated = scenario.cluster.swarm === false ? {} : generateTuning(random, profile);
@@ -181,10 +178,6 @@ function generateCore(
   if (members.length < 3 || withProbability(random, 50)) return undefined;
   return someOf(random, members, Math.floor(members.length / 2) + 1);
 }
-
-/** A drill does not wait for these faults at a sole member, where they have no effect. */
-const needsPeer = ({ fault }: Fault): boolean =>
-  faultTable[fault].repair === "healNetwork" || ["healNetwork", "silenceConnections", "transferLeader"].includes(fault);
 
 /** Sorted by time; faults at the same time keep the order of the scenario. */
 function faultsOf(scenario: Scenario, context: GenerationContext): Plan["faults"] {
