@@ -90,9 +90,10 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("the page of a leak shows its growth, and the stack and the creator of its goroutines", async () => {
     const out = temporaryFolder();
-    const flags = ["--seed", "1", "--jobs", "1", "--shrink-runs", "2", "--drills", "0", "--out", out];
-    const { stderr } = await faultline(["sim", "store-faults", ...flags, "--target", `${file}:server=goroutine-leak`]);
-    const page = /(\S+report\.html)/.exec(stderr)?.[1] ?? expect.unreachable(stderr);
+    const path = join(out, "plan.json");
+    writeFileSync(path, JSON.stringify({ ...(await planOn(`${file}:server=goroutine-leak`)), faults: [] }));
+    const { stdout, stderr } = await faultline(["replay", path, "--no-shrink", "--out", out]);
+    const page = /(\S+report\.html)/.exec(stdout + stderr)?.[1] ?? expect.unreachable(stderr);
     expect(readFileSync(page, "utf8")).toMatch(
       /\d+ in the calm cluster, \d+ after the plan.*\d+ goroutines \[chan send\].*created by main\.hold +\S*main\.go:\d+/s,
     );
