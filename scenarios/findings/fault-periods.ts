@@ -3,6 +3,7 @@
  * repair ends which fault.
  */
 import type { HistoryEvent } from "../history/history.ts";
+import { madeFaults } from "../history/made-faults.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 
 interface NamedFault {
@@ -48,13 +49,10 @@ export class ActiveFaults {
   }
 }
 
-/** In the order of their beginnings. A fault without a repair never ends. */
+/** In the order of their beginnings. A fault without a repair never ends, and one without an effect has no period. */
 export function faultPeriodsOf(history: readonly HistoryEvent[]): FaultPeriod[] {
   const active = new ActiveFaults();
-  for (const event of history) {
-    if (event.type === "fault" && event.result === "done")
-      active.note({ name: event.fault, members: event.members ?? [] }, event.atMs);
-  }
+  for (const event of madeFaults(history)) active.note({ name: event.fault, members: event.members ?? [] }, event.atMs);
   return active.periodsUntil(Number.POSITIVE_INFINITY).sort((a, b) => a.fromMs - b.fromMs);
 }
 

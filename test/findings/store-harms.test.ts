@@ -50,6 +50,13 @@ class Store {
   killOne = (): this => this.#fault("kill", ["n1"], { powerLoss: true }).#fault("restart", ["n1"]);
   killAll = (): this => this.#fault("killAll", members, { powerLoss: true }).#fault("restart", members);
 
+  /** The last fault had no effect. */
+  withdraw(): this {
+    const event = this.#events.findLast((each) => each.type === "fault");
+    if (event !== undefined) this.#events.push({ ...event, result: "skipped", withdraws: event });
+    return this;
+  }
+
   /** Both writes are in flight at once. */
   putBoth(first: string, second: string): this {
     const events = this.put(first).put(second).#events;
@@ -116,6 +123,11 @@ const rollback = () => store().killAll().keeps().cut().loses(12).heal().keeps().
 
 test.each([
   ["in a cut, with power losses before and after it", rollback(), ["during a cut"]],
+  [
+    "in a cut that had no effect, before a power loss",
+    store().keeps().cut().withdraw().loses(2).killAll().keeps(),
+    ["after a power loss of all members"],
+  ],
   ["before all members lose power", store().keeps().loses(2).killAll().keeps(), ["after a power loss of all members"]],
   [
     "before one loses power",
