@@ -209,7 +209,8 @@ export class CommandRun {
     };
     for (let instance = 1; instance <= this.#job.instances; instance++) {
       const name = `instance ${instance}`;
-      const onExit = (failure: string | undefined): void => this.#exited(name, failure);
+      const onExit = (failure: string | undefined): void =>
+        this.#exited(name, failure ?? (this.#commands.hasFailedTest(name) ? "exit code 0" : undefined));
       await this.#commands.addInstance({ name, instance, onCall, onExit });
     }
     for (const instance of this.#commands.instances.values()) instance.restart();

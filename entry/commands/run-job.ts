@@ -15,6 +15,8 @@ import {
   runCommand,
   seedsDefault,
   type WorldOptions,
+  waitSDefault,
+  waitSOfTests,
 } from "../../chaos/program/commands/options.ts";
 import { RunPrinter } from "../../chaos/program/commands/printer.ts";
 import { nameOf } from "../../chaos/program/processes/commands.ts";
@@ -38,7 +40,7 @@ import { noDemands, ProgramTally } from "../../scenarios/program/program-tally.t
 import { programRuleNames } from "../../scenarios/program/rules/concern.ts";
 import { hidesWrites } from "../../scenarios/program/seeds/seed-plans.ts";
 import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
-import { type GoPackage, goPackageOf, patternsIn } from "../../sim/guest/compile/go-package.ts";
+import { type GoPackage, goPackageOf, patternsIn, whyNoGoCommand } from "../../sim/guest/compile/go-package.ts";
 import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
 import type { Build } from "../../sim/guest/world/target.ts";
 import { onBuilds, type Settings, settingsOf } from "../../sim/program/options.ts";
@@ -56,6 +58,8 @@ const jobsDefaultMax = 8;
 export function run(argv: readonly string[]): Promise<number> {
   return runVerb(runCommand(), argv, async (words: readonly string[], given: RunFlags) => {
     const line = { flags: applyNoShrink(given), before: argv.slice(0, -words.length) };
+    const misplaced = whyNoGoCommand(words);
+    if (misplaced !== undefined) throw new UsageError(misplaced);
     const patterns = patternsIn(words);
     if (patterns.length === 0) return (await runJob(words, line)).code;
     const { runPackages } = await import("./run-packages.ts");
@@ -111,7 +115,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
   });
   try {
     const scratch = supervisor.temporaryDirectory("faultline-run-");
-    const job = await jobOf(words, flags, scratch);
+    const job = await jobOf(words, { ...(main?.isTest && { waitS: waitSOfTests }), ...flags }, scratch);
     // In a script for an earlier release, such a word is plain text.
     const unfilled = (flags.checks ?? flags.freePorts ?? flags.ready) && unfilledPlaceholder(job);
     if (unfilled) throw new UsageError(unfilled);
@@ -196,7 +200,7 @@ async function jobOf(words: readonly string[], flags: RunFlags, scratch: string)
     certificates: flags.tls ? await makeCertificates(scratch, ["127.0.0.1"]) : undefined,
     user,
     faultsMs: flags.faultsS * 1_000,
-    waitMs: flags.waitS * 1_000,
+    waitMs: (flags.waitS ?? waitSDefault) * 1_000,
   };
 }
 

@@ -8,8 +8,9 @@ import { basename, dirname, join, resolve } from "node:path";
 import { testedByAll } from "../../scenarios/history/tested.ts";
 import type { RunCause } from "../../scenarios/run.ts";
 import { UsageError } from "../exit-code.ts";
-import { judgeCampaign, linesOfCauses } from "../explain/campaign/campaign.ts";
+import { causesOfCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
+import { linesOfCauses } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
 import { exitCodeOfJudgement, linesOfJudgement, linesOfTested } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
@@ -95,7 +96,7 @@ function merge(paths: readonly string[], flags: Flags): number {
     : [
         `${verdict} ${amountText(total, "run")} of ${amountText(files.length, "shard")}, ${failed.length} failed${excused}`,
         ...linesOfTested(summaries),
-        ...linesOfCauses(campaign),
+        ...linesOfCauses(causesOfCampaign(campaign)),
         ...[...linesOfJudgement(judgement), ...linesOfCoverage(merged.coverage)].map((line) => `  ${line}`),
         ...known.map((failure) => `  ${lineOfFailure(failure)}`),
         `  report ${page}`,

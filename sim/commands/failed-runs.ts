@@ -5,7 +5,7 @@
 
 import { join } from "node:path";
 import type { Progress } from "../../reports/cli/command.ts";
-import { causesOf, groupOf, type ListedRun, linesOfCause } from "../../reports/explain/campaign/causes.ts";
+import { causesOf, groupOf, type ListedRun, linesOfCauses } from "../../reports/explain/campaign/causes.ts";
 import { explanationOf } from "../../reports/explain/explanation.ts";
 import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import type { KnownCauses } from "../../reports/files/known-causes.ts";
@@ -124,7 +124,7 @@ export class FailedRuns {
 
   /** Prints each cause. It writes nothing, so it also works on a full disk. */
   tell(): void {
-    this.#options.progress.print(causesOf(this.runs).flatMap(linesOfCause));
+    this.#options.progress.print(linesOfCauses(causesOf(this.runs)));
   }
 
   /** Shrinks and prints each cause. After an abort it keeps the smallest plans so far. */

@@ -38,7 +38,7 @@ export interface RunFlags {
   readonly during?: string;
   readonly then?: string;
   readonly faultsS: number;
-  readonly waitS: number;
+  readonly waitS?: number;
   readonly recoverS?: number;
   readonly shrinkS: number;
   readonly jobs?: number;
@@ -48,6 +48,9 @@ export interface RunFlags {
 }
 
 export const seedsDefault = 5;
+export const waitSDefault = 20;
+/** All tests of a package share this time, and virtual time is cheap. */
+export const waitSOfTests = 120;
 export const pairsDefault = 49;
 
 /** Faultline controls neither the clock nor the threads of a real process. */
@@ -176,9 +179,8 @@ export function runCommand(): Command {
     .option("--faults-s <S>", "seconds from the start of a seed's faults to the healing", seconds(1), 10)
     .option(
       "--wait-s <S>",
-      "time for the first call, for the end after healing, and for each shell command",
+      `time for the first call, for the end after healing, and for each shell command (default: ${waitSDefault}, or ${waitSOfTests} for Go tests in virtual time)`,
       seconds(1),
-      20,
     )
     .option("--recover-s <S>", "time to keep the rules again after healing (default: 30, or a longer TTL)", seconds(1))
     .addOption(flag("--shrink-s", "a failed seed is repeated with fewer faults").default(120))

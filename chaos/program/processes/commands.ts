@@ -127,6 +127,11 @@ export class Commands {
     return this.#output.goOf(name).tests.results.length > 0;
   }
 
+  /** A `TestMain` may end with exit code 0 after a failed test. */
+  hasFailedTest(name: string): boolean {
+    return this.#output.goOf(name).tests.hasReportedFailure;
+  }
+
   /**
    * The error for an instance that has made no call. A failed test is a result, and all else a wrong command.
    *
@@ -143,9 +148,10 @@ export class Commands {
       return new NoCallError("no test has failed, but none has called the store; tests find it in $ETCD_ENDPOINTS");
     const input =
       results.length > 0 ? "" : ". A command has no standard input; to give it a file, write sh -c '… <file'";
+    const slow = results.length > 0 && stacks !== undefined ? "raise --wait-s if its tests are slow; otherwise " : "";
     const remedy = hasCrashed
       ? undefined
-      : `let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments${input}`;
+      : `${slow}let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments${input}`;
     const failure = this.#output.failureOf(name, { subject: "the command", what, remedy, ...(stacks && { stacks }) });
     return hasCrashed && failedTestsIn(tests.results).length > 0 ? failure : new MisuseError(failure.message);
   }

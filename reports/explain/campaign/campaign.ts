@@ -4,7 +4,7 @@
 import { type Judgement, judge, type Work } from "../../../scenarios/findings/judgement.ts";
 import { amountText, countText } from "../../html.ts";
 import type { ExplainedSummary } from "../explanation.ts";
-import { type Cause, causesOf, type ListedRun, linesOfCause } from "./causes.ts";
+import { type Cause, causesOf, type ListedRun } from "./causes.ts";
 import { type Coverage, missedPoints } from "./coverage.ts";
 import type { RunTotals } from "./totals.ts";
 
@@ -27,9 +27,6 @@ export const causesOfCampaign = ({ runs, judgement }: JudgedCampaign): Cause[] =
 /** The causes that fail the command. */
 export const failingCausesOf = (campaign: JudgedCampaign): Cause[] =>
   causesOfCampaign(campaign).filter(({ excuse }) => excuse === undefined);
-
-/** Each failing cause in full, and one line for each excused one. */
-export const linesOfCauses = (campaign: JudgedCampaign): string[] => causesOfCampaign(campaign).flatMap(linesOfCause);
 
 /** For example "7 of 10 runs hold, 2 with known causes, 1 unknown". */
 export function tallyText({

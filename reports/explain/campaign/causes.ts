@@ -95,6 +95,19 @@ export function linesOfCause({ example, runs, excuse, harms }: Cause): string[] 
   ];
 }
 
+/** Tells each cause. What a run has tested, and what not, stands only with its first one. */
+export function linesOfCauses(causes: readonly Cause[]): string[] {
+  const told = new Set<string>();
+  return causes.flatMap((cause) =>
+    linesOfCause(cause).filter((line) => {
+      const key = `${headlineOf(cause.example.summary)}${line}`;
+      const isRepeated = /^ {2}(?:un)?tested /.test(line) && told.has(key);
+      told.add(key);
+      return !isRepeated;
+    }),
+  );
+}
+
 /** For commands that print each run when it ends. Only the first run of a cause gets its steps. */
 export class ToldCauses {
   readonly #first = new Map<string, string>();

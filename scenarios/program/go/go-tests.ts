@@ -32,8 +32,21 @@ export class GoTests {
   /** The test to which the next lines belong. An example does not indent them. */
   #current: { readonly test: Test; readonly isIndented: boolean } | undefined;
 
-  /** With -count, a test runs several times, and one failure decides. */
+  #reportsToHost = false;
+
+  /** An event that the test binary has reported to the host. From then on, its output decides no result. */
   readonly note = (name: string, event: TestEvent): void => {
+    this.#reportsToHost = true;
+    this.#apply(name, event);
+  };
+
+  /** Whether a test has failed, whatever the exit code. Output cannot prove that, because a test may print anything. */
+  get hasReportedFailure(): boolean {
+    return this.#reportsToHost && [...this.#tests.values()].some(({ outcome }) => outcome === "failed");
+  }
+
+  /** With -count, a test runs several times, and one failure decides. */
+  #apply(name: string, event: TestEvent): void {
     // The parent of all tests has no name.
     if (name === "") return;
     const test = this.#testNamed(name);
@@ -41,18 +54,19 @@ export class GoTests {
     else if (test.outcome === "failed") return;
     else if (event === "began") Object.assign(test, { outcome: "unfinished", lines: [] });
     else if (event !== "passed" || test.outcome !== "skipped") test.outcome = event;
-  };
+  }
 
   read(line: string): void {
     const [, word, name] = heading.exec(line) ?? ending.exec(line) ?? [];
-    if (name !== undefined) {
+    // The heading of a test comes before its first report to the host.
+    if (name !== undefined && (!this.#reportsToHost || word === "RUN" || this.#tests.has(name))) {
       const event = eventOf.get(word);
-      if (event !== undefined) this.note(name, event);
+      if (event !== undefined && !this.#reportsToHost) this.#apply(name, event);
       this.#current = { test: this.#testNamed(name), isIndented: !(word === "FAIL" && name.startsWith("Example")) };
     } else if (line === "FAIL" || line === "PASS") this.#current = undefined;
     else if (this.#current !== undefined && (!this.#current.isIndented || line.startsWith("    "))) {
       const { lines } = this.#current.test;
-      if (lines.push(line.trim()) > linesMax) lines.shift();
+      if (lines.push(line.trim().replace(/(?!\t)\p{Cc}/gu, "\ufffd")) > linesMax) lines.shift();
     }
   }
 

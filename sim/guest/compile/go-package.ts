@@ -40,6 +40,15 @@ export function patternsIn(words: readonly string[]): readonly string[] {
   return named.length > 1 && goPackageOf(first)?.isTest ? named : [];
 }
 
+/** Recognizes the arguments of `go test` that begin with neither a folder nor a program, and returns the remedy. */
+export function whyNoGoCommand([first = ""]: readonly string[]): string | undefined {
+  if (first.startsWith("-"))
+    return `the command begins with the flag ${first}; put the program or the Go package first, as in -- ./... -run TestName`;
+  const module = existsSync("go.mod") ? /^module\s+(\S+)/m.exec(readFileSync("go.mod", "utf8"))?.[1] : undefined;
+  if (module === undefined || !first.startsWith(`${module}/`) || existsSync(first)) return undefined;
+  return `${first} is an import path; give the folder of the package: .${first.slice(module.length)}`;
+}
+
 /**
  * A package is a folder with Go files, or one of these files. Its tests run if it is not the package `main`, or if the
  * file is one of its tests.

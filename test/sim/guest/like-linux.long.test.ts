@@ -119,12 +119,36 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(stdout).toMatch(/^no call +\S+unit$/m);
     expect(stderr).toContain("TestIt/sub failed in instance 1: main_test.go:3: too early");
     expect(stderr).toContain("panic: assignment to entry in nil map, in panics.TestIt (x_test.go:3)");
-    expect(stderr).toContain("did not end within 20 s after healing, in stuck.TestIt (x_test.go:3)");
+    expect(stderr).toContain("did not end within 120 s after healing, in stuck.TestIt (x_test.go:3)");
     expect(stderr).toMatch(/instance 1 spins .* in spins\.TestIt \(x_test\.go:3\)/);
     expect(readFileSync(join(folder, "out", "junit.xml"), "utf8")).toMatch(
       /name="TestData .*\/>.*name="TestIt\/sub [^>]*>\s*<failure message="main_test.go:3: too early"/s,
     );
     expect(code).toBe(1);
+  });
+
+  test("a test decides by its result, and not by its output, its length or the exit code of TestMain", async () => {
+    const folder = moduleOf({
+      "main_test.go": 'package etcd\nimport ("os"; "testing")\nfunc TestMain(m *testing.M) { m.Run(); os.Exit(0) }\n',
+      "bad_test.go": testFile("Bad", 't.Error("wrong\\x00")'),
+      "noisy_test.go": testFile(
+        "Noisy",
+        'fmt.Println("--- FAIL: TestInner (0.00s)"); time.Sleep(time.Minute)',
+        '"fmt"; "time"',
+      ),
+    });
+    const noisy = await runIn(folder, [], folder, "-run", "Noisy");
+    expect(noisy).toMatchObject({ code: 0, stdout: expect.not.stringContaining("TestInner") });
+    for (const flags of [[], ["-v"]]) {
+      const { code, stderr } = await runIn(folder, [], folder, ...flags);
+      expect(stderr).toContain("TestBad failed in instance 1: bad_test.go:3: wrong\ufffd");
+      expect(code).toBe(1);
+    }
+    const misplaced = await runIn(folder, [], "-run", "Bad", folder);
+    expect(misplaced).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("put the program or the Go package first"),
+    });
   });
 
   test("all modules of the user may ask for a later Go, and an error then names both releases", async () => {
