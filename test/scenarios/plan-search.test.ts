@@ -1,8 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { lockServices } from "../../scenarios/catalog/search/applications.ts";
 import { combine, combined } from "../../scenarios/catalog/search/combined.ts";
-import { type Feature, featureKinds } from "../../scenarios/catalog/search/features.ts";
+import { featureKinds } from "../../scenarios/catalog/search/features.ts";
 import { anyFaults } from "../../scenarios/catalog/search/operations.ts";
+import type { Feature } from "../../scenarios/catalog/search/search-scenario.ts";
 import { mainTopics } from "../../scenarios/catalog/search/topics.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { abilityNames } from "../../scenarios/plan/abilities.ts";

@@ -13,8 +13,15 @@ import { type ExerciseName, exerciseNames, type PlannedExercises, procedureNames
 import type { WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext, Variant } from "../../plan/scenario.ts";
 import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
-import { type Feature, featureKinds, hasUnrecordedWrites } from "./features.ts";
-import { checksWithoutOrder, type NamedTopic, topicMsDefault, unvaried, variantOf } from "./search-scenario.ts";
+import { featureKinds, hasUnrecordedWrites } from "./features.ts";
+import {
+  checksWithoutOrder,
+  type Feature,
+  type NamedTopic,
+  topicMsDefault,
+  unvaried,
+  variantOf,
+} from "./search-scenario.ts";
 import { mainTopics } from "./topics.ts";
 
 export interface Recipe {

@@ -6,7 +6,7 @@ import type { MemberConfig, Random } from "../../../core/index.ts";
 import { defragmentAtStart } from "../../drive/member-settings.ts";
 import { crashesAtCalls, lastingStalls, rareStalls, stalls } from "../../generate/host-faults.ts";
 import { classesOfRows } from "../../generate/row-faults.ts";
-import type { Topic, TopicOf } from "../../generate/topic.ts";
+import type { Topic } from "../../generate/topic.ts";
 import { mayCheckpoint } from "../../generate/topics.ts";
 import { anyRequests } from "../../generate/workload/any-request.ts";
 import { anyCaller, sessionGroup } from "../../generate/workload/callers.ts";
@@ -20,22 +20,13 @@ import type { OperationSource } from "../../generate/workload/source.ts";
 import { compareAndSets, comparisons, readOnlyTxns, wideTxns } from "../../generate/workload/txn.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
 import * as watch from "../../generate/workload/watch-kinds.ts";
-import type { Ability } from "../../plan/abilities.ts";
 import { exerciseNames, exercises } from "../../plan/exercises.ts";
 import { faultTable } from "../../plan/faults.ts";
-import type { Facility, Pace } from "../../plan/profile.ts";
+import type { Pace } from "../../plan/profile.ts";
 import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
 import { jobs } from "./jobs.ts";
-import { times } from "./search-scenario.ts";
+import { type Feature, times } from "./search-scenario.ts";
 
-export interface Feature {
-  readonly generate: TopicOf;
-  readonly needs?: readonly (Ability | Facility)[];
-  /** True: it is chosen a quarter as often, because it is costly, or hides other bugs. */
-  readonly isRare?: true;
-  /** Whether the checks still hold with the main topic. Absent: always. */
-  readonly fits?: (main: Topic) => boolean;
-}
 type Features = { readonly [name: string]: Feature };
 
 const upTo = (random: Random, max: number, min = 1): number => anyMagnitude(random, { min, max });

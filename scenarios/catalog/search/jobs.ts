@@ -15,7 +15,7 @@ import type { PlannedFault } from "../../plan/faults.ts";
 import { abilitiesAt, type CriticalMoment } from "../../plan/moments.ts";
 import { at } from "../../plan/timeline.ts";
 import { anyMagnitude, between, oneOf, someOf, withProbability } from "../../random-values.ts";
-import type { Feature } from "./features.ts";
+import type { Feature } from "./search-scenario.ts";
 
 interface Job {
   /** The faults that make the member begin it at that time. */

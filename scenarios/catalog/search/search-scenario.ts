@@ -28,6 +28,16 @@ export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
   readonly alone?: Partial<Scenario>;
 }
 
+/** A small topic that a combined run can add to its main one. */
+export interface Feature {
+  readonly generate: TopicOf;
+  readonly needs?: readonly (Ability | Facility)[];
+  /** True: it is chosen a quarter as often, because it is costly, or hides other bugs. */
+  readonly isRare?: true;
+  /** Whether the checks still hold with the main topic. Absent: always. */
+  readonly fits?: (main: Topic) => boolean;
+}
+
 const checks = [...standardChecks, "locks", "rights"];
 /** For runs in which the server or an exercise writes keys that the history lacks. */
 export const checksWithoutOrder = ["replicas", "progress"];
