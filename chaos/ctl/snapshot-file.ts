@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { compareBytes, type Visit } from "../../core/index.ts";
 import { messageOf } from "../../core/text.ts";
-import { BboltFile } from "../member/backend/bbolt/reader.ts";
+import { BboltFile } from "../../core/wire/bbolt/reader.ts";
 
 const hashBytes = 32;
 /** Size of one read. Most pages are read in order. */

@@ -65,7 +65,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   responses: { meaning: "Each response can be decoded, and ends once it has begun.", addedBy: ["drill"] },
   exercises: {
     meaning: "Each exercise gets the right answers, and members agree on all replicated state.",
-    addedBy: ["drill"],
+    addedBy: ["etcd simulator", "drill"],
   },
   "lock-service": {
     meaning: "The server's Lock service grants one turn at a time, and none to a revoked lease.",

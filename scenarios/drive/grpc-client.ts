@@ -80,13 +80,19 @@ export class GrpcClient implements MemberClient {
     { path, isUnary }: { readonly path: string; readonly isUnary: boolean },
     metadata: CallMetadata,
     handlers: StreamHandlers,
-  ): { readonly send: (message: Uint8Array) => void; readonly halfClose: () => void; readonly cancel: Cancel } {
+  ): {
+    readonly send: (message: Uint8Array) => void;
+    readonly halfClose: () => void;
+    readonly cancel: Cancel;
+    readonly setUnread: (bytes: number) => void;
+  } {
     const connection = this.#connection();
     const stream = connection.newStream(this.#headOf(path, metadata), isUnary, handlers);
     return {
       send: (message) => connection.send(stream, message),
       halfClose: () => connection.halfClose(stream),
       cancel: () => connection.cancel(stream),
+      setUnread: (bytes) => connection.setUnread(stream, bytes),
     };
   }
 

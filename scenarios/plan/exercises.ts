@@ -1,8 +1,9 @@
 /*
  * Exercises use the parts of a member that a history does not record, and check the answers themselves. They run beside
- * the load, under the faults, and again with stricter checks on the healed cluster. Only drills run them.
+ * the load, under the faults, and again with stricter checks on the healed cluster. Drills and
+ * the simulator of etcd run them.
  */
-import { listOf, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
+import { listOf, objectOf, oneOfTexts, trueOrFalse, type ValueOf, wholeNumber } from "../shape.ts";
 
 /**
  * `beside`: whether it can run beside the load. "unordered": only in a plan without a check that explains every revision,
@@ -40,15 +41,21 @@ export const procedureNames = Object.keys(procedures) as readonly Procedure[];
 
 const names = listOf(oneOfTexts(exerciseNames));
 
-export const plannedExercises = objectOf({
-  /** Beside the load. */
-  during: names,
-  /** After the final reads. */
-  after: names,
-  /** Mean pause between two steps of an exercise beside the load. */
-  pauseMs: wholeNumber({ min: 1, max: 60_000 }),
-  /** The share of their calls that goes through the JSON gateway. */
-  gatewayPercent: wholeNumber({ min: 0, max: 100 }),
-  procedures: listOf(oneOfTexts(procedureNames)),
-});
+export const plannedExercises = objectOf(
+  {
+    /** Beside the load. */
+    during: names,
+    /** After the final reads. */
+    after: names,
+    /** Mean pause between two steps of an exercise beside the load. */
+    pauseMs: wholeNumber({ min: 1, max: 60_000 }),
+    /** The share of their calls that goes through the JSON gateway. */
+    gatewayPercent: wholeNumber({ min: 0, max: 100 }),
+    procedures: listOf(oneOfTexts(procedureNames)),
+  },
+  {
+    /** For a world in which calls are costly: the stories have fewer keys and rounds, and seldom a large request. */
+    isSmall: trueOrFalse,
+  },
+);
 export type PlannedExercises = ValueOf<typeof plannedExercises>;

@@ -19,6 +19,8 @@ export interface Pace {
   readonly callsMax: number;
   /** Writes that measure progress after the faults. */
   readonly probesPerSecond: number;
+  /** The share of combined runs that get exercises although their topic has none. Below 100, all exercises are small. */
+  readonly exercisedPercent: number;
   /** A topic replaces larger values by small ones. */
   readonly valueBytesMax: number;
   /** False: transactions with dozens of compares or a hundred puts are too slow. */
@@ -52,7 +54,9 @@ export const facilities = {
   ownMember: "its members are Faultline's, which have further settings and survive the loss of their disks",
   allSettings: "a plan can give its members every setting of core, also those without a flag",
   users: "its clients can act as users",
-  exercises: "it runs the exercises and the contenders of a plan",
+  exercises: "it runs the exercises of a plan",
+  contenders: "it runs the contenders of a plan",
+  certificates: "its users present TLS certificates, so exercises can act as root beside them",
 } as const;
 export type Facility = keyof typeof facilities;
 
@@ -85,6 +89,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       callsPerSecondMax: 120,
       callsMax: unlimited,
       probesPerSecond: 4,
+      exercisedPercent: 0,
       valueBytesMax: 20_000,
       hasWideTxns: false,
       timeoutMs: { min: 500, max: 4_000 },
@@ -111,6 +116,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       callsPerSecondMax: unlimited,
       callsMax: unlimited,
       probesPerSecond: 40,
+      exercisedPercent: 100,
       valueBytesMax: unlimited,
       hasWideTxns: true,
       timeoutMs: { min: 2_000, max: 8_000 },
@@ -123,6 +129,13 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       hasExactTiming: false,
       hasManyRuns: false,
     },
-    abilities: new Set([...abilityNames.filter((name) => abilities[name].on === "any"), "flags", "users", "exercises"]),
+    abilities: new Set([
+      ...abilityNames.filter((name) => abilities[name].on === "any"),
+      "flags",
+      "users",
+      "exercises",
+      "contenders",
+      "certificates",
+    ]),
   },
 };

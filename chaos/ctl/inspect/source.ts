@@ -4,7 +4,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { InvariantViolation, openAppliedView } from "../../../core/index.ts";
-import { BboltError } from "../../member/backend/bbolt/reader.ts";
+import { BboltError } from "../../../core/wire/bbolt/reader.ts";
 import { etcdBuckets } from "../../member/backend/etcd-backend.ts";
 import { openAt } from "../../member/backend/lmdb-environment.ts";
 import { LmdbBackend } from "../../member/backend.ts";

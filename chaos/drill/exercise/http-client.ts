@@ -7,26 +7,10 @@ import { Agent, type IncomingMessage, request } from "node:http";
 import { connect } from "node:http2";
 import { Agent as SecureAgent } from "node:https";
 import type { Readable } from "node:stream";
+import type { HttpRequest, Piece } from "../../../scenarios/exercise/exercised-cluster.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 
-export type Protocol = "http1" | "http2" | "webSocket";
-
-export interface HttpRequest {
-  readonly protocol: Protocol;
-  /** The HTTP/2 window of the stream before and after the response begins. grpc-go also changes open windows. */
-  readonly windowBytes: readonly [number, number];
-  readonly verb: string;
-  readonly path: string;
-  readonly headers: { readonly [name: string]: string };
-  readonly body: string;
-  readonly signal: AbortSignal;
-}
-
-/** A part of a response. Every response has at least one. */
-export interface Piece {
-  readonly status: number;
-  readonly text: string;
-}
+type Request = HttpRequest & { readonly signal: AbortSignal };
 
 export class HttpClient {
   readonly #url: string;
@@ -45,7 +29,7 @@ export class HttpClient {
   }
 
   /** Yields the response as it arrives. Leaving the loop cancels the request. @throws Error if it is incomplete */
-  send(given: HttpRequest): AsyncGenerator<Piece> {
+  send(given: Request): AsyncGenerator<Piece, undefined> {
     if (given.protocol === "http1") return this.#overHttp1(given);
     return given.protocol === "http2" ? this.#overHttp2(given) : this.#overWebSocket(given);
   }
@@ -54,7 +38,7 @@ export class HttpClient {
     this.#agent.destroy();
   }
 
-  async *#overHttp1({ verb: method, path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+  async *#overHttp1({ verb: method, path, headers, body, signal }: Request): AsyncGenerator<Piece, undefined> {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request(new URL(path, this.#url), { method, agent: this.#agent, headers, signal }, resolve)
         .on("error", reject)
@@ -67,7 +51,7 @@ export class HttpClient {
     }
   }
 
-  async *#overHttp2({ windowBytes, verb, path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+  async *#overHttp2({ windowBytes, verb, path, headers, body, signal }: Request): AsyncGenerator<Piece, undefined> {
     const [first, later] = windowBytes;
     // The stream reports the errors of its session too.
     const session = connect(this.#url, { settings: { initialWindowSize: first } }).on("error", () => undefined);
@@ -89,7 +73,7 @@ export class HttpClient {
   }
 
   /** Each message is one line. The member closes the connection without a close frame, so its end proves nothing. */
-  async *#overWebSocket({ path, headers, body, signal }: HttpRequest): AsyncGenerator<Piece> {
+  async *#overWebSocket({ path, headers, body, signal }: Request): AsyncGenerator<Piece, undefined> {
     const { WebSocket } = await import("ws");
     const socket = new WebSocket(new URL(path, this.#url), { headers, maxPayload: 0 });
     // The waits below report errors. `terminate` causes one more while the socket connects.
@@ -107,26 +91,7 @@ export class HttpClient {
   }
 }
 
-async function* piecesOf(status: number, body: Readable): AsyncGenerator<Piece> {
+async function* piecesOf(status: number, body: Readable): AsyncGenerator<Piece, undefined> {
   for await (const text of body.setEncoding("utf8")) yield { status, text };
   yield { status, text: "" };
-}
-
-/** Returns the whole response. */
-export async function wholeOf(pieces: AsyncIterable<Piece>): Promise<Piece> {
-  let whole: Piece = { status: 0, text: "" };
-  for await (const { status, text } of pieces) whole = { status, text: whole.text + text };
-  return whole;
-}
-
-/** Yields the lines of a response. The last one need not end. */
-export async function* linesOf(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
-  let rest: Piece = { status: 0, text: "" };
-  for await (const { status, text } of pieces) {
-    const [first = "", ...others] = text.split("\n");
-    const lines = [rest.text + first, ...others];
-    rest = { status, text: lines.pop() ?? "" };
-    for (const line of lines) if (line !== "") yield { status, text: line };
-  }
-  if (rest.text !== "") yield rest;
 }

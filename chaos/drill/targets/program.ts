@@ -31,7 +31,7 @@ export function programTarget(
     name: `${name}${tls ? "-tls" : ""}`,
     selection: { options, environment: program.selection() },
     startsMembers: true,
-    facilities: ["flags", "users", "exercises", ...(isOwn ? ["ownMember" as const] : [])],
+    facilities: ["flags", "users", "exercises", "contenders", "certificates", ...(isOwn ? ["ownMember" as const] : [])],
     abilities: (network) => localAbilities(program, network),
     fit: (plan) =>
       flags.length === 0

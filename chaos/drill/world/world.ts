@@ -24,8 +24,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
-import { beginExercises, type ExerciseRun } from "../exercise/exercise-run.ts";
-import { exercisedClusterOf } from "../exercise/exercised-cluster.ts";
+import { beginExercises, type DrillExercises } from "../exercise/drill-exercises.ts";
 import { DrillFaults } from "../faults/faults.ts";
 import { withoutUnpromised } from "../faults/unpromised.ts";
 import { Contenders } from "../load/contenders.ts";
@@ -97,7 +96,7 @@ class DrillRun {
   readonly #quorumLost = new AbortController();
   readonly #settings = new Map<string, SettingNote>();
   #recordedSettings = 0;
-  #exercises: ExerciseRun | undefined;
+  #exercises: DrillExercises | undefined;
   /** The history is complete. Exercises stop and start members afterwards. */
   #isRecorded = false;
   readonly #closing = new AbortController();
@@ -236,7 +235,9 @@ class DrillRun {
     const world = { clients: cluster.clients, random: this.#options.random, nowMs: this.#nowMs };
     const { contenders } = this.#plan;
     const contended = contenders && new Contenders(contenders, { ...world, signal: contending.signal }).run();
-    this.#exercises = beginExercises(this.#plan, exercisedClusterOf(target, this.#options.target.facilities), {
+    this.#exercises = beginExercises(this.#plan, target, {
+      facilities: this.#options.target.facilities,
+      nowMs: this.#nowMs,
       random: this.#options.random.fork("exercises"),
       signal: this.#options.signal,
       defragment: (member) => makeFault({ fault: "defragment", target: member }),

@@ -97,7 +97,7 @@ export const everyOperation: NamedTopic = {
 export const lockServices: NamedTopic = {
   name: "lock-services",
   why: "The server's Lock and Election services must never grant two clients their turn at once.",
-  needs: ["exercises"],
+  needs: ["contenders"],
   alone: { worldsWhy: "the simulated cluster has no Lock or Election service", checks: checksWithoutOrder },
   generate: (random) => ({
     contenders: { service: oneOf(random, ["lock", "election"]), clients: 6 },

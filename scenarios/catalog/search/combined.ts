@@ -10,9 +10,9 @@ import { inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import { joinTopics, type Topic } from "../../generate/topic.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";
 import { type ExerciseName, exerciseNames, type PlannedExercises, procedureNames } from "../../plan/exercises.ts";
-import type { WorldProfile } from "../../plan/profile.ts";
+import type { Pace, WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext, Variant } from "../../plan/scenario.ts";
-import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import { anyMagnitude, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { featureKinds, hasUnrecordedWrites } from "./features.ts";
 import {
   checksWithoutOrder,
@@ -35,7 +35,7 @@ const isTuned = ({ load, faults }: Pick<Recipe, "load" | "faults">): boolean =>
   load === faults && load.hasAnyFaults !== true && load.takes === undefined;
 
 /** @param variant the stream that the scenario's `variant` gets */
-export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
+export function recipeOf(variant: Random, { abilities, pace }: WorldProfile): Recipe {
   // One stream for all choices: a search compares hundreds of recipes for each run.
   const random = variant.fork("recipe");
   const isPossible = ({ needs = [] }: Pick<Feature, "needs">): boolean => needs.every((need) => abilities.has(need));
@@ -44,6 +44,7 @@ export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
   const load = oneOf(random, topics);
   const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
   const features = new Map<string, Feature>();
+  const isExercised = load.needs?.includes("exercises") === true || hasExercises(variant, pace);
   for (const [kind, { features: rows, percents, tunedPercents }] of Object.entries(featureKinds)) {
     const percent = oneOf(
       random,
@@ -51,11 +52,15 @@ export function recipeOf(variant: Random, { abilities }: WorldProfile): Recipe {
     );
     for (const [name, feature] of Object.entries(rows)) {
       const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
-      if (isChosen && isPossible(feature)) features.set(`${kind}/${name}`, feature);
+      if (isChosen && isPossible(feature) && (isExercised || kind !== "exercise"))
+        features.set(`${kind}/${name}`, feature);
     }
   }
   return { load, faults, features };
 }
+
+const hasExercises = (variant: Random, { exercisedPercent }: Pace): boolean =>
+  withProbability(variant.fork("exercised"), exercisedPercent);
 
 /** The two topics, and then the features. */
 export const namesOf = ({ load, faults, features }: Recipe): string[] => [
@@ -98,9 +103,10 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
     added.push({ load: { watchers: [() => ({})] } });
   // The main topic comes last, because it needs its settings.
   const topic = joinTopics([...added, main]);
-  const exercises = profile.abilities.has("exercises")
-    ? exercisesOf(topic, random.fork("exercises"), profile, (isTuned(recipe) ? 20 : 55) / (isDrill ? 3 : 1))
-    : undefined;
+  const exercises =
+    profile.abilities.has("exercises") && (hasExercises(random, pace) || hasUnrecordedWrites(topic))
+      ? exercisesOf(topic, random.fork("exercises"), profile, (isTuned(recipe) ? 20 : 55) / (isDrill ? 3 : 1))
+      : undefined;
   const waitsMs = topic.hasLongWaits === true ? longWaits(random.fork("waits"), timersOf(topic), pace) : [];
   const complete: Topic = {
     ...topic,
@@ -166,21 +172,30 @@ function faultsOf({ faults, classes = [] }: Topic, context: GenerationContext, {
 }
 
 /** @param percent of the exercises that follow the run. All of them together cost as much CPU time as the run itself. */
-function exercisesOf(topic: Topic, random: Random, { abilities }: WorldProfile, percent: number): PlannedExercises {
+function exercisesOf(
+  topic: Topic,
+  random: Random,
+  { abilities, pace }: WorldProfile,
+  percent: number,
+): PlannedExercises | undefined {
   // Users of the load authenticate with certificates, which the HTTP interfaces do not accept in all releases.
   const hasUsers = topic.load?.beside !== undefined;
+  if (hasUsers && !abilities.has("certificates")) return undefined;
+  const isSmall = pace.exercisedPercent < 100;
   const isOwn = abilities.has("ownMember");
   const fits = (name: ExerciseName): boolean => (name === "v2" ? isOwn && !hasUsers : name !== "rights" || !hasUsers);
   const mayChangeTokens = !hasUsers && topic.config?.tokenTtlSeconds === undefined;
   const possible = procedureNames.filter((name) =>
     name === "restore" ? isOwn : name !== "signTokens" || mayChangeTokens,
   );
+  const during = [...new Set(topic.exercises)].filter(fits);
   return {
-    during: [...new Set(topic.exercises)].filter(fits),
-    after: exerciseNames.filter((name) => withProbability(random, percent) && fits(name)),
-    pauseMs: anyMagnitude(random, { min: 10, max: 320 }),
+    during: isSmall ? someOf(random, during, 3) : during,
+    after: exerciseNames.filter((name) => withProbability(random, isSmall ? 25 : percent) && fits(name)),
+    pauseMs: anyMagnitude(random, { min: isSmall ? 80 : 10, max: 320 }),
     gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
     procedures: possible.filter(() => withProbability(random, percent / 3)),
+    ...(isSmall && { isSmall }),
   };
 }
 

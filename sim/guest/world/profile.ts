@@ -22,6 +22,7 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
     ...profiles.real.pace,
     callsMax: 400,
     probesPerSecond: 4,
+    exercisedPercent: 20,
     valueBytesMax: 100_000,
     waitsMsMax: 40_000,
     lengthFactors: [0.5, 1, 1, 2],
@@ -31,7 +32,7 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
   abilities: new Set([...ownAbilities, ...further]),
 });
 
-export const etcdProfile = profileWith("flags", "users");
+export const etcdProfile = profileWith("flags", "users", "exercises");
 
 /** Returns undefined if this world can make the fault. */
 export function whyNotSimulated(fault: Fault): string | undefined {

@@ -7,6 +7,7 @@ import type { MemberClient } from "../../../scenarios/drive/member-client.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { DamageKind } from "../../../scenarios/plan/fault-fields.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { GuestNode } from "./node.ts";
 import type { Exit, Stage } from "./stage.ts";
@@ -17,6 +18,14 @@ export interface ServerKind<Made extends Server = Server> {
   /** Names the random streams of the run. */
   readonly name: string;
   create(stage: Stage): Made;
+}
+
+export type MakeFault = (fault: Fault, done: () => void) => void;
+
+/** Calls that the history does not record. */
+export interface BesideLoad {
+  /** The history is complete. `isHealthy`: all nodes have answered the final reads. It may stop and start them. */
+  end(cluster: { readonly isHealthy: boolean }, done: () => void): void;
 }
 
 export interface Server {
@@ -30,12 +39,14 @@ export interface Server {
   /** Absent: no fault damages its files. */
   readonly survivesDamage?: readonly DamageKind[] | undefined;
   readonly restartsAfterDiskError?: boolean | undefined;
-  /** What its builds lack. */
+  /** What its builds lack, or what of the plan it leaves out. */
   readonly untested?: readonly Untested[];
   /** Starts the initial nodes, and calls `onServing` when all of them serve. Otherwise it gives the run up. */
   start(onServing: () => void): void;
   /** The history has begun. */
   begin(): void;
+  /** The load begins. */
+  besideLoad?(makeFault: MakeFault): BesideLoad | undefined;
   /** One for each node. */
   clientsOf(user: string | undefined): readonly MemberClient[];
   /** Whether each node serves that runs. */

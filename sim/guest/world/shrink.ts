@@ -2,6 +2,7 @@
  * Shrinks a plan for Go servers. A run takes seconds, so the cuts with the highest expected gain come first, and a run
  * ends soon after the time at which the last one failed. Each stall is narrowed to the functions that matter.
  */
+import { fewerExercises } from "../../../scenarios/findings/exercise-cuts.ts";
 import { failureOf } from "../../../scenarios/findings/first-sign.ts";
 import { LikelyCuts } from "../../../scenarios/findings/likely-cuts.ts";
 import { callIdOf, type Failure, partsOf, withoutParts } from "../../../scenarios/findings/plan-parts.ts";
@@ -70,6 +71,7 @@ class GuestShrinking {
     const smallest = this.#smallest;
     // The first cut changes no event before the violation. If it loses the cause, that needs the end of the run.
     if (!(yield* smallest.offer(this.#usedPart()))) this.#endsEarly = false;
+    yield* fewerExercises(smallest, this.#failure());
     while (this.#failure().shownMs === undefined && (yield* smallest.offer(firstHalf(smallest.plan))));
     for (const { leadMs, count } of beginnings) {
       const rest = withoutBeginning(smallest.plan, this.#failure(), leadMs);
@@ -81,6 +83,7 @@ class GuestShrinking {
       () => narrowStalls(smallest, this.#failure),
       () => promptInterrupts(smallest, this.#failure),
       lowerThresholds,
+      () => fewerExercises(smallest, this.#failure()),
       () => this.#cut(gainMin.small),
     );
     // A store may lack the calls into which others would be simplified.

@@ -26,7 +26,7 @@ import { settingsOf } from "./links.ts";
 import { withHistoryTime } from "./log-time.ts";
 import { GuestFaults } from "./machines.ts";
 import type { GuestNode } from "./node.ts";
-import type { Server, ServerKind } from "./server.ts";
+import type { BesideLoad, Server, ServerKind } from "./server.ts";
 import type { Exit, LogLine, Stage } from "./stage.ts";
 import { TraceRecorder } from "./trace-recorder.ts";
 import type { Watched } from "./watchdog.ts";
@@ -87,6 +87,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   #seeksLeaks = false;
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
+  #isHistoryComplete = false;
 
   constructor(plan: Plan, kind: ServerKind<Described>, options: WorldOptions = {}) {
     const { isRecorded, findsLeaks = false, untilMs, onEffect } = options;
@@ -145,7 +146,9 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
 
   /** Runs the clients and faults of a plan, and the final reads. */
   run(plan: Plan): void {
-    this.#carryOut({ plan, recorder: this.recorder, nowMs: this.nowMs, ended: this.#end });
+    const beside = this.server.besideLoad?.(this.faults.make);
+    const ended = beside === undefined ? this.#end : (outcome: PlanOutcome) => this.#endAfter(beside, outcome);
+    this.#carryOut({ plan, recorder: this.recorder, nowMs: this.nowMs, ended });
     if (this.#untilMs === undefined) return;
     this.timeline.later(this.#untilMs, () => {
       this.isStopped = true;
@@ -199,6 +202,15 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
       this.#seeksLeaks = false;
     });
   };
+
+  /** That work may restart and remove nodes, so no search for leaks follows it. */
+  #endAfter(beside: BesideLoad, outcome: PlanOutcome): void {
+    this.faults.conclude(this.recorder.history);
+    this.#isHistoryComplete = true;
+    beside.end({ isHealthy: outcome.missing.length === 0 }, () => {
+      this.outcome = outcome;
+    });
+  }
 
   readonly #repeat = (plan: Plan, ended: () => void): void => {
     const zeroMs = this.nowMs();
@@ -283,6 +295,8 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   };
 
   readonly #record = (event: HistoryEvent): void => {
+    const isCrash = event.type === "life" && event.byItself === true;
+    if (this.#isHistoryComplete && !isCrash) return;
     if (this.#zeroMs !== undefined && this.#ending === undefined) this.recorder.record(event);
   };
 

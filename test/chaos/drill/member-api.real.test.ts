@@ -4,9 +4,11 @@ import type { AddressInfo } from "node:net";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, onTestFinished, test } from "vitest";
-import { MemberApi, MemberSession } from "../../../chaos/drill/exercise/member-api.ts";
-import { CallFailed } from "../../../chaos/drill/exercise/outcomes.ts";
+import { linkTo } from "../../../chaos/drill/exercise/member-link.ts";
+import { promiseOf } from "../../../chaos/drill/exercise/promises.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
+import { MemberApi, sessionOf } from "../../../scenarios/exercise/member-api.ts";
+import { CallFailed } from "../../../scenarios/exercise/outcomes.ts";
 
 test("an HTTP request without an answer ends at its time limit, also after a garbage collection", async () => {
   setFlagsFromString("--expose-gc");
@@ -14,17 +16,18 @@ test("an HTTP request without an answer ends at its time limit, also after a gar
   const server = createServer(() => collect());
   await once(server.listen(0, "127.0.0.1"), "listening");
   const clientUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const session = new MemberSession({ name: "n1", clientUrl, dataDir: "", peerUrl: "", peerListenUrl: "" }, undefined);
+  const link = linkTo({ name: "n1", clientUrl }, undefined);
   onTestFinished(() => {
-    session.close();
+    link.close();
     server.close();
   });
-  const options = {
-    certificates: undefined,
+  const later = (delayMs: number, work: () => void) => void setTimeout(work, delayMs);
+  const cluster = { later, isOwn: false, hasCertificates: false };
+  const api = new MemberApi(sessionOf(link), {
+    cluster,
     gatewayPercent: 0,
     answerMs: 500,
-    isOwn: false,
     random: seededRandom("api"),
-  };
-  await expect(new MemberApi(session, options).http("GET", "/health")).rejects.toThrow(CallFailed);
+  });
+  await expect(promiseOf(api.http("GET", "/health"))).rejects.toThrow(CallFailed);
 });

@@ -9,14 +9,18 @@ import { beforeAll, expect, test } from "vitest";
 import { placeFlagNames } from "../../../chaos/cluster/member-flags.ts";
 import { settingsOf } from "../../../chaos/cluster/settings.ts";
 import { startCluster } from "../../../chaos/cluster/start-cluster.ts";
-import { ExerciseRun } from "../../../chaos/drill/exercise/exercise-run.ts";
-import type { ExercisedCluster } from "../../../chaos/drill/exercise/exercised-cluster.ts";
+import { realHost } from "../../../chaos/drill/exercise/drill-exercises.ts";
+import { linkTo } from "../../../chaos/drill/exercise/member-link.ts";
+import { promiseOf } from "../../../chaos/drill/exercise/promises.ts";
 import { serviceDefinitions } from "../../../chaos/member/calls/service-definitions.ts";
 import { flagTable } from "../../../chaos/member/flags/flag-table.ts";
 import { jsonRoutes } from "../../../chaos/member/http/json/routes.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { askForSettings, defragmentAtStart } from "../../../scenarios/drive/member-settings.ts";
+import { ExerciseRun } from "../../../scenarios/exercise/exercise-run.ts";
+import type { ExercisedCluster } from "../../../scenarios/exercise/exercised-cluster.ts";
+import { atOnce } from "../../../scenarios/exercise/work.ts";
 import { isOfList } from "../../../scenarios/history/history.ts";
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
@@ -154,27 +158,22 @@ beforeAll(async () => {
       note(path, fromBinary(input, encodeRequest(request)));
   }
   await using cluster = await startCluster({ flags: ["--enable-v2", "--bcrypt-cost=4"], timeoutMs: 240_000 });
-  const unsupported = () => Promise.reject(new Error("this test has no procedures"));
-  const exercised: ExercisedCluster = {
-    addresses: cluster.members.map(({ name, dataDir, endpoint, peerUrl }) => ({
-      name,
-      dataDir,
-      clientUrl: endpoint,
-      peerUrl,
-      peerListenUrl: peerUrl,
-    })),
-    certificates: undefined,
+  const unsupported = (): never => {
+    throw new Error("this test has no procedures");
+  };
+  const exercised = (): ExercisedCluster => ({
+    ...realHost,
+    nowMs: () => performance.now(),
+    later: (delayMs, work) => void setTimeout(work, delayMs).unref(),
+    links: cluster.members.map(({ name, endpoint }) => linkTo({ name, clientUrl: endpoint }, undefined)),
+    hasCertificates: false,
     isOwn: true,
-    directory: cluster.directory,
     running: () => cluster.members.map(({ name }) => name),
     isVoter: () => true,
-    notePromotions: async () => undefined,
-    stopDisarming: async () => undefined,
-    kill: unsupported,
-    shutDown: unsupported,
-    start: unsupported,
-    replaceDisk: unsupported,
-  };
+    stopDisarming: atOnce,
+    ...{ kill: unsupported, shutDown: unsupported, start: unsupported, defragment: unsupported },
+    ...{ writeFile: unsupported, movedPeerUrl: unsupported, restore: unsupported },
+  });
   const isComplete = () =>
     [...unexplained(offeredCalls, used, otherCalls), ...unexplained(offeredRoutes, used, otherRoutes)].length === 0;
   // Exercises choose their calls at random. Most choices are in two cheap ones.
@@ -188,14 +187,13 @@ beforeAll(async () => {
     };
     const run = new ExerciseRun({
       plan: { members: [], clients: [], phases: { safetyMs: 0, progressBoundMs: waitMsMax, settleMs: 0 }, exercises },
-      cluster: exercised,
+      cluster: exercised(),
       random: new SimRandom(round),
-      signal: new AbortController().signal,
-      defragment: unsupported,
       onRequest: note,
     });
-    await run.finish();
-    expect(await run.close()).toMatchObject({ verdict: "holds" });
+    await promiseOf(run.finish());
+    await promiseOf(run.close());
+    expect(run.check).toMatchObject({ verdict: "holds" });
   }
 });
 

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { BboltError, BboltFile } from "../../../chaos/member/backend/bbolt/reader.ts";
 import { BboltWriter } from "../../../chaos/member/backend/bbolt/writer.ts";
 import { compareBytes, crc32c } from "../../../core/index.ts";
+import { BboltError, BboltFile } from "../../../core/wire/bbolt/reader.ts";
 import { forAll } from "../../kit/for-all.ts";
 import { whyNoEtcdctl } from "../../kit/real-members.ts";
 

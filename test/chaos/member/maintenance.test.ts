@@ -8,12 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { BboltFile } from "../../../chaos/member/backend/bbolt/reader.ts";
 import { defragment } from "../../../chaos/member/backend/defragment.ts";
 import { hashOfBackend } from "../../../chaos/member/backend/etcd-backend.ts";
 import { type LmdbBackend, openBackend } from "../../../chaos/member/backend.ts";
 import { maintenanceService } from "../../../chaos/member/services/maintenance.ts";
 import { clusterIdOf, memberIdOf, utf8Encode } from "../../../core/index.ts";
+import { BboltFile } from "../../../core/wire/bbolt/reader.ts";
 import { type SnapshotResponse, SnapshotResponseSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 
 let directory: string;

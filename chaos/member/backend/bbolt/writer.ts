@@ -14,7 +14,7 @@ import {
   standardPageSize as pageSize,
   putCount,
   putPageHeader,
-} from "./format.ts";
+} from "../../../../core/wire/bbolt/format.ts";
 
 /** Receives the file, mostly in order of position. The first pages come last. */
 export interface FileSink {

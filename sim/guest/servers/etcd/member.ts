@@ -30,6 +30,7 @@ export class EtcdMember extends GuestNode {
   readonly #observer: MemberObserver;
   readonly #finders = logMomentNames.map((moment) => ({ moment, showsMoment: momentFinder(moment) }));
   #servingProcess: GuestProcess | undefined;
+  #flagsOfStart: readonly string[] = [];
 
   constructor(stage: Stage, planned: PlannedMember, observer: MemberObserver) {
     const ip = ipOf(stage.plan.members.indexOf(planned));
@@ -56,9 +57,21 @@ export class EtcdMember extends GuestNode {
     this.#observer.started(this);
   }
 
+  /** @param flags for this start only */
+  startWith(flags: readonly string[]): void {
+    this.#flagsOfStart = flags;
+    this.start();
+    this.#flagsOfStart = [];
+  }
+
   protected launch(options: Launch): GuestProcess {
     const { plan } = this.stage;
-    const input = inputOf([...this.#placeFlags(), ...this.settings.flags, ...(hasUsers(plan) ? userFlags : [])]);
+    const input = inputOf([
+      ...this.#placeFlags(),
+      ...this.settings.flags,
+      ...(hasUsers(plan) ? userFlags : []),
+      ...this.#flagsOfStart,
+    ]);
     const { etcdVerify } = this.planned;
     const variables = etcdVerify === undefined ? [] : [`ETCD_VERIFY=${etcdVerify}`];
     return this.program.program.start({ ...options, input }, plan.seed + plan.members.indexOf(this.planned), variables);

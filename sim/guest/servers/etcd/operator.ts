@@ -115,6 +115,12 @@ export class EtcdOperator implements Operator {
     });
   }
 
+  stopDisarming(done: () => void): void {
+    this.#alarms.begin(Number.NEGATIVE_INFINITY);
+    if (this.#isDisarming) this.#stage.timeline.later(askAgainMs, () => this.stopDisarming(done));
+    else done();
+  }
+
   defragment(name: string): Soon<FaultResult> {
     const [path, { notice }] = ["/etcdserverpb.Maintenance/Defragment", this.#stage];
     return (done) => {

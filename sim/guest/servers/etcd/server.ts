@@ -4,14 +4,16 @@
 import { type CheckResult, resultOf, type Violation } from "../../../../scenarios/check/verdict.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
 import { alarmingLines, shortened } from "../../../../scenarios/drive/member-log.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { ipText } from "../../host/network.ts";
 import type { GuestNode } from "../../world/node.ts";
-import type { Server, ServerKind } from "../../world/server.ts";
+import type { BesideLoad, MakeFault, Server, ServerKind } from "../../world/server.ts";
 import type { Exit, Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
 import { clientPort, peerPort } from "./addresses.ts";
 import { targetNameOf, testedOf } from "./builds.ts";
 import { dialOf } from "./dial.ts";
+import { beginExercises, untestedExercises } from "./exercises.ts";
 import { EtcdMember } from "./member.ts";
 import { EtcdOperator } from "./operator.ts";
 import { messagesOf } from "./peer-streams.ts";
@@ -34,6 +36,7 @@ export class EtcdServer implements Server {
   readonly #alarms = new Map<string, Violation>();
   /** Undefined until the history begins. */
   #recordedSettings: Set<string> | undefined;
+  #exercises: ReturnType<typeof beginExercises>;
 
   constructor(stage: Stage) {
     const observer = { started: this.#recordSettings, line: this.#read };
@@ -63,6 +66,15 @@ export class EtcdServer implements Server {
   begin(): void {
     this.#recordedSettings = new Set();
     for (const member of this.nodes) this.#recordSettings(member);
+  }
+
+  besideLoad(makeFault: MakeFault): BesideLoad | undefined {
+    this.#exercises = beginExercises(this.#stage, this, makeFault);
+    return this.#exercises;
+  }
+
+  get untested(): readonly Untested[] {
+    return untestedExercises(this.#stage.plan);
   }
 
   /** In a plan with users, a caller without a name is root. */
@@ -97,7 +109,10 @@ export class EtcdServer implements Server {
 
   checks(): readonly CheckResult[] {
     const quiet = "no member logged a panic or a rejected frame, or sent a malformed response";
-    return [resultOf("member-logs", [...this.#alarms.values()], this.nodes.length, quiet)];
+    return [
+      resultOf("member-logs", [...this.#alarms.values()], this.nodes.length, quiet),
+      ...(this.#exercises === undefined ? [] : [this.#exercises.check()]),
+    ];
   }
 
   decoderOf(port: number): Decoder | undefined {

@@ -18,10 +18,13 @@ export const hasUsers = ({ clients, watches }: Plan): boolean =>
 /** At the default cost, hashing passwords would take most of the time. */
 export const userFlags = [`--auth-token=jwt,priv-key=/${keyFile},sign-method=HS256`, "--bcrypt-cost=4"];
 
-export function storeKey(tree: FileTree): void {
+export const storeKey = (tree: FileTree): void => storeFile(tree, { name: keyFile, text: key });
+
+/** Adds a durable file to the root directory. */
+export function storeFile(tree: FileTree, { name, text }: { readonly name: string; readonly text: string }): void {
   const file = tree.newFile(0o600);
-  tree.write(file, 0, Buffer.from(key));
-  tree.add({ directory: tree.root, name: keyFile }, file);
+  tree.write(file, 0, Buffer.from(text));
+  tree.add({ directory: tree.root, name }, file);
   tree.syncAll();
 }
 

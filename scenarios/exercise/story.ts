@@ -2,21 +2,24 @@
  * A story is one short sequence of calls of an exercise, with names that nothing else uses. All its earlier calls were
  * acknowledged, so it knows exactly what each member must answer. If a call fails, the story ends.
  */
-import { setTimeout as delay } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
-import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import type { MemberConfig, Random } from "../../../core/index.ts";
-import { KV, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
-import { anyMagnitude, someOf, withProbability } from "../../../scenarios/random-values.ts";
+
+import { bytesOfText, type MemberConfig, type Random, textOfBytes } from "../../core/index.ts";
+import type { DescMessage, MessageInitShape, MessageShape } from "../../core/wire/any-message.ts";
+import { KV, type ResponseHeader } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { KeyValue } from "../../core/wire/gen/mvccpb/kv_pb.ts";
+import { compareText } from "../history/operations.ts";
+import { anyMagnitude, someOf, withProbability } from "../random-values.ts";
+import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { CallOptions, MemberApi, Method } from "./member-api.ts";
 import { CallFailed, EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
+import { type Signal, type Work, waitFor } from "./work.ts";
 
 /** Verifies at one member what a finished story has left. It must hold for the rest of the run. */
-export type Fact = (member: MemberApi) => Promise<void>;
+export type Fact = (member: MemberApi) => Work;
 
 /** The cluster and the phase, as one story sees them. */
 export interface Stage {
+  readonly cluster: ExercisedCluster;
   /** The voters that run now. */
   readonly members: () => readonly MemberApi[];
   readonly config: MemberConfig;
@@ -27,16 +30,18 @@ export interface Stage {
   readonly isCalm: boolean;
   /** Whether a story may change keys. */
   readonly mayWrite: boolean;
+  /** Calls are costly, so a story has few keys and rounds, and seldom a large request. */
+  readonly isSmall: boolean;
   /** Longest pause after a write; 0: none. */
   readonly pauseMs: number;
   /** Ends the phase. */
-  readonly signal: AbortSignal;
+  readonly signal: Signal;
   /** May start a background task at a member, such as a defragmentation. */
   readonly disturb: () => void;
   readonly keep: (fact: Fact) => void;
 }
 
-export type Exercise = (story: Story) => Promise<void>;
+export type Exercise = (story: Story) => Work<unknown>;
 
 /** Time for which a story waits for something that a healthy cluster does at once. */
 const settleMs = 4_000;
@@ -64,65 +69,86 @@ export class Story {
 
   chance = (percent: number): boolean => withProbability(this.random, percent);
   upTo = (max: number, min = 1): number => anyMagnitude(this.random, { min, max });
+  /** The same as `chance` for a costly step, which a small story seldom takes. */
+  affords = (percent: number): boolean => this.chance(this.stage.isSmall ? percent / 10 : percent);
 
   /** Calls any member. A background task may begin just before or just after the write. */
-  async write<In extends DescMessage, Out extends DescMessage>(
+  *write<In extends DescMessage, Out extends DescMessage>(
     method: Method<In, Out>,
     init: MessageInitShape<In>,
     options: CallOptions = {},
-  ): Promise<MessageShape<Out>> {
+  ): Work<MessageShape<Out>> {
     const { signal, disturb } = this.stage;
     if (this.chance(5)) disturb();
-    const response = await this.anyMember().call(method, init, { signal, ...options });
-    await this.afterWrite();
+    const response = yield* this.anyMember().call(method, init, { signal, ...options });
+    yield* this.afterWrite();
     return response;
   }
 
-  async afterWrite(): Promise<void> {
+  *afterWrite(): Work {
     const { disturb, pauseMs } = this.stage;
     if (this.chance(15)) disturb();
-    if (pauseMs > 0) await this.pause(this.random.below(pauseMs));
+    if (pauseMs > 0) yield* this.pause(this.random.below(pauseMs));
   }
 
   /** Repeats work without an effect at other members until it succeeds, so that a story outlasts a fault. */
-  async read<Result>(work: (member: MemberApi) => Promise<Result>): Promise<Result> {
-    const untilMs = performance.now() + (this.stage.isCalm ? settleMs : 0);
+  *read<Result>(work: (member: MemberApi) => Work<Result>): Work<Result> {
+    const untilMs = this.stage.cluster.nowMs() + (this.stage.isCalm ? settleMs : 0);
     for (let attempt = 1; ; attempt++) {
       try {
-        return await work(this.anyMember());
+        return yield* work(this.anyMember());
       } catch (error) {
-        if (!(error instanceof CallFailed) || (attempt >= readAttemptsMax && performance.now() > untilMs)) throw error;
-        await this.pause(100 * attempt);
+        if (!(error instanceof CallFailed) || (attempt >= readAttemptsMax && this.stage.cluster.nowMs() > untilMs))
+          throw error;
+        yield* this.pause(100 * attempt);
       }
     }
   }
 
   /** Verifies the fact now, and lets the run verify it again later. */
-  async keep(fact: Fact): Promise<void> {
+  *keep(fact: Fact): Work {
     this.stage.keep(fact);
-    await this.read(fact);
+    yield* this.read(fact);
   }
 
   /** Repeats the work for some seconds until it finds no mismatch. @throws Unsettled */
-  async eventually<Result>(work: () => Promise<Result>, withinMs = settleMs): Promise<Result> {
-    const untilMs = performance.now() + withinMs;
-    for (let attempt = 1; ; attempt++, await this.pause(50)) {
+  *eventually<Result>(work: () => Work<Result>, withinMs = settleMs): Work<Result> {
+    const untilMs = this.stage.cluster.nowMs() + withinMs;
+    for (let attempt = 1; ; attempt++, yield* this.pause(50)) {
       try {
-        return await work();
+        return yield* work();
       } catch (error) {
         if (!(error instanceof EarlyEnd)) throw error;
         // One call that waits for its time limit must not use up all attempts.
-        if (attempt >= 3 && performance.now() > untilMs)
+        if (attempt >= 3 && this.stage.cluster.nowMs() > untilMs)
           throw new Unsettled(error.rule, `${error.message} (for ${withinMs} ms)`, error.call);
       }
     }
   }
 
   /** @throws Unsettled when the phase is over */
-  async pause(ms: number): Promise<void> {
-    const hasWaited = await delay(ms, true, { signal: this.stage.signal }).catch(() => false);
-    if (!hasWaited) throw new Unsettled("interrupted", "the phase is over");
+  *pause(ms: number): Work {
+    yield* sleep(this.stage, ms);
+    if (this.stage.signal.isAborted) throw new Unsettled("interrupted", "the phase is over");
   }
+}
+
+/** Ends early when the phase is over. */
+export const sleep = ({ cluster, signal }: Pick<Stage, "cluster" | "signal">, ms: number): Work =>
+  waitFor((done) => {
+    const forget = signal.listen(done);
+    cluster.later(ms, () => done(forget()));
+  });
+
+/** Orders any values by their texts. */
+export const asTexts = (a: unknown, b: unknown): number => compareText(String(a), String(b));
+
+/** Compares plain data: primitives, lists and objects. */
+function isEqual(a: unknown, b: unknown): boolean {
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return Object.is(a, b);
+  const fields = Object.keys(a);
+  if (Array.isArray(a) !== Array.isArray(b) || fields.length !== Object.keys(b).length) return false;
+  return fields.every((field) => Object.hasOwn(b, field) && isEqual(Reflect.get(a, field), Reflect.get(b, field)));
 }
 
 const shownMax = 300;
@@ -134,34 +160,44 @@ const shown = (value: unknown): string =>
 
 /** @throws Mismatch, which names the first difference of two lists */
 export function expectEqual(rule: string, what: string, actual: unknown, expected: unknown): void {
-  if (isDeepStrictEqual(actual, expected)) return;
+  if (isEqual(actual, expected)) return;
   if (!Array.isArray(actual) || !Array.isArray(expected)) {
     throw new Mismatch(rule, `${what}: got ${shown(actual)}, expected ${shown(expected)}`);
   }
-  const found = expected.findIndex((item, position) => !isDeepStrictEqual(item, actual[position]));
+  const found = expected.findIndex((item, position) => !isEqual(item, actual[position]));
   const position = found < 0 ? expected.length : found;
   const sizes = `${actual.length} items, expected ${expected.length}`;
   expectEqual(rule, `${what} (${sizes}), item ${position + 1}`, actual[position], expected[position]);
 }
 
 /** @throws Mismatch if the call succeeds; CallFailed if it fails for another reason */
-export async function expectRefusal(rule: string, what: string, call: Promise<unknown>, reason: RegExp): Promise<void> {
-  if (
-    (await unless(
-      reason,
-      call.then(() => true),
-    )) === true
-  ) {
+export function* expectRefusal(rule: string, what: string, call: Work<unknown>, reason: RegExp): Work {
+  const succeeds = function* (): Work<true> {
+    yield* call;
+    return true;
+  };
+  if (yield* unless(reason, succeeds())) {
     throw new Mismatch(rule, `${what} succeeded; expected the refusal "${reason.source.split("|")[0]}"`, what);
   }
 }
 
 /** Returns undefined if the member refuses the call for this reason. */
-export async function unless<Result>(reason: RegExp, call: Promise<Result>): Promise<Result | undefined> {
+export function* unless<Result>(reason: RegExp, call: Work<Result>): Work<Result | undefined> {
   try {
-    return await call;
+    return yield* call;
   } catch (error) {
     if (error instanceof CallFailed && reason.test(error.reason)) return undefined;
+    throw error;
+  }
+}
+
+/** Returns the reason for which the work has ended early, if it has. */
+export function* earlyEndOf(work: Work<unknown>): Work<EarlyEnd | undefined> {
+  try {
+    yield* work;
+    return undefined;
+  } catch (error) {
+    if (error instanceof EarlyEnd) return error;
     throw error;
   }
 }
@@ -170,8 +206,7 @@ export async function unless<Result>(reason: RegExp, call: Promise<Result>): Pro
 export const unknownMethod = /unknown method|not implemented/i;
 
 /** Strings have one character for each byte. */
-export const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1");
-export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
+export const [bytesOf, textOf] = [bytesOfText, textOfBytes];
 
 /** The keys that begin with the prefix, whose last byte is not 0xff. */
 export const prefixRange = (prefix: string) => ({
@@ -195,5 +230,6 @@ export const revisionOf = ({ header }: { readonly header?: ResponseHeader | unde
   header?.revision ?? 0n;
 
 /** Returns the current revision. From then on, the member has applied every acknowledged write. */
-export const catchUp = async (member: MemberApi): Promise<bigint> =>
-  revisionOf(await member.call(KV.method.range, { key: bytesOf("\0"), countOnly: true }));
+export function* catchUp(member: MemberApi): Work<bigint> {
+  return revisionOf(yield* member.call(KV.method.range, { key: bytesOf("\0"), countOnly: true }));
+}

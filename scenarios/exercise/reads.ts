@@ -8,8 +8,8 @@ import {
   RangeRequest_SortOrder as Order,
   type RangeResponse,
   RangeRequest_SortTarget as Target,
-} from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { oneOf, someOf } from "../../../scenarios/random-values.ts";
+} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { oneOf, someOf } from "../random-values.ts";
 import { fill } from "./keys.ts";
 import {
   allKeys,
@@ -24,24 +24,25 @@ import {
   unknownMethod,
   unless,
 } from "./story.ts";
+import { all, atOnce, readAll, type Work } from "./work.ts";
 
 interface Base {
   readonly request: { key: Uint8Array; rangeEnd: Uint8Array; revision: bigint; keysOnly: boolean };
   readonly kvs: readonly PlainKeyValue[];
 }
 
-export const reads: Exercise = async (story) => {
-  const range = story.stage.mayWrite ? prefixRange(await fill(story)) : allKeys;
+export const reads: Exercise = function* (story) {
+  const range = story.stage.mayWrite ? prefixRange(yield* fill(story)) : allKeys;
   // The values of the load can be large.
   const keysOnly = story.chance(story.stage.mayWrite ? 20 : 80);
-  const first = await story.read((member) => member.call(KV.method.range, { ...range, keysOnly }));
+  const first = yield* story.read((member) => member.call(KV.method.range, { ...range, keysOnly }));
   const base = { request: { ...range, keysOnly, revision: revisionOf(first) }, kvs: first.kvs.map(plainOf) };
   for (let forms = story.stage.isCalm && base.kvs.length < 1_000 ? 8 : 2; forms > 0; forms--)
-    await withOptions(story, base);
-  await asStream(story, { ...base.request, countOnly: true, keysOnly: true, serializable: true, limit: 1n });
+    yield* withOptions(story, base);
+  yield* asStream(story, { ...base.request, countOnly: true, keysOnly: true, serializable: true, limit: 1n });
   const limit = story.chance(50) ? 0n : BigInt(story.upTo(256));
-  await asStream(story, { ...base.request, limit, revision: story.chance(60) ? 0n : base.request.revision });
-  await hashes(story, base.request.revision);
+  yield* asStream(story, { ...base.request, limit, revision: story.chance(60) ? 0n : base.request.revision });
+  yield* hashes(story, base.request.revision);
 };
 
 const sortFields = [
@@ -52,7 +53,7 @@ const sortFields = [
   [Target.VALUE, "value"],
 ] as const;
 
-async function withOptions(story: Story, { request, kvs }: Base): Promise<void> {
+function* withOptions(story: Story, { request, kvs }: Base): Work {
   const bound = (field: "modRevision" | "createRevision"): bigint =>
     story.chance(25) ? (someOf(story.random, kvs, 1)[0]?.[field] ?? 0n) : 0n;
   const [sortTarget, field] =
@@ -75,13 +76,13 @@ async function withOptions(story: Story, { request, kvs }: Base): Promise<void> 
   const expected = options.limit === 0n ? matching : matching.slice(0, Number(options.limit));
   const member = story.anyMember();
   const asked = { ...request, ...options };
-  const inTxn = async (): Promise<RangeResponse | undefined> => {
-    const { responses } = await member.call(KV.method.txn, {
+  const inTxn = function* (): Work<RangeResponse | undefined> {
+    const { responses } = yield* member.call(KV.method.txn, {
       success: [{ request: { case: "requestRange", value: asked } }],
     });
     return responses[0]?.response.case === "responseRange" ? responses[0].response.value : undefined;
   };
-  const response = await (story.chance(30) ? inTxn() : member.call(KV.method.range, asked));
+  const response = yield* story.chance(30) ? inTxn() : member.call(KV.method.range, asked);
   const what = `the range at ${member.name}, revision ${request.revision}, with ${Object.entries(options)
     .map((each) => each.join("="))
     .join(" ")}`;
@@ -104,28 +105,26 @@ async function withOptions(story: Story, { request, kvs }: Base): Promise<void> 
 }
 
 /** Without a revision, all messages must show the revision of the last one, although writes go on. */
-async function asStream(
+function* asStream(
   story: Story,
   asked: Base["request"] & { limit: bigint; countOnly?: true; serializable?: true },
-): Promise<void> {
+): Work {
   const member = story.anyMember();
-  await catchUp(member);
-  const collect = async (): Promise<RangeResponse[]> => {
-    const pages: RangeResponse[] = [];
-    for await (const { rangeResponse } of member.stream(KV.method.rangeStream, [asked]))
-      pages.push(...(rangeResponse ? [rangeResponse] : []));
-    return pages;
+  yield* catchUp(member);
+  const collect = function* (): Work<RangeResponse[]> {
+    const responses = yield* readAll(member.stream(KV.method.rangeStream, [asked]));
+    return responses.flatMap(({ rangeResponse }) => rangeResponse ?? []);
   };
   // The load of other runs does this.
   const overwrite =
     story.stage.mayWrite && asked.countOnly !== true
       ? story.write(KV.method.deleteRange, { key: asked.key, rangeEnd: asked.rangeEnd })
-      : undefined;
-  const [pages] = await Promise.all([unless(unknownMethod, collect()), overwrite]);
+      : atOnce();
+  const [pages] = yield* all([unless(unknownMethod, collect()), overwrite]);
   if (pages === undefined) return;
   const last = pages.at(-1);
   const revision = asked.revision === 0n ? revisionOf(last ?? {}) : asked.revision;
-  const whole = await member.call(KV.method.range, { ...asked, revision });
+  const whole = yield* member.call(KV.method.range, { ...asked, revision });
   const what = `RangeStream at ${member.name}, revision ${revision}, limit ${asked.limit}`;
   expectEqual(
     "range-stream-differs",
@@ -141,11 +140,11 @@ async function asStream(
   );
 }
 
-async function hashes(story: Story, revision: bigint): Promise<void> {
-  const [first, second] = await Promise.all(
-    [story.anyMember(), story.anyMember()].map(async (member) => {
-      await catchUp(member);
-      return { name: member.name, ...(await member.call(Maintenance.method.hashKV, { revision })) };
+function* hashes(story: Story, revision: bigint): Work {
+  const [first, second] = yield* all(
+    [story.anyMember(), story.anyMember()].map(function* (member) {
+      yield* catchUp(member);
+      return { name: member.name, ...(yield* member.call(Maintenance.method.hashKV, { revision })) };
     }),
   );
   if (first?.compactRevision === second?.compactRevision) {
@@ -157,5 +156,5 @@ async function hashes(story: Story, revision: bigint): Promise<void> {
     );
   }
   // The hash of a whole backend includes what is not replicated.
-  if (story.chance(30)) await story.anyMember().call(Maintenance.method.hash, {}, { isGrpc: !story.stage.isOwn });
+  if (story.chance(30)) yield* story.anyMember().call(Maintenance.method.hash, {}, { isGrpc: !story.stage.isOwn });
 }

@@ -2,7 +2,7 @@
  * Reads a bbolt file without trusting its content: each offset is checked before it is read, and each page is visited
  * at most once. `check` examines the whole file like bbolt's own check.
  */
-import { compareBytes } from "../../../../core/index.ts";
+import { compareBytes, utf8Decode } from "../../bytes/bytes.ts";
 import {
   bucketElementFlag,
   bucketHeaderBytes,
@@ -61,7 +61,7 @@ export class BboltFile {
     this.meta = newestMeta(source);
     this.#walk(this.meta.rootPage, (element) => {
       if ((element.flags & bucketElementFlag) === 0) return true;
-      this.#roots.set(Buffer.from(element.key).toString(), this.#rootOf(element.value));
+      this.#roots.set(utf8Decode(element.key), this.#rootOf(element.value));
       return true;
     });
   }

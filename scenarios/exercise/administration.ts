@@ -9,10 +9,11 @@ import {
   DowngradeRequest_DowngradeAction as Downgrade,
   KV,
   Maintenance,
-} from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { someOf } from "../../../scenarios/random-values.ts";
+} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { someOf } from "../random-values.ts";
 import type { MemberApi } from "./member-api.ts";
 import {
+  asTexts,
   bytesOf,
   catchUp,
   type Exercise,
@@ -23,40 +24,42 @@ import {
   type Story,
   unless,
 } from "./story.ts";
+import { all, type Work } from "./work.ts";
 
-export const administration: Exercise = async (story) => {
-  for (const task of [alarms, moveLeader, changePeerUrls, compact, downgrade]) if (story.chance(70)) await task(story);
-  await retention(story);
+export const administration: Exercise = function* (story) {
+  for (const task of [alarms, moveLeader, changePeerUrls, compact, downgrade]) if (story.chance(70)) yield* task(story);
+  yield* retention(story);
 };
 
-export const idOf = async (member: MemberApi): Promise<bigint> =>
-  (await member.call(Maintenance.method.status, {})).header?.memberId ?? 0n;
+export function* idOf(member: MemberApi): Work<bigint> {
+  return (yield* member.call(Maintenance.method.status, {})).header?.memberId ?? 0n;
+}
 
 export const setAlarm = (story: Story, action: Action, memberID: bigint) =>
   story.read((member) => member.call(Maintenance.method.alarm, { action, memberID, alarm: AlarmType.NOSPACE }));
 
-export const disarmAlarms: Exercise = async (story) => {
-  const listed = await story.read((member) => member.call(Maintenance.method.alarm, { action: Action.GET }));
+export const disarmAlarms: Exercise = function* (story) {
+  const listed = yield* story.read((member) => member.call(Maintenance.method.alarm, { action: Action.GET }));
   for (const { memberID, alarm } of listed.alarms)
-    if (alarm === AlarmType.NOSPACE) await setAlarm(story, Action.DEACTIVATE, memberID);
+    if (alarm === AlarmType.NOSPACE) yield* setAlarm(story, Action.DEACTIVATE, memberID);
 };
 
 /** Writes are refused for as long as any member has an alarm. */
-async function alarms(story: Story): Promise<void> {
-  const ids = await Promise.all(someOf(story.random, story.stage.members(), 2).map(idOf));
+function* alarms(story: Story): Work {
+  const ids = yield* all(someOf(story.random, story.stage.members(), 2).map(idOf));
   const key = bytesOf(`x/${story.name}`);
   try {
-    for (const id of ids) await setAlarm(story, Action.ACTIVATE, id);
+    for (const id of ids) yield* setAlarm(story, Action.ACTIVATE, id);
     for (const [position, id] of ids.entries()) {
       const member = story.anyMember();
-      const listed = await member.call(Maintenance.method.alarm, { action: Action.GET });
+      const listed = yield* member.call(Maintenance.method.alarm, { action: Action.GET });
       expectEqual(
         "alarms-differ",
         `the members with an alarm at ${member.name}`,
-        listed.alarms.map(({ memberID }) => memberID).sort(),
-        ids.slice(position).sort(),
+        listed.alarms.map(({ memberID }) => memberID).toSorted(asTexts),
+        ids.slice(position).toSorted(asTexts),
       );
-      await expectRefusal(
+      yield* expectRefusal(
         "alarm-ignored",
         `a put at ${member.name} during an alarm`,
         member.call(KV.method.put, { key }),
@@ -65,29 +68,27 @@ async function alarms(story: Story): Promise<void> {
       expectEqual(
         "alarm-ignored",
         `the status of /health at ${member.name} during an alarm`,
-        (await member.http("GET", "/health")).status,
+        (yield* member.http("GET", "/health")).status,
         503,
       );
-      await setAlarm(story, Action.DEACTIVATE, id);
+      yield* setAlarm(story, Action.DEACTIVATE, id);
     }
   } finally {
-    for (const id of ids) await setAlarm(story, Action.DEACTIVATE, id);
+    for (const id of ids) yield* setAlarm(story, Action.DEACTIVATE, id);
   }
-  await story.write(KV.method.put, { key });
+  yield* story.write(KV.method.put, { key });
 }
 
-async function moveLeader(story: Story): Promise<void> {
-  const targetID = await idOf(story.anyMember());
-  await story.eventually(async () => {
+function* moveLeader(story: Story): Work {
+  const targetID = yield* idOf(story.anyMember());
+  yield* story.eventually(function* () {
     const members = story.stage.members();
-    await Promise.all(
-      members.map((member) => unless(/not leader/, member.call(Maintenance.method.moveLeader, { targetID }))),
-    );
+    yield* all(members.map((member) => unless(/not leader/, member.call(Maintenance.method.moveLeader, { targetID }))));
     for (const member of members) {
       expectEqual(
         "status-differs",
         `the leader of ${member.name} after a transfer`,
-        (await member.call(Maintenance.method.status, {})).leader,
+        (yield* member.call(Maintenance.method.status, {})).leader,
         targetID,
       );
     }
@@ -95,32 +96,33 @@ async function moveLeader(story: Story): Promise<void> {
 }
 
 /** Adds the same address under another name, so that the other members can still connect. */
-async function changePeerUrls(story: Story): Promise<void> {
-  const ID = await idOf(story.anyMember());
-  const urlsAt = async (member: MemberApi): Promise<string[] | undefined> => {
-    await catchUp(member);
-    const { members } = await member.call(Cluster.method.memberList, { linearizable: story.chance(50) });
+function* changePeerUrls(story: Story): Work {
+  const ID = yield* idOf(story.anyMember());
+  const urlsAt = function* (member: MemberApi): Work<string[] | undefined> {
+    yield* catchUp(member);
+    const { members } = yield* member.call(Cluster.method.memberList, { linearizable: story.chance(50) });
     return members.find((each) => each.ID === ID)?.peerURLs;
   };
-  const [url = ""] = (await story.read(urlsAt)) ?? [];
-  if (!url.startsWith("http://127.0.0.1:")) return;
-  const peerURLs = [url, url.replace("127.0.0.1", "localhost")];
-  await story.write(Cluster.method.memberUpdate, { ID, peerURLs });
+  const [url = ""] = (yield* story.read(urlsAt)) ?? [];
+  const alias = story.stage.cluster.aliasOf(url);
+  if (alias === undefined) return;
+  const peerURLs = [url, alias];
+  yield* story.write(Cluster.method.memberUpdate, { ID, peerURLs });
   for (const member of story.stage.members()) {
-    expectEqual("members-differ", `the peer URLs of member ${ID} at ${member.name}`, await urlsAt(member), peerURLs);
+    expectEqual("members-differ", `the peer URLs of member ${ID} at ${member.name}`, yield* urlsAt(member), peerURLs);
   }
 }
 
-async function compact(story: Story): Promise<void> {
+function* compact(story: Story): Work {
   const key = bytesOf(`x/${story.name}`);
-  const old = revisionOf(await story.write(KV.method.put, { key }));
+  const old = revisionOf(yield* story.write(KV.method.put, { key }));
   // The newest revision is a delete in half of the runs, so the compaction leaves no key with that revision.
   const revision = revisionOf(
-    await (story.chance(50) ? story.write(KV.method.deleteRange, { key }) : story.write(KV.method.put, { key })),
+    yield* story.chance(50) ? story.write(KV.method.deleteRange, { key }) : story.write(KV.method.put, { key }),
   );
-  await story.write(KV.method.compact, { revision });
+  yield* story.write(KV.method.compact, { revision });
   for (const member of story.stage.members()) {
-    await expectRefusal(
+    yield* expectRefusal(
       "compaction-ignored",
       `a read of a compacted revision at ${member.name}`,
       member.call(KV.method.range, { key, revision: old }),
@@ -130,33 +132,33 @@ async function compact(story: Story): Promise<void> {
 }
 
 /** Waits for the periodic compaction. A member compacts by revisions only every five minutes, and no run is that long. */
-async function retention(story: Story): Promise<void> {
+function* retention(story: Story): Work {
   const { autoCompactionPeriodMs: periodMs } = story.stage.config;
   if (periodMs === 0) return;
   const key = bytesOf(`x/${story.name}`);
-  const old = revisionOf(await story.write(KV.method.put, { key }));
-  await story.write(KV.method.put, { key });
+  const old = revisionOf(yield* story.write(KV.method.put, { key }));
+  yield* story.write(KV.method.put, { key });
   const read = () => story.anyMember().call(KV.method.range, { key, revision: old });
   const what = `a read of a revision that is older than the retention of ${periodMs} ms`;
-  await story.eventually(() => expectRefusal("retention-ignored", what, read(), /compacted/), retryMs + 3 * periodMs);
+  yield* story.eventually(() => expectRefusal("retention-ignored", what, read(), /compacted/), retryMs + 3 * periodMs);
 }
 
 /** A downgrade of etcd also migrates its files, which the scenarios with two releases cover. */
-async function downgrade(story: Story): Promise<void> {
+function* downgrade(story: Story): Work {
   if (!story.stage.isOwn) return;
   const request = (action: Downgrade, version: string) =>
     story.write(Maintenance.method.downgrade, { action, version });
   // A new cluster decides its version some time after its start.
-  const current = await unless(
+  const current = yield* unless(
     /cluster version not found|invalid downgrade target/,
     request(Downgrade.VALIDATE, "3.6"),
   );
   if (current === undefined) return;
-  await request(Downgrade.ENABLE, "3.6");
+  yield* request(Downgrade.ENABLE, "3.6");
   try {
     const member = story.anyMember();
-    await catchUp(member);
-    const { downgradeInfo } = await member.call(Maintenance.method.status, {});
+    yield* catchUp(member);
+    const { downgradeInfo } = yield* member.call(Maintenance.method.status, {});
     expectEqual(
       "status-differs",
       `the downgrade that ${member.name} reports`,
@@ -164,6 +166,6 @@ async function downgrade(story: Story): Promise<void> {
       [true, "3.6.0"],
     );
   } finally {
-    await request(Downgrade.CANCEL, "");
+    yield* request(Downgrade.CANCEL, "");
   }
 }

@@ -9,24 +9,25 @@ import {
   Cluster,
   Lease,
   Maintenance,
-} from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import type { MemberApi } from "./member-api.ts";
 import { Unsettled } from "./outcomes.ts";
 import { permissionsOf, rolesOf } from "./records.ts";
-import { catchUp, expectEqual, type Story, textOf, unknownMethod, unless } from "./story.ts";
+import { asTexts, catchUp, expectEqual, type Story, textOf, unknownMethod, unless } from "./story.ts";
+import { all, type Work } from "./work.ts";
 
 /** Its lists are sorted. */
-export type ReplicatedState = Awaited<ReturnType<typeof stateOf>>;
+export type ReplicatedState = ReturnType<typeof stateOf> extends Work<infer State> ? State : never;
 export const parts = ["leases", "users", "roles", "authentication", "alarms", "members", "downgrade"] as const;
 
 /** Shorter leases may expire while the members are compared. */
 const lastingTtlMin = 100n;
 
 /** Returns the state on which all members agree. @throws Unsettled if they do not */
-export function agreedState(story: Story): Promise<ReplicatedState> {
-  return story.eventually(async () => {
+export function agreedState(story: Story): Work<ReplicatedState> {
+  return story.eventually(function* () {
     const members = story.stage.members();
-    const [first, ...others] = await Promise.all(members.map(stateOf));
+    const [first, ...others] = yield* all(members.map(stateOf));
     if (first === undefined) throw new Unsettled("call-fails", "no member runs");
     for (const [position, other] of others.entries()) {
       for (const part of parts) {
@@ -55,9 +56,9 @@ export function agreedState(story: Story): Promise<ReplicatedState> {
   });
 }
 
-async function stateOf(member: MemberApi) {
-  await catchUp(member);
-  const [{ leases }, { users }, { roles }, authStatus, { alarms }, { members }, { downgradeInfo }] = await Promise.all([
+function* stateOf(member: MemberApi) {
+  yield* catchUp(member);
+  const [{ leases }, { users }, { roles }, authStatus, { alarms }, { members }, { downgradeInfo }] = yield* all([
     member.call(Lease.method.leaseLeases, {}),
     member.call(Auth.method.userList, {}),
     member.call(Auth.method.roleList, {}),
@@ -66,17 +67,23 @@ async function stateOf(member: MemberApi) {
     member.call(Cluster.method.memberList, {}),
     member.call(Maintenance.method.status, {}),
   ]);
-  const granted = await Promise.all(
-    byId(leases).map(async ({ ID }) => {
+  const granted = yield* all(
+    byId(leases).map(function* ({ ID }) {
       const request = { ID, keys: true };
-      const { grantedTTL, keys } = await member.call(Lease.method.leaseTimeToLive, request, { isGrpc: true });
-      return { ID, grantedTTL, keys: keys.map(textOf).sort() };
+      const { grantedTTL, keys } = yield* member.call(Lease.method.leaseTimeToLive, request, { isGrpc: true });
+      return { ID, grantedTTL, keys: keys.map(textOf).toSorted(asTexts) };
     }),
   );
+  const described = (names: readonly string[], read: typeof rolesOf) =>
+    all(
+      names.toSorted(asTexts).map(function* (name) {
+        return `${name}: ${yield* read(member, name)}`;
+      }),
+    );
   return {
     leases: granted.filter(({ grantedTTL }) => grantedTTL <= 0n || grantedTTL >= lastingTtlMin),
-    users: await Promise.all(users.toSorted().map(async (name) => `${name}: ${await rolesOf(member, name)}`)),
-    roles: await Promise.all(roles.toSorted().map(async (name) => `${name}: ${await permissionsOf(member, name)}`)),
+    users: yield* described(users, rolesOf),
+    roles: yield* described(roles, permissionsOf),
     authentication: authStatus && { enabled: authStatus.enabled, revision: authStatus.authRevision },
     alarms: byId(alarms.toSorted((a, b) => a.alarm - b.alarm).map(({ memberID: ID, alarm }) => ({ ID, alarm }))),
     members: byId(members).map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({

@@ -2,16 +2,16 @@
  * Many watches on one stream, with ids of the client and of the member, with filters, previous values and fragments. Each
  * must get exactly its part of what a single plain watch at another member gets.
  */
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { MessageInitShape } from "../../core/wire/any-message.ts";
 import {
   WatchCreateRequest_FilterType as Filter,
   KV,
   Watch,
   type WatchRequestSchema,
   type WatchResponse,
-} from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { type Event, Event_EventType } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
-import { oneOf } from "../../../scenarios/random-values.ts";
+} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { type Event, Event_EventType } from "../../core/wire/gen/mvccpb/kv_pb.ts";
+import { oneOf } from "../random-values.ts";
 import { anyValue, putOf } from "./keys.ts";
 import type { CallOptions } from "./member-api.ts";
 import { CallFailed, lostRevision, Mismatch, Unsettled } from "./outcomes.ts";
@@ -27,6 +27,7 @@ import {
   type Story,
   textOf,
 } from "./story.ts";
+import { readUntil, type Work } from "./work.ts";
 
 type Request = MessageInitShape<typeof WatchRequestSchema>;
 
@@ -50,46 +51,46 @@ interface Span {
   readonly options: CallOptions;
 }
 
-export const watches: Exercise = async (story) => {
+export const watches: Exercise = function* (story) {
   // The keys of the load are k00, k01 and so on.
   const prefix = story.stage.mayWrite ? `x/${story.name}/` : "k0";
-  const first = 1n + (await story.read(catchUp));
+  const first = 1n + (yield* story.read(catchUp));
   const { mayWrite, isCalm, isOwn } = story.stage;
-  const isLarge = isCalm && story.chance(30);
-  const last = mayWrite ? await writeEvents(story, prefix, isLarge) : await lastChange(story, prefix);
+  const isLarge = isCalm && story.affords(30);
+  const last = mayWrite ? yield* writeEvents(story, prefix, isLarge) : yield* lastChange(story, prefix);
   if (last < first) return;
   // With large values, each watcher receives megabytes, and the gateway of an old etcd limits a response to 4 MiB.
   const span = { prefix, first, last, options: isLarge ? { timeoutMs: retryMs, isGrpc: !isOwn } : {} };
-  const all = await referenceEvents(story, span);
+  const all = yield* referenceEvents(story, span);
   const watchers = Array.from({ length: story.upTo(isLarge ? 4 : mayWrite ? 32 : 8, 2) }, (_none, number) =>
     anyWatcher(story, prefix, number),
   );
-  await compareOnOneStream(story, span, watchers, all);
+  yield* compareOnOneStream(story, span, watchers, all);
 };
 
-async function lastChange(story: Story, prefix: string): Promise<bigint> {
-  await story.pause(story.upTo(100, 10));
-  const { kvs } = await story.read((member) =>
+function* lastChange(story: Story, prefix: string): Work<bigint> {
+  yield* story.pause(story.upTo(100, 10));
+  const { kvs } = yield* story.read((member) =>
     member.call(KV.method.range, { ...prefixRange(prefix), keysOnly: true }),
   );
   return kvs.reduce((last, { modRevision }) => (modRevision > last ? modRevision : last), 0n);
 }
 
 /** Returns the revision of the last write. */
-async function writeEvents(story: Story, prefix: string, isLarge: boolean): Promise<bigint> {
+function* writeEvents(story: Story, prefix: string, isLarge: boolean): Work<bigint> {
   const anyKey = (): string => prefix + story.random.below(6);
   for (let steps = story.upTo(12, 3); steps > 0; steps--) {
-    if (story.chance(25)) await story.write(KV.method.deleteRange, { key: bytesOf(anyKey()) });
+    if (story.chance(25)) yield* story.write(KV.method.deleteRange, { key: bytesOf(anyKey()) });
     else
-      await story.write(KV.method.txn, {
+      yield* story.write(KV.method.txn, {
         success: [...new Set([anyKey(), anyKey()])].map((key) => putOf(key, anyValue(story, 5_000))),
       });
   }
   // The last delete then exceeds the size of a request, and must be sent in fragments.
   const large = isLarge ? "L".repeat(story.stage.config.requestBytesMax >> 1) : "";
   for (const name of large === "" ? "0" : "01234")
-    await story.write(KV.method.put, { key: bytesOf(prefix + name), value: bytesOf(large) });
-  return revisionOf(await story.write(KV.method.deleteRange, prefixRange(prefix)));
+    yield* story.write(KV.method.put, { key: bytesOf(prefix + name), value: bytesOf(large) });
+  return revisionOf(yield* story.write(KV.method.deleteRange, prefixRange(prefix)));
 }
 
 function anyWatcher(story: Story, prefix: string, number: number): Watcher {
@@ -115,18 +116,18 @@ function createRequestOf({ key, rangeEnd, ...options }: Watcher, startRevision: 
   };
 }
 
-async function referenceEvents(story: Story, { prefix, first, last, options }: Span): Promise<Event[]> {
+function* referenceEvents(story: Story, { prefix, first, last, options }: Span): Work<Event[]> {
   const value = { ...prefixRange(prefix), startRevision: first, prevKv: true };
   const events: Event[] = [];
-  for await (const response of story
-    .anyMember()
-    .stream(Watch.method.watch, [{ requestUnion: { case: "createRequest", value } }], { ...options, isGrpc: true })) {
+  const request: Request = { requestUnion: { case: "createRequest", value } };
+  const responses = story.anyMember().stream(Watch.method.watch, [request], { ...options, isGrpc: true });
+  const isComplete = (): boolean => events.some((event) => modRevisionOf(event) >= last);
+  yield* readUntil(responses, (response) => {
     if (response.compactRevision > 0n) throw new Unsettled(lostRevision, `revision ${first} was compacted`);
-    if (response.canceled) break;
-    events.push(...response.events);
-    if (events.some((event) => modRevisionOf(event) >= last))
-      return events.filter((event) => modRevisionOf(event) <= last);
-  }
+    if (!response.canceled) events.push(...response.events);
+    return response.canceled || isComplete();
+  });
+  if (isComplete()) return events.filter((event) => modRevisionOf(event) <= last);
   throw new Unsettled("watch-ends", `a watch from revision ${first} ended before revision ${last}`);
 }
 
@@ -138,12 +139,7 @@ function isSeenBy({ key, rangeEnd, filters }: Watcher, event: Event): boolean {
   return isInRange && !filters.includes(event.type === Event_EventType.PUT ? Filter.NOPUT : Filter.NODELETE);
 }
 
-async function compareOnOneStream(
-  story: Story,
-  span: Span,
-  watchers: readonly Watcher[],
-  all: readonly Event[],
-): Promise<void> {
+function* compareOnOneStream(story: Story, span: Span, watchers: readonly Watcher[], all: readonly Event[]): Work {
   const member = story.anyMember();
   // One more watch is cancelled at once, and its id is requested a second time before that.
   const doomed = { ...anyWatcher(story, span.prefix, 1), watchId: 1_000n };
@@ -187,12 +183,11 @@ async function compareOnOneStream(
       state.isInFragments = response.fragment;
     }
   };
-  for await (const response of member.stream(Watch.method.watch, requests, span.options)) {
+  const isComplete = yield* readUntil(member.stream(Watch.method.watch, requests, span.options), (response) => {
     take(response);
-    if (isCancelled && [...open.values()].every(({ missing, isInFragments }) => missing.length === 0 && !isInFragments))
-      return;
-  }
-  throw new Unsettled("watch-ends", `a watch stream at ${member.name} ended before its events`);
+    return isCancelled && [...open.values()].every((each) => each.missing.length === 0 && !each.isInFragments);
+  });
+  if (!isComplete) throw new Unsettled("watch-ends", `a watch stream at ${member.name} ended before its events`);
 }
 
 function expectSameEvent(

@@ -2,10 +2,11 @@
  * Exceeds the quota of the backend, and follows etcd's steps for getting the space back: delete, compact, defragment,
  * disarm.
  */
-import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { disarmAlarms } from "./administration.ts";
 import { Mismatch } from "./outcomes.ts";
 import { bytesOf, type Exercise, expectEqual, prefixRange, revisionOf, type Story, unless } from "./story.ts";
+import { all, type Work } from "./work.ts";
 
 /** The space that is left below the quota. */
 export const quotaMarginBytes = 2_000_000n;
@@ -14,37 +15,39 @@ const valueBytes = 30_000;
 const putsMax = 400;
 
 /** Returns the size of the largest backend afterwards. */
-export async function defragmentAll(story: Story): Promise<bigint> {
-  const sizes = await story.eventually(() =>
-    Promise.all(
-      story.stage.members().map(async (member) => {
-        await member.call(Maintenance.method.defragment, {}, { timeoutMs: 15_000 });
-        return (await member.call(Maintenance.method.status, {})).dbSize;
+export function* defragmentAll(story: Story): Work<bigint> {
+  const sizes = yield* story.eventually(() =>
+    all(
+      story.stage.members().map(function* (member) {
+        yield* member.call(Maintenance.method.defragment, {}, { timeoutMs: 15_000 });
+        return (yield* member.call(Maintenance.method.status, {})).dbSize;
       }),
     ),
   );
   return sizes.reduce((largest, size) => (size > largest ? size : largest), 0n);
 }
 
-export const exceedQuota: Exercise = async (story) => {
+export const exceedQuota: Exercise = function* (story) {
   const prefix = "x/quota/";
   const value = bytesOf("q".repeat(valueBytes));
   const put = (number: number) => story.anyMember().call(KV.method.put, { key: bytesOf(prefix + number), value });
-  for (let number = 0; (await unless(/space exceeded/, put(number))) !== undefined; number++) {
+  for (let number = 0; (yield* unless(/space exceeded/, put(number))) !== undefined; number++) {
     if (number === putsMax) {
       throw new Mismatch("quota-ignored", `${putsMax * valueBytes} bytes fit into ${quotaMarginBytes} below the quota`);
     }
   }
-  await story.eventually(async () => {
-    const { alarms } = await story.anyMember().call(Maintenance.method.alarm, { action: AlarmRequest_AlarmAction.GET });
+  yield* story.eventually(function* () {
+    const { alarms } = yield* story
+      .anyMember()
+      .call(Maintenance.method.alarm, { action: AlarmRequest_AlarmAction.GET });
     expectEqual("alarms-differ", "whether an alarm is raised after a refused put", alarms.length > 0, true);
   });
-  const revision = revisionOf(await story.write(KV.method.deleteRange, prefixRange(prefix)));
-  await unless(/compacted/, story.write(KV.method.compact, { revision, physical: true }, { timeoutMs: 15_000 }));
+  const revision = revisionOf(yield* story.write(KV.method.deleteRange, prefixRange(prefix)));
+  yield* unless(/compacted/, story.write(KV.method.compact, { revision, physical: true }, { timeoutMs: 15_000 }));
   // Only the member that answered has certainly finished the compaction.
-  await story.eventually(async () => {
-    await defragmentAll(story);
-    await disarmAlarms(story);
-    for (const member of story.stage.members()) await member.call(KV.method.put, { key: bytesOf(prefix), value });
+  yield* story.eventually(function* () {
+    yield* defragmentAll(story);
+    yield* disarmAlarms(story);
+    for (const member of story.stage.members()) yield* member.call(KV.method.put, { key: bytesOf(prefix), value });
   }, 15_000);
 };

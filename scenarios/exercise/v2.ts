@@ -3,7 +3,8 @@
  */
 import { decoded, type MemberApi } from "./member-api.ts";
 import { CallFailed } from "./outcomes.ts";
-import { type Exercise, expectEqual, type Story } from "./story.ts";
+import { asTexts, type Exercise, expectEqual, type Story } from "./story.ts";
+import { all, type Work } from "./work.ts";
 
 interface Node {
   readonly key: string;
@@ -24,14 +25,14 @@ const errors = { notFound: 100, compareFailed: 101, notFile: 102, notDirectory: 
 /** The cluster did not answer, or a compaction has removed the index. */
 const inconclusive = [300, 301, 401];
 
-async function send(member: MemberApi, verb: string, path: string, form: Form = {}): Promise<Answer> {
-  const fields = String(
-    new URLSearchParams(Object.entries(form).map(([name, value]): [string, string] => [name, String(value)])),
-  );
+function* send(member: MemberApi, verb: string, path: string, form: Form = {}): Work<Answer> {
+  const fields = Object.entries(form)
+    .map(([name, value]) => `${name}=${encodeURIComponent(value).replaceAll("%20", "+")}`)
+    .join("&");
   const route = `/v2/keys${path}`;
-  const { status, text } = await (verb === "PUT" || verb === "POST"
+  const { status, text } = yield* verb === "PUT" || verb === "POST"
     ? member.http(verb, route, { body: fields, headers: { "content-type": "application/x-www-form-urlencoded" } })
-    : member.http(verb, `${route}?${fields}`));
+    : member.http(verb, `${route}?${fields}`);
   // A watch that its member ends has an empty body.
   if (status >= 500 || text.trim() === "") throw new CallFailed(`${verb} ${route} at ${member.name}`, text);
   const answer: Answer = decoded(route, () => JSON.parse(text));
@@ -40,57 +41,57 @@ async function send(member: MemberApi, verb: string, path: string, form: Form = 
 }
 
 /** Sends a write, and expects this action or this error code. */
-async function change(
+function* change(
   story: Story,
   [verb, path, form]: readonly [string, string, Form],
   expected: string | number,
-): Promise<Answer> {
-  const answer = await send(story.anyMember(), verb, path, form);
+): Work<Answer> {
+  const answer = yield* send(story.anyMember(), verb, path, form);
   expectEqual(
     "v2-differs",
     `the result of ${verb} ${path} ${JSON.stringify(form)}`,
     answer.action ?? answer.errorCode,
     expected,
   );
-  await story.afterWrite();
+  yield* story.afterWrite();
   return answer;
 }
 
 const filesOf = ({ key, value, nodes = [] }: Node): string[] =>
   value === undefined ? nodes.flatMap(filesOf) : [`${key}=${value}`];
 
-export const v2: Exercise = async (story) => {
+export const v2: Exercise = function* (story) {
   const root = `/${story.name}`;
   const file = `${root}/dir/a`;
-  const created = await change(story, ["PUT", file, { value: "1", prevExist: false }], "create");
+  const created = yield* change(story, ["PUT", file, { value: "1", prevExist: false }], "create");
   const index = created.node?.modifiedIndex ?? 0;
   // A sibling whose name continues that of the directory must not count as its content.
-  await change(story, ["PUT", `${root}/dir2`, { value: "é &=+" }], "set");
-  await change(story, ["PUT", file, { value: "x", prevExist: false }], errors.exists);
-  await change(story, ["PUT", file, { value: "x", prevValue: "0" }], errors.compareFailed);
-  await change(
+  yield* change(story, ["PUT", `${root}/dir2`, { value: "é &=+" }], "set");
+  yield* change(story, ["PUT", file, { value: "x", prevExist: false }], errors.exists);
+  yield* change(story, ["PUT", file, { value: "x", prevValue: "0" }], errors.compareFailed);
+  yield* change(
     story,
     ["PUT", file, { value: "x", prevValue: "1", prevIndex: index + 1_000_000 }],
     errors.compareFailed,
   );
-  await change(story, ["PUT", `${file}/below`, { value: "x" }], errors.notDirectory);
-  await change(story, ["PUT", `${root}/missing`, { value: "x", prevExist: true }], errors.notFound);
-  await race(story, file, story.chance(50) ? { prevIndex: index } : { prevValue: "1" });
-  await change(story, ["DELETE", `${root}/dir`, {}], errors.notFile);
-  await change(story, ["DELETE", `${root}/dir`, { dir: true }], errors.notEmpty);
-  await change(story, ["DELETE", file, { prevValue: "1" }], errors.compareFailed);
-  await change(story, ["DELETE", file, { prevValue: "2" }], "compareAndDelete");
-  await change(story, ["PUT", `${root}/dir/deep/b`, { value: "3" }], "set");
-  await change(story, ["DELETE", `${root}/dir`, { recursive: true }], "delete");
-  await change(story, ["PUT", `${root}/_hidden`, { value: "4" }], "set");
+  yield* change(story, ["PUT", `${file}/below`, { value: "x" }], errors.notDirectory);
+  yield* change(story, ["PUT", `${root}/missing`, { value: "x", prevExist: true }], errors.notFound);
+  yield* race(story, file, story.chance(50) ? { prevIndex: index } : { prevValue: "1" });
+  yield* change(story, ["DELETE", `${root}/dir`, {}], errors.notFile);
+  yield* change(story, ["DELETE", `${root}/dir`, { dir: true }], errors.notEmpty);
+  yield* change(story, ["DELETE", file, { prevValue: "1" }], errors.compareFailed);
+  yield* change(story, ["DELETE", file, { prevValue: "2" }], "compareAndDelete");
+  yield* change(story, ["PUT", `${root}/dir/deep/b`, { value: "3" }], "set");
+  yield* change(story, ["DELETE", `${root}/dir`, { recursive: true }], "delete");
+  yield* change(story, ["PUT", `${root}/_hidden`, { value: "4" }], "set");
   const queued: string[] = [];
   for (const value of ["first", "second", "third"]) {
-    queued.push(`${(await change(story, ["POST", `${root}/queue`, { value }], "create")).node?.key}=${value}`);
+    queued.push(`${(yield* change(story, ["POST", `${root}/queue`, { value }], "create")).node?.key}=${value}`);
   }
-  await expectEvents(story, `${root}/dir`, index, ["1", "2", undefined, "3", undefined]);
-  const kept = story.chance(40) ? await expiry(story, root) : [];
-  await story.keep(async (member) => {
-    const { node, errorCode } = await send(member, "GET", root, { recursive: true, sorted: true, quorum: true });
+  yield* expectEvents(story, `${root}/dir`, index, ["1", "2", undefined, "3", undefined]);
+  const kept = story.chance(40) ? yield* expiry(story, root) : [];
+  yield* story.keep(function* (member) {
+    const { node, errorCode } = yield* send(member, "GET", root, { recursive: true, sorted: true, quorum: true });
     expectEqual("v2-differs", `the files below ${root} at ${member.name}`, node ? filesOf(node) : { errorCode }, [
       `${root}/dir2=é &=+`,
       ...kept,
@@ -100,11 +101,11 @@ export const v2: Exercise = async (story) => {
 };
 
 /** Of several concurrent writes with one condition, exactly one succeeds. */
-async function race(story: Story, file: string, condition: Form): Promise<void> {
-  const answers = await Promise.all(
-    [1, 2, 3].map(() => send(story.anyMember(), "PUT", file, { value: "2", ...condition })),
-  );
-  const results = answers.map(({ errorCode, prevNode }) => errorCode ?? `replaced ${prevNode?.value}`).sort();
+function* race(story: Story, file: string, condition: Form): Work {
+  const answers = yield* all([1, 2, 3].map(() => send(story.anyMember(), "PUT", file, { value: "2", ...condition })));
+  const results = answers
+    .map(({ errorCode, prevNode }) => errorCode ?? `replaced ${prevNode?.value}`)
+    .toSorted(asTexts);
   expectEqual("v2-differs", `the results of concurrent writes of ${file}`, results, [
     errors.compareFailed,
     errors.compareFailed,
@@ -113,15 +114,15 @@ async function race(story: Story, file: string, condition: Form): Promise<void> 
 }
 
 /** Follows the changes of a directory one by one, as a client does with `waitIndex`. */
-async function expectEvents(
+function* expectEvents(
   story: Story,
   directory: string,
   firstIndex: number,
   values: readonly (string | undefined)[],
-): Promise<void> {
+): Work {
   let waitIndex = firstIndex;
   for (const value of values) {
-    const { node } = await story.read((member) =>
+    const { node } = yield* story.read((member) =>
       send(member, "GET", directory, { wait: true, recursive: true, waitIndex }),
     );
     expectEqual(
@@ -135,19 +136,19 @@ async function expectEvents(
 }
 
 /** Returns the files that must outlast their first TTL, because it was removed or prolonged in time. */
-async function expiry(story: Story, root: string): Promise<string[]> {
+function* expiry(story: Story, root: string): Work<string[]> {
   const [freed, prolonged, ending] = [`${root}/freed`, `${root}/prolonged`, `${root}/ending`];
-  for (const path of [freed, prolonged]) await change(story, ["PUT", path, { value: "5", ttl: 1 }], "set");
-  await change(story, ["PUT", freed, { value: "5" }], "set");
-  const refreshed = await send(story.anyMember(), "PUT", prolonged, { refresh: true, ttl: 3_000, prevExist: true });
-  await change(story, ["PUT", ending, { dir: true, ttl: 1 }], "set");
-  const inside = await send(story.anyMember(), "PUT", `${ending}/file`, { value: "6" });
+  for (const path of [freed, prolonged]) yield* change(story, ["PUT", path, { value: "5", ttl: 1 }], "set");
+  yield* change(story, ["PUT", freed, { value: "5" }], "set");
+  const refreshed = yield* send(story.anyMember(), "PUT", prolonged, { refresh: true, ttl: 3_000, prevExist: true });
+  yield* change(story, ["PUT", ending, { dir: true, ttl: 1 }], "set");
+  const inside = yield* send(story.anyMember(), "PUT", `${ending}/file`, { value: "6" });
   // On a slow machine the directory has expired already, and the write has created it again.
-  const directory = await send(story.anyMember(), "GET", ending, { quorum: true });
+  const directory = yield* send(story.anyMember(), "GET", ending, { quorum: true });
   if (inside.errorCode !== undefined || directory.node?.expiration === undefined)
     throw new CallFailed(ending, "it expired too early");
-  await story.eventually(async () => {
-    const { errorCode } = await send(story.anyMember(), "GET", `${ending}/file`, { quorum: true });
+  yield* story.eventually(function* () {
+    const { errorCode } = yield* send(story.anyMember(), "GET", `${ending}/file`, { quorum: true });
     expectEqual("v2-outlasts", `the error for a file in the expired directory ${ending}`, errorCode, errors.notFound);
   });
   return [`${freed}=5`, ...(refreshed.errorCode === undefined ? [`${prolonged}=5`] : [])];

@@ -1,18 +1,19 @@
 /*
  * Leases whose keys move between them, which share one keep-alive stream, and which are revoked or expire.
  */
-import { KV, Lease } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { oneOf } from "../../../scenarios/random-values.ts";
+import { KV, Lease } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { oneOf } from "../random-values.ts";
 import type { MemberApi } from "./member-api.ts";
 import { lastingTtl } from "./records.ts";
-import { bytesOf, type Exercise, expectEqual, prefixRange, type Story, textOf } from "./story.ts";
+import { asTexts, bytesOf, type Exercise, expectEqual, prefixRange, type Story, textOf } from "./story.ts";
+import { readUntil, type Work } from "./work.ts";
 
 /** The id of a lease, and the time that the server has granted. */
 type Granted = readonly [ID: bigint, TTL: bigint];
 
 /** A server may grant more time than it is asked for. */
-async function grant(story: Story, asked: bigint): Promise<Granted> {
-  const { ID, TTL } = await story.write(Lease.method.leaseGrant, { TTL: asked });
+function* grant(story: Story, asked: bigint): Work<Granted> {
+  const { ID, TTL } = yield* story.write(Lease.method.leaseGrant, { TTL: asked });
   expectEqual(
     "lease-differs",
     `whether the granted ${TTL} s are at least the requested ${asked} s`,
@@ -22,11 +23,13 @@ async function grant(story: Story, asked: bigint): Promise<Granted> {
   return [ID, TTL];
 }
 
-export const grantLasting = async (story: Story): Promise<bigint> => (await grant(story, lastingTtl))[0];
+export function* grantLasting(story: Story): Work<bigint> {
+  return (yield* grant(story, lastingTtl))[0];
+}
 
-export const leases: Exercise = async (story) => {
+export const leases: Exercise = function* (story) {
   const prefix = `x/${story.name}/`;
-  const grants = [await grant(story, lastingTtl), await grant(story, lastingTtl + 1n)] as const;
+  const grants = [yield* grant(story, lastingTtl), yield* grant(story, lastingTtl + 1n)] as const;
   const ids = [grants[0][0], grants[1][0]] as const;
   const leaseOfKey = new Map<string, bigint>();
   for (let steps = story.upTo(24, 4); steps > 0; steps--) {
@@ -34,48 +37,44 @@ export const leases: Exercise = async (story) => {
     const key = bytesOf(name);
     const lease = oneOf(story.random, [0n, ...ids, ...ids]);
     const exists = leaseOfKey.has(name);
-    if (exists && story.chance(20)) await story.write(KV.method.put, { key, value: key, ignoreLease: true });
+    if (exists && story.chance(20)) yield* story.write(KV.method.put, { key, value: key, ignoreLease: true });
     else if (exists && story.chance(25)) {
-      await story.write(KV.method.deleteRange, { key });
+      yield* story.write(KV.method.deleteRange, { key });
       leaseOfKey.delete(name);
     } else {
-      await story.write(KV.method.put, { key, lease, ignoreValue: exists && story.chance(30) });
+      yield* story.write(KV.method.put, { key, lease, ignoreValue: exists && story.chance(30) });
       leaseOfKey.set(name, lease);
     }
   }
-  const verify = async (member: MemberApi): Promise<void> => {
-    const { kvs } = await member.call(KV.method.range, prefixRange(prefix));
+  const verify = function* (member: MemberApi): Work {
+    const { kvs } = yield* member.call(KV.method.range, prefixRange(prefix));
     const found = kvs.map(({ key, lease }) => [textOf(key), lease]);
     expectEqual(
       "leased-keys-differ",
       `the keys below ${prefix} and their leases at ${member.name}`,
       found,
-      [...leaseOfKey].sort(),
+      [...leaseOfKey].toSorted(asTexts),
     );
   };
-  await story.read(verify);
+  yield* story.read(verify);
   // Under faults, a deposed leader of etcd may answer from its own state.
-  if (story.stage.isCalm) await story.eventually(() => askLeader(story, grants, leaseOfKey));
-  await story.write(Lease.method.leaseRevoke, { ID: ids[0] });
+  if (story.stage.isCalm) yield* story.eventually(() => askLeader(story, grants, leaseOfKey));
+  yield* story.write(Lease.method.leaseRevoke, { ID: ids[0] });
   for (const [key, lease] of leaseOfKey) if (lease === ids[0]) leaseOfKey.delete(key);
-  await story.keep(verify);
-  if (story.stage.isCalm && story.chance(30)) await expiry(story, `x/${story.name}-short`);
+  yield* story.keep(verify);
+  if (story.stage.isCalm && story.chance(30)) yield* expiry(story, `x/${story.name}-short`);
 };
 
-async function askLeader(
-  story: Story,
-  grants: readonly [Granted, Granted],
-  leaseOfKey: ReadonlyMap<string, bigint>,
-): Promise<void> {
+function* askLeader(story: Story, grants: readonly [Granted, Granted], leaseOfKey: ReadonlyMap<string, bigint>): Work {
   const member = story.anyMember();
   for (const [ID] of grants) {
-    const { keys } = await member.call(Lease.method.leaseTimeToLive, { ID, keys: true });
+    const { keys } = yield* member.call(Lease.method.leaseTimeToLive, { ID, keys: true });
     const attached = [...leaseOfKey].flatMap(([key, lease]) => (lease === ID ? key : []));
     expectEqual(
       "leased-keys-differ",
       `the keys of lease ${ID} at ${member.name}`,
-      keys.map(textOf).sort(),
-      attached.sort(),
+      keys.map(textOf).toSorted(asTexts),
+      attached.toSorted(asTexts),
     );
   }
   const ttls = [grants[0], [12_345n, 0n], grants[1]] as const;
@@ -83,27 +82,24 @@ async function askLeader(
   const answers: (readonly bigint[])[] = [];
   // The gateway of etcd ends the stream with the body of the request.
   const requests = asked.map(([ID]) => ({ ID }));
-  for await (const { ID, TTL } of member.stream(Lease.method.leaseKeepAlive, requests, {
-    isGrpc: !story.stage.isOwn,
-  })) {
-    if (answers.push([ID, TTL]) === asked.length) break;
-  }
+  const responses = member.stream(Lease.method.leaseKeepAlive, requests, { isGrpc: !story.stage.isOwn });
+  yield* readUntil(responses, ({ ID, TTL }) => answers.push([ID, TTL]) === asked.length);
   expectEqual(
     "keep-alives-differ",
     `the answers on one keep-alive stream at ${member.name}`,
-    answers.toSorted(),
-    asked.toSorted(),
+    answers.toSorted(asTexts),
+    asked.toSorted(asTexts),
   );
 }
 
 /** The members that the faults have left must still let a lease expire. */
-async function expiry(story: Story, name: string): Promise<void> {
-  const [ID, TTL] = await grant(story, 1n);
+function* expiry(story: Story, name: string): Work {
+  const [ID, TTL] = yield* grant(story, 1n);
   const key = bytesOf(name);
-  await story.write(KV.method.put, { key, lease: ID });
-  await story.eventually(
-    async () => {
-      const { count } = await story.anyMember().call(KV.method.range, { key });
+  yield* story.write(KV.method.put, { key, lease: ID });
+  yield* story.eventually(
+    function* () {
+      const { count } = yield* story.anyMember().call(KV.method.range, { key });
       expectEqual("lease-outlasts", `the number of keys of a lease of ${TTL} s`, count, 0n);
     },
     1_000 * Number(TTL) + 4_000,

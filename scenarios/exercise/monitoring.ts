@@ -2,25 +2,26 @@
  * Probes, metrics, the status and the other pages of a member. Under faults they must only be well formed. On the healed
  * cluster they must agree with the store, and show that the calls which were cancelled have left nothing behind.
  */
-import { Cluster, KV, Maintenance } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { someOf } from "../../../scenarios/random-values.ts";
+import { Cluster, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { someOf } from "../random-values.ts";
 import { decoded, type MemberApi } from "./member-api.ts";
 import { allKeys, type Exercise, expectEqual, revisionOf, type Story } from "./story.ts";
+import { all, type Work } from "./work.ts";
 
 const pages = ["/version", "/debug/vars"];
 const ownProbes = ["/livez", "/readyz?verbose", "/readyz/linearizable_read", "/health?serializable=true"];
 const ofV2 = ["/v2/members", "/v2/members/leader", "/v2/machines", "/v2/stats/self", "/v2/stats/store"];
 
-export const monitoring: Exercise = async (story) => {
+export const monitoring: Exercise = function* (story) {
   const { isCalm, isOwn, hasV2, members } = story.stage;
   const paths = [...probesOf(story), ...pages, ...(isOwn ? ["/?prefix=x/"] : []), ...(hasV2 ? ofV2 : [])];
   if (!isCalm) {
     const member = story.anyMember();
-    await Promise.all([metricsOf(member), ...someOf(story.random, paths, 2).map((path) => get(member, path))]);
+    yield* all([metricsOf(member), ...someOf(story.random, paths, 2).map((path) => get(member, path))]);
     return;
   }
-  await expectHealthy(story, paths);
-  await story.eventually(() => Promise.all(members().map((member) => compareMetrics(story, member))));
+  yield* expectHealthy(story, paths);
+  yield* story.eventually(() => all(members().map((member) => compareMetrics(story, member))));
 };
 
 const probesOf = ({ stage }: Story): readonly string[] => ["/health", ...(stage.isOwn ? ownProbes : [])];
@@ -29,11 +30,11 @@ const get = (member: MemberApi, path: string) =>
   member.http("GET", path, { token: "", headers: { accept: "text/html" } });
 
 /** A probe has no credentials, and must pass in every healthy state: with users, and after each procedure. */
-export const expectHealthy = (story: Story, paths = probesOf(story)): Promise<void> =>
-  story.eventually(async () => {
+export const expectHealthy = (story: Story, paths = probesOf(story)): Work =>
+  story.eventually(function* () {
     const member = story.anyMember();
     for (const path of paths) {
-      const { status } = await get(member, path);
+      const { status } = yield* get(member, path);
       // With users, the status page asks for a password.
       if (!path.startsWith("/?") || status !== 401)
         expectEqual("unhealthy", `the status of ${path} at ${member.name}`, status, 200);
@@ -41,8 +42,8 @@ export const expectHealthy = (story: Story, paths = probesOf(story)): Promise<vo
   });
 
 /** The samples without labels. */
-async function metricsOf(member: MemberApi): Promise<ReadonlyMap<string, number>> {
-  const { text } = await member.http("GET", "/metrics");
+function* metricsOf(member: MemberApi): Work<ReadonlyMap<string, number>> {
+  const { text } = yield* member.http("GET", "/metrics");
   const samples = text.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   return decoded("/metrics", () => {
     const values = new Map<string, number>();
@@ -55,11 +56,11 @@ async function metricsOf(member: MemberApi): Promise<ReadonlyMap<string, number>
   });
 }
 
-async function compareMetrics({ stage }: Story, member: MemberApi): Promise<void> {
-  const counted = await member.call(KV.method.range, { ...allKeys, countOnly: true });
-  const status = await member.call(Maintenance.method.status, {});
-  const { members } = await member.call(Cluster.method.memberList, {});
-  const metrics = await metricsOf(member);
+function* compareMetrics({ stage }: Story, member: MemberApi): Work {
+  const counted = yield* member.call(KV.method.range, { ...allKeys, countOnly: true });
+  const status = yield* member.call(Maintenance.method.status, {});
+  const { members } = yield* member.call(Cluster.method.memberList, {});
+  const metrics = yield* metricsOf(member);
   const leader = members.find(({ ID }) => ID === status.leader);
   expectEqual("status-differs", `whether the leader of ${member.name} is a voter`, leader?.isLearner, false);
   const expected = {

@@ -2,16 +2,17 @@
  * Writes that the load does not make: keys and values of any bytes and lengths, deletes of many keys, and requests that a
  * member must refuse without any effect.
  */
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { MessageInitShape } from "../../core/wire/any-message.ts";
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
   KV,
   type RequestOpSchema,
-} from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { oneOf } from "../../../scenarios/random-values.ts";
+} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { oneOf } from "../random-values.ts";
 import type { MemberApi } from "./member-api.ts";
 import {
+  asTexts,
   bytesOf,
   type Exercise,
   expectEqual,
@@ -22,6 +23,7 @@ import {
   revisionOf,
   type Story,
 } from "./story.ts";
+import { all, type Work } from "./work.ts";
 
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 
@@ -39,15 +41,14 @@ export function anyValue(story: Story, bytesMax: number): string {
 }
 
 /** Writes up to 16,384 keys, some of them several times. Returns their prefix. */
-export async function fill(story: Story): Promise<string> {
+export function* fill(story: Story): Work<string> {
   const prefix = `x/${story.name}/`;
   // A member reads, deletes and loads thousands of keys in slices.
-  const count =
-    story.stage.isCalm && story.chance(15)
-      ? story.upTo(16_384, 4_096)
-      : story.upTo(story.stage.isCalm ? 2_048 : 256, 12);
+  const { isCalm, isSmall } = story.stage;
+  const countMax = (isCalm ? 2_048 : 256) / (isSmall ? 16 : 1);
+  const count = isCalm && story.affords(15) ? story.upTo(16_384, 4_096) : story.upTo(countMax, 12);
   const batch = Math.min(story.stage.config.txnOperationsMax, Math.ceil(count / 4));
-  const bytesMax = Math.ceil(story.stage.config.requestBytesMax / 4 / count);
+  const bytesMax = Math.ceil(story.stage.config.requestBytesMax / (isSmall ? 64 : 4) / count);
   const step = oneOf(story.random, [1, 7_919]);
   const batches = Array.from({ length: Math.ceil((1.3 * count) / batch) }, (_none, number) =>
     Array.from({ length: batch }, (_each, position) =>
@@ -56,11 +57,11 @@ export async function fill(story: Story): Promise<string> {
   );
   // More concurrent calls would use up their time limits while they wait.
   while (batches.length > 0)
-    await Promise.all(batches.splice(0, 16).map((success) => story.write(KV.method.txn, { success })));
+    yield* all(batches.splice(0, 16).map((success) => story.write(KV.method.txn, { success })));
   return prefix;
 }
 
-export const keys: Exercise = async (story) => {
+export const keys: Exercise = function* (story) {
   const prefix = `x/${story.name}/`;
   // LMDB limits its keys to 511 bytes, and pages hold 4,096.
   const long = "n".repeat(oneOf(story.random, [500, 2_000, 5_000]));
@@ -72,12 +73,12 @@ export const keys: Exercise = async (story) => {
     stored.set(key, { key, createRevision, modRevision, version: version + 1n, lease: 0n, value });
   };
   for (let steps = story.upTo(24, 4); steps > 0; steps--) {
-    const [key = "", other = ""] = [0, 1].map(() => prefix + oneOf(story.random, names)).sort();
-    const value = story.chance(15) ? "" : anyValue(story, 300_000);
+    const [key = "", other = ""] = [0, 1].map(() => prefix + oneOf(story.random, names)).toSorted(asTexts);
+    const value = story.chance(15) ? "" : anyValue(story, story.stage.isSmall ? 10_000 : 300_000);
     const old = stored.get(key);
     if (story.chance(20)) {
       const end = key === other ? `${key}\0` : other;
-      const { prevKvs } = await story.write(KV.method.deleteRange, {
+      const { prevKvs } = yield* story.write(KV.method.deleteRange, {
         key: bytesOf(key),
         rangeEnd: bytesOf(end),
         prevKv: true,
@@ -92,14 +93,14 @@ export const keys: Exercise = async (story) => {
         compare: [{ key: bytesOf(key), target: Compare_CompareTarget.VALUE, result, targetUnion }],
         success: [putOf(other, value)],
       };
-      const response = await story.write(KV.method.txn, {
+      const response = yield* story.write(KV.method.txn, {
         success: [{ request: { case: "requestTxn", value: inner } }],
       });
       if (old !== undefined && result === Compare_CompareResult.EQUAL) store(other, value, revisionOf(response));
-    } else if (story.chance(30)) await refusedWrite(story, prefix);
+    } else if (story.chance(30)) yield* refusedWrite(story, prefix);
     else {
       const ignoreValue = old !== undefined && story.chance(20);
-      const response = await story.write(KV.method.put, {
+      const response = yield* story.write(KV.method.put, {
         key: bytesOf(key),
         value: bytesOf(ignoreValue ? "" : value),
         prevKv: true,
@@ -114,10 +115,10 @@ export const keys: Exercise = async (story) => {
       store(key, ignoreValue ? old.value : value, revisionOf(response));
     }
   }
-  if (story.stage.isCalm && story.chance(50)) await manyRefusals(story, prefix);
-  if (story.stage.isCalm) await largestWrites(story, `${prefix}largest`);
-  await story.keep(async (member: MemberApi) => {
-    const { kvs } = await member.call(KV.method.range, prefixRange(prefix));
+  if (story.stage.isCalm && story.affords(50)) yield* manyRefusals(story, prefix);
+  if (story.stage.isCalm && (!story.stage.isSmall || story.chance(20))) yield* largestWrites(story, `${prefix}largest`);
+  yield* story.keep(function* (member: MemberApi) {
+    const { kvs } = yield* member.call(KV.method.range, prefixRange(prefix));
     expectEqual("keys-differ", `the keys below ${prefix} at ${member.name}`, kvs.map(plainOf), sorted());
   });
 };
@@ -126,27 +127,27 @@ export const keys: Exercise = async (story) => {
 const requestOverheadBytes = 1_024;
 
 /** Every layer must accept a request up to the limits that the operator has set, also above their defaults. */
-async function largestWrites(story: Story, key: string): Promise<void> {
+function* largestWrites(story: Story, key: string): Work {
   const { txnOperationsMax, requestBytesMax } = story.stage.config;
   const success = Array.from({ length: txnOperationsMax }, (_none, number) => putOf(key + number, ""));
-  await story.write(KV.method.txn, { success });
-  await story.write(KV.method.put, {
+  yield* story.write(KV.method.txn, { success });
+  yield* story.write(KV.method.put, {
     key: bytesOf(key),
     value: new Uint8Array(requestBytesMax - requestOverheadBytes),
   });
-  const { deleted } = await story.write(KV.method.deleteRange, prefixRange(key));
+  const { deleted } = yield* story.write(KV.method.deleteRange, prefixRange(key));
   expectEqual("write-differs", "the number of keys that a delete removes", deleted, BigInt(txnOperationsMax + 1));
 }
 
 /** Sends many oversized puts on one connection. If each refusal leaks part of its flow control window, later calls hang. */
-async function manyRefusals(story: Story, prefix: string): Promise<void> {
+function* manyRefusals(story: Story, prefix: string): Work {
   const member = story.anyMember();
   // gRPC itself refuses a message that exceeds the limit by half a megabyte, before it has arrived completely.
   const value = new Uint8Array(story.stage.config.requestBytesMax + story.upTo(4_000_000, 250_000));
   const key = bytesOf(`${prefix}refused`);
   for (let rounds = story.upTo(12, 4); rounds > 0; rounds--) {
     const put = member.call(KV.method.put, { key, value }, { isGrpc: true });
-    await expectRefusal("invalid-write-accepted", `a put of ${value.length} bytes`, put, /too large|larger than max/);
+    yield* expectRefusal("invalid-write-accepted", `a put of ${value.length} bytes`, put, /too large|larger than max/);
   }
 }
 
@@ -156,12 +157,12 @@ const futureRead: Operation = { request: { case: "requestRange", value: { key: b
  * A transaction puts a key and reads a future revision. Only the client's member needs the result of the read, but all
  * members must refuse the put. etcd before 3.7 diverges here, so this story must be the last one of a run.
  */
-export const refusedRead: Exercise = async (story) => {
+export const refusedRead: Exercise = function* (story) {
   const key = `x/${story.name}/refused`;
   const call = story.write(KV.method.txn, { success: [putOf(key, "first"), futureRead] });
-  await expectRefusal("invalid-write-accepted", "a transaction with a future revision", call, /future revision/);
+  yield* expectRefusal("invalid-write-accepted", "a transaction with a future revision", call, /future revision/);
   for (const member of story.stage.members()) {
-    const { count } = await member.call(KV.method.range, { key: bytesOf(key), countOnly: true });
+    const { count } = yield* member.call(KV.method.range, { key: bytesOf(key), countOnly: true });
     expectEqual(
       "refused-write-applied",
       `whether ${member.name} has the put of a refused transaction`,
@@ -172,7 +173,7 @@ export const refusedRead: Exercise = async (story) => {
 };
 
 /** A transaction begins with a valid put, which must not stay. */
-function refusedWrite(story: Story, prefix: string): Promise<void> {
+function refusedWrite(story: Story, prefix: string): Work {
   const { txnOperationsMax, requestBytesMax } = story.stage.config;
   const key = `${prefix}refused`;
   const missing = { key: bytesOf(`${prefix}missing`), ignoreValue: true };

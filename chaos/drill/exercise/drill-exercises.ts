@@ -1,0 +1,127 @@
+/*
+ * Runs the exercises of a plan on the real processes of a drill.
+ */
+import { createHash } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import type { Random } from "../../../core/index.ts";
+import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { shutdownResultOf } from "../../../scenarios/drive/faults.ts";
+import { ExerciseRun } from "../../../scenarios/exercise/exercise-run.ts";
+import type { ExercisedCluster } from "../../../scenarios/exercise/exercised-cluster.ts";
+import type { Later } from "../../../scenarios/later.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { freePorts } from "../../cluster/link/free-ports.ts";
+import { runProgram } from "../../cluster/process/run-program.ts";
+import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
+import type { OpenTarget, Target } from "../targets/target.ts";
+import { linkTo } from "./member-link.ts";
+import { promiseOf, workOf } from "./promises.ts";
+
+type Processes = NonNullable<OpenTarget["processes"]>;
+
+export interface DrillExercises {
+  /** See {@link ExerciseRun.endFaults}. */
+  endFaults(): void;
+  /** See {@link ExerciseRun.finish}. */
+  finish(): Promise<void>;
+  /** Ends all calls, and returns the check. */
+  close(): Promise<CheckResult>;
+}
+
+interface Options {
+  readonly facilities: Target["facilities"];
+  readonly random: Random;
+  /** The time of the history. */
+  readonly nowMs: () => number;
+  readonly signal: AbortSignal;
+  readonly defragment: (member: string) => Promise<void>;
+}
+
+/** Returns undefined if the plan has none, the drill did not start the members, or they are not etcd's or Faultline's. */
+export function beginExercises(plan: Plan, target: OpenTarget, options: Options): DrillExercises | undefined {
+  const [{ exercises }, { cluster, processes }, { facilities, random, signal }] = [plan, target, options];
+  if (exercises === undefined || processes === undefined || !facilities.includes("exercises")) return undefined;
+  const { names } = cluster;
+  const certificates = processes.certificates?.ofUser.get("root") ?? processes.certificates;
+  const timers = new Set<NodeJS.Timeout>();
+  const later: Later = (delayMs, work) => {
+    const timer = setTimeout(() => timers.delete(timer) && work(), delayMs);
+    timers.add(timer);
+  };
+  const exercised: ExercisedCluster = {
+    ...realHost,
+    ...controlOf(processes),
+    nowMs: options.nowMs,
+    later,
+    links: processes.addresses.map((member) => linkTo(member, certificates)),
+    hasCertificates: certificates !== undefined,
+    isOwn: facilities.includes("ownMember"),
+    running: () =>
+      names.filter((name) => processes.stateOf(name) === "running" && processes.membershipOf(name) === "now"),
+    isVoter: (name) => cluster.servesClients(names.indexOf(name)),
+    defragment: (name) => workOf(() => options.defragment(name)),
+    stopDisarming: () => workOf(() => cluster.stopDisarming()),
+  };
+  const run = new ExerciseRun({ plan: { ...plan, exercises }, cluster: exercised, random });
+  signal.addEventListener("abort", run.interrupt);
+  if (signal.aborted) run.interrupt();
+  run.begin();
+  return {
+    endFaults: run.endFaults,
+    finish: () => promiseOf(run.finish()),
+    async close() {
+      signal.removeEventListener("abort", run.interrupt);
+      await promiseOf(run.close()).finally(() => timers.forEach(clearTimeout));
+      return run.check;
+    },
+  };
+}
+
+const onLoopback = (url: string): boolean => url.includes("//127.0.0.1:");
+
+export const realHost = {
+  busyMs: () => performance.eventLoopUtilization().active,
+  sha256: (bytes) => createHash("sha256").update(bytes).digest(),
+  aliasOf: (url) => (url.startsWith("http:") && onLoopback(url) ? url.replace("127.0.0.1", "localhost") : undefined),
+} satisfies Partial<ExercisedCluster>;
+
+function controlOf(processes: Processes) {
+  const write = async (name: string, content: string | Uint8Array): Promise<string> => {
+    const file = `${processes.directory}/${name}`;
+    await writeFile(file, content);
+    return file;
+  };
+  const restore = async (name: string, snapshot: Uint8Array): Promise<string | undefined> => {
+    const { dataDir, peerUrl } = processes.addressOf(name);
+    const flags = [
+      `--data-dir=${dataDir}`,
+      `--name=${name}`,
+      `--initial-cluster=${name}=${peerUrl}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+    ];
+    const file = await write("backup.db", snapshot);
+    const { command, args } = faultlineCommand("etcdutl", "snapshot", "restore", file, ...flags);
+    let error: string | undefined;
+    await processes.wipeDisk(name);
+    await processes.changeFiles(name, { kills: false }, async () => {
+      const { exitCode, stderr } = await runProgram([command, ...args], { env: basicEnvironment() });
+      if (exitCode !== 0) error = stderr.trim();
+    });
+    return error;
+  };
+  return {
+    kill: (name) => workOf(() => processes.kill(name)),
+    *shutDown(name, withinMs) {
+      const end = yield* workOf(() => processes.shutDown(name, withinMs));
+      return shutdownResultOf(name, end, { target: name, withinMs });
+    },
+    start: (name, flags) => workOf(() => processes.startMember(name, undefined, flags)),
+    writeFile: (name, text) => workOf(() => write(name, text)),
+    *movedPeerUrl(name) {
+      const { peerUrl } = processes.addressOf(name);
+      // In a network namespace the drill cannot tell which ports are free.
+      return onLoopback(peerUrl) ? peerUrl.replace(/\d+$/, String(yield* workOf(() => freePorts(1)))) : undefined;
+    },
+    restore: (name, snapshot) => workOf(() => restore(name, snapshot)),
+  } satisfies Partial<ExercisedCluster>;
+}

@@ -1,0 +1,296 @@
+/*
+ * Runs the exercises of a plan: beside the load under the faults, then on the healed cluster. At the end it compares the
+ * replicated state of all members, also after the procedures of the plan. The result is the check `exercises`.
+ *
+ * Under faults only a wrong answer counts. On the healed cluster a story must also succeed, in one of three attempts. All
+ * attempts make the same random choices. Otherwise a retry would avoid the member, the route or the size that fails.
+ */
+
+import { defaultMemberConfig, type Random } from "../../core/index.ts";
+import { Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { type CheckResult, resultOf, type Violation, withoutValues } from "../check/verdict.ts";
+import { type ExerciseName, exercises, type PlannedExercises } from "../plan/exercises.ts";
+import type { Plan } from "../plan/plan.ts";
+import { enablesV2 } from "../plan/plan-shape.ts";
+import { someOf, withProbability } from "../random-values.ts";
+import { administration, disarmAlarms } from "./administration.ts";
+import { backups, download } from "./backups.ts";
+import type { ExercisedCluster } from "./exercised-cluster.ts";
+import { keys, refusedRead } from "./keys.ts";
+import { leases } from "./leases.ts";
+import { type ApiOptions, MemberApi, type MemberSession, sessionOf } from "./member-api.ts";
+import { monitoring } from "./monitoring.ts";
+import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./outcomes.ts";
+import { followProcedure, followUps } from "./procedures.ts";
+import { queues } from "./queues.ts";
+import { defragmentAll } from "./quota.ts";
+import { reads } from "./reads.ts";
+import { records } from "./records.ts";
+import { agreedState } from "./replicated-state.ts";
+import { rights } from "./rights.ts";
+import { type Exercise, type Fact, type Stage, Story, sleep, unless } from "./story.ts";
+import { v2 } from "./v2.ts";
+import { watches } from "./watches.ts";
+import { all, Signal, Task, type Work } from "./work.ts";
+
+const exerciseOf: { readonly [Name in ExerciseName]: Exercise } = {
+  records,
+  reads,
+  watches,
+  backups,
+  monitoring,
+  administration,
+  rights,
+  keys,
+  leases,
+  queues,
+  v2,
+};
+
+/** These change or measure the whole cluster, so they run after the others, one at a time. */
+const inTurn: readonly ExerciseName[] = ["administration", "rights", "monitoring"];
+const attemptsMax = 3;
+/** The newest facts are the most likely to be lost. */
+const factsVerifiedMax = 24;
+const callsShownMax = 6;
+const disturbanceGapMs = 600;
+/** A call may take this long, or a quarter of the time that the plan allows for progress if that is longer. */
+const answerMsMin = 5_000;
+
+/** What all stories of one phase share. */
+type Phase = Omit<Stage, "members">;
+
+export interface ExerciseOptions extends Pick<ApiOptions, "onRequest"> {
+  readonly plan: Pick<Plan, "members" | "clients" | "phases"> & { readonly exercises: PlannedExercises };
+  readonly cluster: ExercisedCluster;
+  readonly random: Random;
+}
+
+export class ExerciseRun {
+  readonly #options: ExerciseOptions;
+  readonly #sessions: readonly MemberSession[];
+  readonly #facts: Fact[] = [];
+  readonly #violations: Violation[] = [];
+  readonly #closing = new Signal();
+  readonly #faultsOver = new Signal(this.#closing);
+  /** Stories beside the load, and background tasks. */
+  readonly #running: Task[] = [];
+  /** Keeps the names of two runs on one cluster apart. */
+  readonly #suffix: number;
+  /** Voters that the world takes for learners. */
+  readonly #promoted = new Set<string>();
+  /** Stories and random streams are counted by name, so that a plan without one exercise has the same others. */
+  readonly #counts = new Map<string, number>();
+  #finished = 0;
+  #disturbedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ExerciseOptions) {
+    this.#options = options;
+    const { cluster, random } = options;
+    this.#suffix = random.fork("names").below(1_000_000);
+    this.#sessions = cluster.links.map(sessionOf);
+  }
+
+  /** Starts the exercises that run beside the load. They end with the faults. */
+  begin(): void {
+    const { during, pauseMs } = this.#options.plan.exercises;
+    this.#options.cluster.later(this.#options.plan.phases.safetyMs, this.endFaults);
+    const mayWrite = during.some((name) => exercises[name].beside === "unordered");
+    const phase = this.#phaseOf({ isCalm: false, mayWrite, pauseMs }, this.#faultsOver);
+    const facts = this.#facts;
+    const verifyOne: Exercise = function* (story) {
+      for (const fact of someOf(story.random, facts, 1)) yield* story.read(fact);
+    };
+    for (const name of during) this.#inBackground(this.#repeat(name, exerciseOf[name], phase));
+    if (during.length > 0) this.#inBackground(this.#repeat("facts", verifyOne, phase));
+  }
+
+  /** Call this if the fault phase ends before its limit. */
+  readonly endFaults = (): void => this.#faultsOver.abort();
+
+  /** Call this when the history is complete and the cluster is healthy. It stops at the first violation. */
+  *finish(): Work {
+    const { plan, cluster } = this.#options;
+    const { during, after, procedures } = plan.exercises;
+    const phase = this.#phaseOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, this.#closing);
+    yield* all([Task.join(this.#running), cluster.stopDisarming()]);
+    yield* this.#notePromotions();
+    const tell = (name: ExerciseName) => this.#mustSucceed(name, exerciseOf[name], phase);
+    const verifyFacts = () =>
+      this.#mustSucceed(
+        "facts",
+        ({ stage }) => all(this.#facts.slice(-factsVerifiedMax).flatMap((fact) => stage.members().map(fact))),
+        phase,
+      );
+    // A disk may have been full until the faults ended.
+    yield* this.#mustSucceed("state", disarmAlarms, phase);
+    // A task that failed under a fault must leave nothing behind that fails the next one.
+    yield* this.#mustSucceed("state", defragmentAll, phase, 1);
+    yield* all(after.filter((name) => !inTurn.includes(name)).map(tell));
+    yield* Task.join(this.#running);
+    // A learner that caught up after the faults may have been promoted during the exercises.
+    yield* this.#notePromotions();
+    for (const name of inTurn.filter((each) => after.includes(each))) yield* tell(name);
+    yield* verifyFacts();
+    if (procedures.length === 0) yield* this.#mustSucceed("state", agreedState, phase, 1);
+    const hasUsers = plan.clients.some(({ user }) => user !== undefined);
+    for (const name of procedures) {
+      yield* this.#mustSucceed(name, (story) => followProcedure(name, story, cluster, hasUsers), phase, 1);
+      const followUp = followUps[name];
+      if (followUp !== undefined) yield* this.#mustSucceed(name, followUp, phase);
+    }
+    if (procedures.length > 0) {
+      yield* verifyFacts();
+      // The cluster must also take writes again.
+      yield* tell("leases");
+    }
+    if ([...during, ...after].includes("keys")) yield* this.#mustSucceed("keys", refusedRead, phase);
+  }
+
+  /** Ends the stories early, so that `finish` returns soon. */
+  readonly interrupt = this.#closing.abort;
+
+  /** Ends all calls, and throws the error of a background task. */
+  *close(): Work {
+    this.#closing.abort();
+    for (const { link } of this.#sessions) link.close();
+    yield* Task.join(this.#running);
+  }
+
+  get check(): CheckResult {
+    return resultOf(
+      "exercises",
+      this.#violations,
+      this.#finished,
+      `${this.#finished} sequences of calls beside the history had the expected answers`,
+    );
+  }
+
+  #phaseOf(kind: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, signal: Signal): Phase {
+    const { plan, cluster } = this.#options;
+    const { during, after } = plan.exercises;
+    const phase: Phase = {
+      ...kind,
+      cluster,
+      config: { ...defaultMemberConfig, ...plan.members[0]?.config },
+      isOwn: cluster.isOwn,
+      isSmall: plan.exercises.isSmall === true,
+      // The user can also enable API v2 in a plan without that exercise.
+      hasV2: [...during, ...after].includes("v2") || (cluster.isOwn && enablesV2(plan.members[0]?.flags)),
+      signal,
+      disturb: () => this.#disturb(phase),
+      keep: (fact) => void this.#facts.push(fact),
+    };
+    return phase;
+  }
+
+  /** Starts a task that takes a view of the backend, or replaces it. */
+  #disturb(phase: Phase): void {
+    if (
+      phase.cluster.nowMs() < this.#disturbedAtMs + disturbanceGapMs * (phase.isSmall ? 4 : 1) ||
+      phase.signal.isAborted
+    )
+      return;
+    this.#disturbedAtMs = phase.cluster.nowMs();
+    const task: Exercise = function* (story) {
+      const member = story.anyMember();
+      if (withProbability(story.random, 30)) yield* download(member, 0);
+      else yield* phase.isCalm ? member.call(Maintenance.method.defragment, {}) : phase.cluster.defragment(member.name);
+    };
+    this.#inBackground(this.#attempt("disturbance", task, phase));
+  }
+
+  #inBackground(work: Work<unknown>): void {
+    this.#running.push(new Task(work));
+  }
+
+  *#repeat(name: string, exercise: Exercise, phase: Phase): Work {
+    while (!phase.signal.isAborted && this.#violations.length === 0) {
+      const cpuFromMs = phase.cluster.busyMs();
+      yield* this.#attempt(name, exercise, phase);
+      // The load shares this thread, so a costly story waits longer.
+      const busyMs = Math.min(1_000, phase.cluster.busyMs() - cpuFromMs);
+      yield* sleep(phase, phase.pauseMs * (phase.isSmall ? 4 : 1) + 2 * busyMs);
+    }
+  }
+
+  *#mustSucceed(name: string, exercise: Exercise, phase: Phase, attempts = attemptsMax): Work {
+    // A retry does not count, so it changes no choice of a later story.
+    const choices = this.#numbered(`${name}/`);
+    for (let attempt = 1; this.#violations.length === 0; attempt++) {
+      const calls: string[] = [];
+      const unsettled = yield* this.#attempt(name, exercise, phase, { choices, calls });
+      if (unsettled === undefined || phase.signal.isAborted) return;
+      if (attempt < attempts) continue;
+      // A slow story can lose its revision to an automatic compaction in every attempt.
+      if (phase.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return;
+      this.#report(name, unsettled, calls, `${unsettled.rule}-when-healed`);
+    }
+  }
+
+  /**
+   * Tells one story. Returns why it could not finish, unless that is a violation.
+   *
+   * @param options.choices the name of its random stream; absent: a new one
+   * @param options.calls receives its calls
+   */
+  *#attempt(
+    name: string,
+    exercise: Exercise,
+    phase: Phase,
+    { choices, calls = [] }: { readonly choices?: string; readonly calls?: string[] } = {},
+  ): Work<Unsettled | undefined> {
+    const storyName = `${this.#numbered(name)}-${this.#suffix}`;
+    const random = this.#options.random.fork(choices ?? storyName);
+    const onCall = (call: string) => void calls.push(`${call} (${(phase.cluster.nowMs() / 1_000).toFixed(3)} s)`);
+    try {
+      yield* exercise(
+        new Story({ ...phase, members: this.#membersOf(random, { areVoters: true, onCall }) }, storyName, random),
+      );
+      this.#finished += 1;
+    } catch (error) {
+      if (error instanceof Unsettled) return error;
+      if (!(error instanceof Mismatch || error instanceof Mismatches)) throw error;
+      for (const mismatch of error instanceof Mismatches ? error.all : [error]) this.#report(name, mismatch, calls);
+    }
+    return undefined;
+  }
+
+  #numbered(name: string): string {
+    const count = (this.#counts.get(name) ?? 0) + 1;
+    this.#counts.set(name, count);
+    return name + count;
+  }
+
+  /** Returns a function that lists the members that run, either the voters or the learners. */
+  #membersOf(
+    random: Random,
+    { areVoters, ...observer }: Pick<ApiOptions, "onCall"> & { readonly areVoters: boolean },
+  ): Stage["members"] {
+    const { cluster, plan, onRequest } = this.#options;
+    const answerMs = Math.max(answerMsMin, plan.phases.progressBoundMs / 4);
+    const options = { cluster, answerMs, gatewayPercent: plan.exercises.gatewayPercent, onRequest, ...observer };
+    const apis = this.#sessions.map((each) => new MemberApi(each, { ...options, random: random.fork(each.link.name) }));
+    const isVoter = (name: string): boolean => cluster.isVoter(name) || this.#promoted.has(name);
+    return () => {
+      const running = cluster.running();
+      return apis.filter(({ name }) => running.includes(name) && isVoter(name) === areVoters);
+    };
+  }
+
+  /** Finds the learners that became voters unnoticed: automatically, or by a request whose reply was lost. */
+  *#notePromotions(): Work {
+    for (const learner of this.#membersOf(this.#options.random, { areVoters: false })()) {
+      // Unlike a read, the status needs no leader.
+      const status = yield* unless(/./, learner.call(Maintenance.method.status, {}, { isGrpc: true }));
+      if (status?.isLearner === false) this.#promoted.add(learner.name);
+    }
+  }
+
+  #report(name: string, end: EarlyEnd, calls: readonly string[], rule = end.rule): void {
+    const place = end.call === undefined ? name : `${name}: ${withoutValues(end.call)}`;
+    const last = calls.slice(-callsShownMax).join(", ") || "none";
+    const text = `${name}: ${end.message}. The history does not show the calls of exercises. The last ones: ${last}`;
+    this.#violations.push({ rule, text, place, calls: [], watches: [] });
+  }
+}

@@ -1,0 +1,122 @@
+/*
+ * Runs the exercises of a plan on simulated members, in virtual time.
+ */
+import { createHash } from "node:crypto";
+import { assert } from "../../../../core/index.ts";
+import type { CheckResult } from "../../../../scenarios/check/verdict.ts";
+import { shutdownResultOf } from "../../../../scenarios/drive/faults.ts";
+import type { GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
+import { ExerciseRun } from "../../../../scenarios/exercise/exercise-run.ts";
+import type { ExercisedCluster } from "../../../../scenarios/exercise/exercised-cluster.ts";
+import { atOnce, start, type Work, waitFor } from "../../../../scenarios/exercise/work.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import type { ExerciseName } from "../../../../scenarios/plan/exercises.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { ipText } from "../../host/network.ts";
+import type { BesideLoad, MakeFault } from "../../world/server.ts";
+import type { Stage } from "../../world/stage.ts";
+import { peerPort } from "./addresses.ts";
+import { linkOf } from "./exercise-link.ts";
+import type { EtcdMember } from "./member.ts";
+import type { EtcdOperator } from "./operator.ts";
+import { hasUsers, storeFile } from "./users.ts";
+
+interface Etcd {
+  readonly nodes: readonly EtcdMember[];
+  readonly operator: EtcdOperator;
+  connectionTo(member: EtcdMember): GrpcClientOptions;
+}
+
+const withoutV2 = (names: readonly ExerciseName[]) => names.filter((name) => name !== "v2");
+
+/** The parts of the plan's exercises that only a drill runs. */
+export function untestedExercises(plan: Plan): readonly Untested[] {
+  if (plan.exercises === undefined) return [];
+  const { during, after, procedures } = plan.exercises;
+  const entry = (name: string, why: string): Untested => ({ kind: "test", name, reason: `${why}; run it in a drill` });
+  if (hasUsers(plan)) return [entry("exercises", "beside the users of a plan, an exercise needs a TLS certificate")];
+  return [
+    ...([...during, ...after].includes("v2") ? [entry("v2", "this exercise needs Faultline's member")] : []),
+    ...(procedures.includes("restore") ? [entry("restore", "this procedure needs etcdutl and real files")] : []),
+  ];
+}
+
+/** Returns undefined if the plan has none that run here. */
+export function beginExercises(
+  stage: Stage,
+  etcd: Etcd,
+  makeFault: MakeFault,
+): (BesideLoad & { check(): CheckResult }) | undefined {
+  const { plan } = stage;
+  if (plan.exercises === undefined || hasUsers(plan)) return undefined;
+  const { during, after, procedures } = plan.exercises;
+  const exercises = {
+    ...plan.exercises,
+    ...{ during: withoutV2(during), after: withoutV2(after) },
+    procedures: procedures.filter((name) => name !== "restore"),
+  };
+  const cluster = clusterOf(stage, etcd, makeFault);
+  const run = new ExerciseRun({ plan: { ...plan, exercises }, cluster, random: stage.random.fork("exercises") });
+  function* end(isHealthy: boolean): Work {
+    if (isHealthy) yield* run.finish();
+    yield* run.close();
+  }
+  run.begin();
+  return {
+    check: () => run.check,
+    end: ({ isHealthy }, done) =>
+      start(end(isHealthy), done, (error) => {
+        throw error;
+      }),
+  };
+}
+
+function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault): ExercisedCluster {
+  const { nodes, operator } = etcd;
+  const named = (name: string): EtcdMember => {
+    const member = nodes.find((each) => each.name === name);
+    assert(member !== undefined, "exercises name only members of the plan");
+    return member;
+  };
+  return {
+    nowMs,
+    later: timeline.later,
+    busyMs: () => 0,
+    sha256: (bytes) => createHash("sha256").update(bytes).digest(),
+    links: nodes.map((member) => linkOf(member.name, etcd.connectionTo(member))),
+    hasCertificates: false,
+    isOwn: false,
+    running: () =>
+      nodes.filter((it) => it.isRunning && it.membership === "now" && !it.isRemoved).map(({ name }) => name),
+    isVoter: (name) => !named(name).isLearner,
+    defragment: (target) => waitFor((done) => makeFault({ fault: "defragment", target }, done)),
+    stopDisarming: () => waitFor((done) => operator.stopDisarming(done)),
+    kill: (name) => atOnce(() => named(name).kill({ powerLoss: false })),
+    shutDown: (name, withinMs) =>
+      waitFor((done) =>
+        named(name).shutDown(withinMs, (exit) => {
+          const end = exit && {
+            how: `exit code ${exit.code}`,
+            status: exit.code,
+            reason: exit.reason,
+            log: exit.lines,
+          };
+          done(shutdownResultOf(name, end, { target: name, withinMs }));
+        }),
+      ),
+    start: (name, flags = []) => atOnce(() => named(name).startWith(flags)),
+    writeFile: (name, text) =>
+      waitFor((done) => {
+        for (const { machine } of nodes) storeFile(machine.disk.tree, { name, text });
+        done(`/${name}`);
+      }),
+    aliasOf: (url) => {
+      const member = nodes.find(({ peerUrl }) => peerUrl === url);
+      return member && `http://${member.name}:${peerPort}`;
+    },
+    movedPeerUrl: (name) => waitFor((done) => done(`http://${ipText(named(name).machine.ip)}:${peerPort + 2}`)),
+    restore: () => {
+      throw new Error("the simulator leaves out the procedure restore");
+    },
+  };
+}
