@@ -73,8 +73,11 @@ export const namesOf = ({ load, faults, features }: Recipe): string[] => [
 const crossed = { name: "crossed", share: 7 };
 
 /** A topic without faults of its own has its turn with those of any other. */
-const turnOf = ({ load, faults }: Recipe) =>
-  load === faults || load.hasAnyFaults === true ? { name: load.name, share: load.share ?? 1 } : crossed;
+function turnOf({ load, faults }: Recipe, { exercisedPercent }: Pace) {
+  const isCostly = exercisedPercent < 100 && load.needs?.includes("exercises") === true;
+  const share = isCostly ? 2 : (load.share ?? 1);
+  return load === faults || load.hasAnyFaults === true ? { name: load.name, share } : crossed;
+}
 
 export const combined: GuidedScenario = {
   ...unvaried,
@@ -84,7 +87,7 @@ export const combined: GuidedScenario = {
   variant: combine,
   outlineOf(variant, profile) {
     const recipe = recipeOf(variant, profile);
-    return { names: namesOf(recipe), turn: turnOf(recipe) };
+    return { names: namesOf(recipe), turn: turnOf(recipe, profile.pace) };
   },
   settleMs: 100,
   awaitsRestarts: true,

@@ -22,7 +22,7 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
     ...profiles.real.pace,
     callsMax: 400,
     probesPerSecond: 4,
-    exercisedPercent: 20,
+    exercisedPercent: 8,
     valueBytesMax: 100_000,
     waitsMsMax: 40_000,
     lengthFactors: [0.5, 1, 1, 2],
