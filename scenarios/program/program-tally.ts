@@ -134,7 +134,7 @@ export class ProgramTally {
     const [first] = missed.toSorted((a, b) => (a.situation < b.situation ? -1 : 1));
     const untried = this.possiblePairs - this.#pairs.length;
     const reasons = [
-      ...(untried > 0 ? [`${untried} of ${this.possiblePairs} not tried (--pairs)`] : []),
+      ...(untried > 0 ? [`${untried} of ${this.possiblePairs} not tried, after a failure or beyond --pairs`] : []),
       ...(first === undefined ? [] : [`${missed.length} not reached, such as ${first.situation}: ${first.miss}`]),
     ];
     if (reasons.length === 0) return [];

@@ -134,7 +134,9 @@ test("pairs in both orders follow the seeds, and those beyond the limit are list
   const [all, some] = [carryOut({ pairsMax: 49 }), carryOut({ pairsMax: 3 })];
   expect([all.made, ofPairs(all)]).toEqual([["calm", ...situations, "1", "2", ...pairs], []]);
   expect(some.made).toEqual(all.made.slice(0, -1));
-  expect(ofPairs(some)).toEqual([{ kind: "situation", name: "pairs", reason: "1 of 4 not tried (--pairs)" }]);
+  expect(ofPairs(some)).toEqual([
+    { kind: "situation", name: "pairs", reason: "1 of 4 not tried, after a failure or beyond --pairs" },
+  ]);
 });
 
 test("a pair that is not reached makes the verdict unknown only if the user has named it", () => {
