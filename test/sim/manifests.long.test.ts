@@ -25,7 +25,7 @@ function newMachine(): string {
 }
 
 const hasStoredFailure = (folder: string): boolean =>
-  readdirSync(folder, { recursive: true, encoding: "utf8" }).some((path) => /found-\w+\.json$/.test(path));
+  readdirSync(folder, { recursive: true, encoding: "utf8" }).some((path) => /\bknown\/.*found-\w+\.json$/.test(path));
 
 /** @param isKilled the job's process group gets SIGKILL when it has stored a failure */
 async function job(cwd: string, command: string, variables: NodeJS.ProcessEnv, isKilled = false) {
