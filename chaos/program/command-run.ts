@@ -227,7 +227,9 @@ export class CommandRun {
       this.#waits.later(againMs, () => this.#restarting.delete(name) && this.#commands.instances.get(name)?.restart());
     } else if (failure === undefined && !hasGivenUp) this.#waits.wake();
     else if (!this.#hasCalled)
-      this.#waits.fail(this.#commands.failureWithoutCall(name, `ended with ${how} before its first call`));
+      this.#waits.fail(
+        this.#commands.failureWithoutCall(name, `ended with ${how} before its first call`, { hasFailed: true }),
+      );
     else {
       const remedy = areServers ? "if a supervisor would start it again, give --restart" : undefined;
       this.#waits.fail(this.#commands.failureOf(name, `ended with ${how}`, { remedy }));
@@ -244,7 +246,11 @@ export class CommandRun {
     if (!this.#hasCalled) {
       const what = areGone() ? "ended without a call" : `made no call ${within(waitMs)} (--wait-s)`;
       const name = this.#firstRunning() ?? "instance 1";
-      throw this.#commands.failureWithoutCall(name, what, areGone() ? undefined : await this.#commands.stacksOf(name));
+      throw this.#commands.failureWithoutCall(
+        name,
+        what,
+        areGone() ? {} : { stacks: await this.#commands.stacksOf(name) },
+      );
     }
     if (helpers.ready === undefined) return;
     for (let number = 1; number <= instances.size; number++) {

@@ -14,7 +14,7 @@ import type { Untested } from "../../scenarios/findings/untested.ts";
 import { NoCallError } from "../../scenarios/program/misuse.ts";
 import { BuildError } from "../../sim/guest/compile/build-error.ts";
 import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
-import { testedPackagesOf } from "../../sim/guest/compile/tested-packages.ts";
+import { type FoundPackage, testedPackagesOf } from "../../sim/guest/compile/tested-packages.ts";
 
 export interface Ended {
   readonly code: number;
@@ -47,20 +47,27 @@ export async function runPackages(job: PackagesJob): Promise<number> {
   const packages = await packagesOf(job);
   if (packages === undefined) return exitCodes.interrupted;
   const results = new Map<string, PackageResult>();
-  for (const written of packages) {
+  for (const [written, { hasTests }] of packages) {
+    if (!hasTests) continue;
     say(`package  ${written}`);
     const result = await resultOf(written, job);
     results.set(written, result);
     if (result.wasInterrupted) break;
   }
   const all = [...results.values()];
+  const withoutTests = [...packages.values()].flatMap(({ written, hasTests }) => (hasTests ? [] : written));
   const campaign = judgeCampaign({
     runs: all.flatMap(({ runs }) => runs),
-    untested: all.flatMap(({ untested }) => untested),
+    untested: [
+      ...all.flatMap(({ untested }) => untested),
+      ...withoutTests.map((name): Untested => ({ kind: "test", name, reason: "the package has no tests" })),
+    ],
     wasInterrupted: all.some(({ wasInterrupted }) => wasInterrupted),
   });
   say("");
-  for (const [written, { word }] of results) say(`${word.padEnd(8)} ${written}`);
+  for (const written of withoutTests) say(`no tests ${written}`);
+  for (const [written, { word, untested }] of results)
+    say(`${word.padEnd(8)} ${written}${word === noCall ? `: ${untested[0]?.reason}` : ""}`);
   for (const line of linesOfProblems(campaign.judgement)) say(line);
   say(`overview ${writeCampaign(flags.out, campaign)}`);
   if (all.length > 0 && all.every(({ word }) => word === noCall))
@@ -72,11 +79,11 @@ export async function runPackages(job: PackagesJob): Promise<number> {
 const noCall = "no call";
 
 /** Undefined after Ctrl-C. */
-async function packagesOf({ patterns, args }: PackagesJob): Promise<ReadonlySet<string> | undefined> {
+async function packagesOf({ patterns, args }: PackagesJob): Promise<ReadonlyMap<string, FoundPackage> | undefined> {
   const interruption = new Interruption();
   const observer = { signal: interruption.signal, onNote: () => {}, onProgress: () => {} };
   const { build } = sortTestArguments(args);
-  const found: string[] = [];
+  const found: FoundPackage[] = [];
   try {
     for (const pattern of patterns) found.push(...(await testedPackagesOf(pattern, build, observer)));
   } catch (error) {
@@ -85,7 +92,7 @@ async function packagesOf({ patterns, args }: PackagesJob): Promise<ReadonlySet<
   } finally {
     interruption.close();
   }
-  if (found.length > 0) return new Set(found);
+  if (found.some(({ hasTests }) => hasTests)) return new Map(found.map((each) => [each.written, each]));
   throw new UsageError(`${patterns.join(" ")} has no package with tests; for tests behind a build tag, add -tags NAME`);
 }
 

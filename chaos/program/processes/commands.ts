@@ -53,6 +53,11 @@ const cannotRun = ["exit code 126", "exit code 127"];
 const lacksOfMachine = ["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"];
 const pathRemedy = "give a program in PATH, or the path of an executable file";
 
+interface WithoutCall {
+  readonly stacks?: readonly string[];
+  readonly hasFailed?: true;
+}
+
 export class Commands {
   readonly networks = new Map<string, ClientNetwork>();
   readonly instances = new Map<string, Launched>();
@@ -135,17 +140,23 @@ export class Commands {
   /**
    * The error for an instance that has made no call. A failed test is a result, and all else a wrong command.
    *
-   * @param stacks undefined: it has ended
+   * @param how its stacks if it still runs, and whether it has ended with a failure
    */
-  failureWithoutCall(name: string, what: string, stacks?: readonly string[]): Error {
+  failureWithoutCall(name: string, what: string, { stacks, hasFailed }: WithoutCall): Error {
     const { tests, complaint, matchesNoTest, hasCrashed } = this.#output.goOf(name);
     const { results } = tests;
     if (failedTestsIn(results).length > 0) return this.failureOf(name, what);
     if (complaint !== undefined) return new MisuseError(`the command refuses its arguments: ${complaint}`);
-    if (matchesNoTest && stacks === undefined && results.every(({ outcome }) => outcome === "passed"))
-      return new NoCallError("no test matches the arguments; go test -list . prints the names");
-    if (results.length > 0 && !hasCrashed && !stacks && results.every(({ outcome }) => outcome !== "unfinished"))
-      return new NoCallError("no test has failed, but none has called the store; tests find it in $ETCD_ENDPOINTS");
+    const count = (wanted: string): number => results.filter(({ outcome }) => outcome === wanted).length;
+    const matchesNone = matchesNoTest && count("passed") === results.length;
+    if (stacks === undefined && (matchesNone || (results.length > 0 && !hasCrashed && count("unfinished") === 0))) {
+      if (hasFailed) return this.failureOf(name, what);
+      if (matchesNone) return new NoCallError("no test matches the arguments; go test -list . prints the names");
+      const skips = count("skipped") > 0 ? ` (${count("skipped")} skipped)` : "";
+      return new NoCallError(
+        `no test has failed, but none has called the store${skips}; tests find it in $ETCD_ENDPOINTS`,
+      );
+    }
     const input =
       results.length > 0 ? "" : ". A command has no standard input; to give it a file, write sh -c '… <file'";
     const slow = results.length > 0 && stacks !== undefined ? "raise --wait-s if its tests are slow; otherwise " : "";

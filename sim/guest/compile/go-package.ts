@@ -33,20 +33,38 @@ export const isPattern = (written: string): boolean => written.endsWith("/...");
  * one package, or none.
  */
 export function patternsIn(words: readonly string[]): readonly string[] {
-  const end = words.findIndex((word) => !isPattern(word) && !(/^\.{0,2}\/|^\.$/.test(word) && goPackageOf(word)));
+  const end = words.findIndex((word) => !namesPackages(word));
   const named = end < 0 ? words : words.slice(0, end);
   const [first] = named;
-  if (first === undefined || isPattern(first)) return named;
+  if (first === undefined || isPattern(first) || isImportPath(first)) return named;
   return named.length > 1 && goPackageOf(first)?.isTest ? named : [];
 }
 
-/** Recognizes the arguments of `go test` that begin with neither a folder nor a program, and returns the remedy. */
-export function whyNoGoCommand([first = ""]: readonly string[]): string | undefined {
+const isPath = (word: string): boolean => /^\.{0,2}\/|^\.$/.test(word);
+const namesPackages = (word: string): boolean =>
+  isPattern(word) || isImportPath(word) || (isPath(word) && goPackageOf(word) !== undefined);
+
+/** Whether it names a package of the module in the current directory, as `go list` does. */
+function isImportPath(word: string): boolean {
+  if (!existsSync("go.mod") || existsSync(word) || !/[./]/.test(word)) return false;
+  const module = /^module\s+(\S+)/m.exec(readFileSync("go.mod", "utf8"))?.[1];
+  return module !== undefined && (word === module || word.startsWith(`${module}/`));
+}
+
+/** Finds a word that a test binary would take as an argument and ignore, although it is meant as a package. */
+export function whyNoGoCommand(words: readonly string[]): string | undefined {
+  const [first = ""] = words;
   if (first.startsWith("-"))
     return `the command begins with the flag ${first}; put the program or the Go package first, as in -- ./... -run TestName`;
-  const module = existsSync("go.mod") ? /^module\s+(\S+)/m.exec(readFileSync("go.mod", "utf8"))?.[1] : undefined;
-  if (module === undefined || !first.startsWith(`${module}/`) || existsSync(first)) return undefined;
-  return `${first} is an import path; give the folder of the package: .${first.slice(module.length)}`;
+  const { length } = patternsIn(words);
+  if (length === 0 && !goPackageOf(first)?.isTest) return undefined;
+  const args = words.slice(Math.max(1, length), words.includes("-args") ? words.indexOf("-args") : undefined);
+  const [next = ""] = args;
+  if (/^\.{1,2}(?:\/[^./]+)+\/?$/.test(next) && !existsSync(next))
+    return `the package ${next} does not exist; correct it, or put -args before an argument of the tests`;
+  const { loose } = sortTestArguments(args);
+  const late = loose.find(namesPackages);
+  return late && `the package ${late} would not run; put all packages before the flags and arguments`;
 }
 
 /**

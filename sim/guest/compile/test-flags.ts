@@ -31,6 +31,8 @@ export interface TestArguments {
   readonly forBinary: readonly string[];
   /** The names of the flags that virtual time lacks. */
   readonly refused: readonly string[];
+  /** The words that can be neither a flag nor the value of one. */
+  readonly loose: readonly string[];
 }
 
 /** The words after `-args` belong to the tests themselves. */
@@ -40,14 +42,18 @@ export function sortTestArguments(args: readonly string[]): TestArguments {
     rest: [],
     forBinary: [],
     refused: [],
+    loose: [],
   };
   const words = [...args];
+  let mayBeValue = false;
   for (let word = words.shift(); word !== undefined; word = words.shift()) {
     const [, name = "", inline] = /^--?(\w+)(=.*)?$/s.exec(word) ?? [];
     if (name === "args")
       return { ...sorted, rest: [...sorted.rest, word, ...words], forBinary: [...sorted.forBinary, ...words] };
     const flag = flags.get(name);
     const value = flag?.hasValue && inline === undefined ? words.splice(0, 1) : [];
+    if (!word.startsWith("-") && !mayBeValue) sorted.loose.push(word);
+    mayBeValue = word.startsWith("-") && flag === undefined && !word.includes("=");
     if (flag?.needsRealTime) sorted.refused.push(`-${name}`);
     if (flag?.taker === "build") sorted.build.push([`-${name}${inline ?? ""}`, ...value].join("="));
     else {

@@ -1,5 +1,5 @@
 /*
- * Finds the packages with tests that a pattern such as `./...` stands for. Go decides, so build tags, `testdata` and
+ * Finds the packages that a pattern such as `./...` stands for. Go decides, so build tags, `testdata` and
  * further modules count as under `go test` on Linux.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -11,9 +11,13 @@ import { onLinux } from "./linux-files.ts";
 import { copyModule } from "./module-copy.ts";
 import { failedAs } from "./toolchain.ts";
 
+export interface FoundPackage {
+  /** The word with which `faultline run` runs its tests. */
+  readonly written: string;
+  readonly hasTests: boolean;
+}
+
 /**
- * Returns a word for each package with which `faultline run` runs its tests.
- *
  * @param written a pattern, or the word of one package
  * @throws BuildError
  */
@@ -21,9 +25,9 @@ export async function testedPackagesOf(
   written: string,
   buildFlags: readonly string[],
   observer: BuildObserver,
-): Promise<readonly string[]> {
+): Promise<readonly FoundPackage[]> {
   const root = written.replace(/\/\.\.\.$/, "");
-  if (written.endsWith(".go")) return [written];
+  if (written.endsWith(".go")) return [{ written, hasTests: true }];
   const [folder, pattern] = existsSync(root)
     ? [resolve(root), isPattern(written) ? "./..." : "."]
     : [resolve(), written];
@@ -32,12 +36,13 @@ export async function testedPackagesOf(
     const { go } = await workshopIn(work, observer);
     const module = await copyModule(go, { folder, work, buildFlags });
     const all = await module.list(["-find", pattern], { ...onLinux, CGO_ENABLED: "1" });
-    return all.flatMap(({ Dir: found = "", TestGoFiles = [], XTestGoFiles = [] }) => {
+    return all.map(({ Dir: found = "", TestGoFiles = [], XTestGoFiles = [] }) => {
       const [file] = [...TestGoFiles, ...XTestGoFiles];
       const path = relative(".", found)
         .replace(/^(?!\.\.(?:\/|$))/, "./")
         .replace(/^\.\/$/, ".");
-      return file === undefined ? [] : goPackageOf(path)?.isTest ? path : `${path}/${file}`;
+      const hasTests = file !== undefined;
+      return { written: hasTests && !goPackageOf(path)?.isTest ? `${path}/${file}` : path, hasTests };
     });
   } catch (error) {
     return failedAs(`Go cannot list the packages of ${written}`)(error);

@@ -112,11 +112,15 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
         `${put}; a, b := make(chan int), make(chan int); close(a); for { select { case <-a: case <-b: } }`,
         ofEtcd,
       ),
-      "unit/x_test.go": other("unit", ""),
+      "unit/x_test.go": other("unit", "t.Skip()"),
+      "teardown/x_test.go": `${other("teardown", "", '"os"')}func TestMain(m *testing.M) { m.Run(); os.Exit(1) }\n`,
+      "plain/x.go": "package plain\n",
     });
     const { code, stdout, stderr } = await runIn(folder, [], `${folder}/...`, "-tags", "slow", "-count=1");
     expect(stdout).toContain("test     TestData: passed in 1 run");
-    expect(stdout).toMatch(/^no call +\S+unit$/m);
+    expect(stdout).toMatch(/^no call +\S+unit: .*\(1 skipped\)/m);
+    expect(stdout).toMatch(/^violated \S+teardown$/m);
+    expect(stdout).toMatch(/^no tests \S+plain$/m);
     expect(stderr).toContain("TestIt/sub failed in instance 1: main_test.go:3: too early");
     expect(stderr).toContain("panic: assignment to entry in nil map, in panics.TestIt (x_test.go:3)");
     expect(stderr).toContain("did not end within 120 s after healing, in stuck.TestIt (x_test.go:3)");
