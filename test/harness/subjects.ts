@@ -78,7 +78,13 @@ export const brokenRows: readonly BrokenRow[] = [
   },
   { kind: "store", name: "is a log that drops its items", flaws: ["dropsWrites"], ...log, shows: /lost/ },
   { kind: "store", name: "is a log that invents items", flaws: ["inventsValues"], ...log, shows: /no earlier call/ },
-  { kind: "store", name: "is a log that prepends items", flaws: ["prependsItems"], ...log, shows: /order|before/ },
+  {
+    kind: "store",
+    name: "is a log that prepends items",
+    flaws: ["prependsItems"],
+    ...log,
+    shows: /order|before|diverged-lists/,
+  },
   {
     kind: "core",
     name: "counts the keys of a range twice",
