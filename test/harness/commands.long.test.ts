@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { builtProgram } from "../kit/build.ts";
@@ -32,12 +32,10 @@ async function run(args: readonly string[], folder: string, out: string, interru
     });
   }
   const [code] = await once(child, "close");
-  const verdicts = readdirSync(folder, { recursive: true, encoding: "utf8" })
-    .filter((path) => path === join(out, "search.json") || path === join(out, "overview.html"))
-    .map(
-      (path) =>
-        /(?:"verdict": "|<\/h1><span class="badge )(\w+)/.exec(readFileSync(join(folder, path), "utf8"))?.[1] ?? "",
-    );
+  const verdicts = ["search.json", "overview.html"]
+    .map((name) => join(folder, out, name))
+    .filter((path) => existsSync(path))
+    .map((path) => /(?:"verdict": "|<\/h1><span class="badge )(\w+)/.exec(readFileSync(path, "utf8"))?.[1] ?? "");
   return { code, output, verdicts };
 }
 

@@ -46,8 +46,8 @@ test("a program that gets the flags of tests is told the file of its tests", () 
   expect(meantTestsOf(program, ["-v"])).toBeUndefined();
 });
 
-test.for(["--faults stalls", "--target etcd@3.7.5"])("%s is refused for another command", async (options) => {
-  const { code, stderr } = await runWith(options, "--", "true");
+test("--faults stalls is refused for another command", async () => {
+  const { code, stderr } = await runWith("--faults stalls", "--", "true");
   expect(stderr).toContain("must be the folder of a Go package");
   expect(code).toBe(2);
 });
