@@ -153,7 +153,7 @@ export class FailedRuns {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
         const shareMs = (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs);
         const budget = { ...cause, ms: Math.min(cause.ms, shareMs) };
-        progress.show(`explaining cause ${this.#groups.size - waiting.length} of ${this.#groups.size}`);
+        progress.show(`shrinking and explaining cause ${this.#groups.size - waiting.length} of ${this.#groups.size}`);
         const directory = join(out, runNameOf(next.run));
         moveFailureAside(directory, next.run);
         const summary = await explainRun(directory, next.run, { mode, budget, progress, signal, pool });

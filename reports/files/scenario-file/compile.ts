@@ -103,11 +103,7 @@ export async function compileUsersFile(
     if (!isBuildFailure(error)) throw error;
     const unreadable = error.errors.find(({ detail }) => detail instanceof UsageError);
     if (unreadable !== undefined) throw unreadable.detail;
-    throw new UsageError(
-      [`${path} does not compile; correct these errors:`, ...error.errors.map((each) => lineOf(each, where))].join(
-        "\n",
-      ),
-    );
+    throw new UsageError([`${path} does not compile:`, ...error.errors.map((each) => lineOf(each, where))].join("\n"));
   }
 }
 
