@@ -21,7 +21,7 @@ export function timersOf({ config = {}, load }: Topic): number[] {
     return name.endsWith("Ms") ? Number(value) : [];
   });
   const ofCalls = (load?.groups ?? []).flatMap(({ sources }) => sources.flatMap(({ timersMs = [] }) => timersMs));
-  // Every fault class outlasts the shorter ones anyway.
+  // Ordinary faults already outlast shorter timers.
   return [...ofSettings, ...ofCalls].filter((ms) => ms >= 500);
 }
 

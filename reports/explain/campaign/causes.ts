@@ -95,7 +95,7 @@ export function linesOfCause({ example, runs, excuse, harms }: Cause): string[] 
   ];
 }
 
-/** Tells each cause. What a run has tested, and what not, stands only with its first one. */
+/** Returns the lines of all causes. A run with several causes prints its lines `tested` and `untested` once. */
 export function linesOfCauses(causes: readonly Cause[]): string[] {
   const told = new Set<string>();
   return causes.flatMap((cause) =>

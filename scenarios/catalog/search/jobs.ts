@@ -18,9 +18,9 @@ import { anyMagnitude, between, oneOf, someOf, withProbability } from "../../ran
 import type { Feature } from "./search-scenario.ts";
 
 interface Job {
-  /** The faults that make the member begin it at that time. */
+  /** Returns the faults that start the job at that member and time. */
   readonly begin: (member: string, atMs: number, random: Random) => readonly PlannedFault[];
-  /** Its steps. A crash at one of them leaves something behind for a later round. */
+  /** The steps of the job. A crash at one of them leaves files that the next round finds. */
   readonly moments?: readonly CriticalMoment[];
   readonly topic?: Topic;
 }

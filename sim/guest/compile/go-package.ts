@@ -51,7 +51,7 @@ function isImportPath(word: string): boolean {
   return module !== undefined && (word === module || word.startsWith(`${module}/`));
 }
 
-/** Finds a word that a test binary would take as an argument and ignore, although it is meant as a package. */
+/** Returns the error for a misplaced flag, or for a package that a test binary would ignore as an argument. */
 export function whyNoGoCommand(words: readonly string[]): string | undefined {
   const [first = ""] = words;
   if (first.startsWith("-"))
