@@ -6,7 +6,6 @@ import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Plan, PlannedBuild, PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
-import { withProbability } from "../../../../scenarios/random-values.ts";
 import { SimRandom } from "../../../random.ts";
 import { etcdProfile } from "../../world/profile.ts";
 import type { Build } from "../../world/target.ts";
@@ -15,8 +14,11 @@ import { programOf } from "./etcd-program.ts";
 /** The plan that a seed generates for these builds. */
 export function etcdPlanOf(scenario: Scenario, seed: number, builds: readonly Build[]): Plan {
   const plan = generatePlan(scenario, { seed, random: new SimRandom(seed), world: etcdProfile });
-  // "all" also prints a stack for each lock of the backend, which is slow. etcd 3.5 ignores "assert".
-  const etcdVerify = withProbability(new SimRandom(seed).fork("etcdVerify"), 10) ? "all" : "assert";
+  // "assert" locks and compares the backend after each apply. That costs a fifth of a run, and narrows some races.
+  // "all" also prints a stack for each lock of the backend. etcd 3.5 ignores "assert".
+  const percent = new SimRandom(seed).fork("etcdVerify").below(100);
+  if (percent >= 40) return withBuilds(plan, builds);
+  const etcdVerify = percent < 5 ? "all" : "assert";
   return withBuilds({ ...plan, members: plan.members.map((member) => ({ ...member, etcdVerify })) }, builds);
 }
 
