@@ -3,6 +3,7 @@
  */
 export {
   create,
+  type DescField,
   type DescMessage,
   type DescMethod,
   fromBinary,
@@ -11,6 +12,7 @@ export {
   type Message,
   type MessageInitShape,
   type MessageShape,
+  ScalarType,
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";

@@ -11,10 +11,12 @@ import {
   Maintenance,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { someOf } from "../random-values.ts";
+import { callsOnKeys, hasRecentRules, textOfCall } from "./calls.ts";
 import type { MemberApi } from "./member-api.ts";
 import {
   asTexts,
   bytesOf,
+  type Condition,
   catchUp,
   type Exercise,
   expectEqual,
@@ -24,7 +26,7 @@ import {
   type Story,
   unless,
 } from "./story.ts";
-import { all, type Work } from "./work.ts";
+import { all, atOnce, type Work } from "./work.ts";
 
 export const administration: Exercise = function* (story) {
   for (const task of [alarms, moveLeader, changePeerUrls, compact, downgrade]) if (story.chance(70)) yield* task(story);
@@ -50,6 +52,7 @@ function* alarms(story: Story): Work {
   const key = bytesOf(`x/${story.name}`);
   try {
     for (const id of ids) yield* setAlarm(story, Action.ACTIVATE, id);
+    if (yield* hasRecentRules(story)) yield* callsWithoutSpace(story);
     for (const [position, id] of ids.entries()) {
       const member = story.anyMember();
       const listed = yield* member.call(Maintenance.method.alarm, { action: Action.GET });
@@ -79,8 +82,16 @@ function* alarms(story: Story): Work {
   yield* story.write(KV.method.put, { key });
 }
 
-function* moveLeader(story: Story): Work {
-  const targetID = yield* idOf(story.anyMember());
+/** An operator must still be able to read and to delete. */
+function* callsWithoutSpace(story: Story): Work {
+  for (const call of callsOnKeys(story, 0n).filter(() => story.chance(50))) {
+    const [what, sent] = [`${textOfCall(call)} during an alarm`, call.send(story.anyMember())];
+    yield* call.needs.includes("space") ? expectRefusal("alarm-ignored", what, sent, /space exceeded/) : sent;
+  }
+}
+
+export function* moveLeader(story: Story, target = story.anyMember()): Work {
+  const targetID = yield* story.read(() => idOf(target));
   yield* story.eventually(function* () {
     const members = story.stage.members();
     yield* all(members.map((member) => unless(/not leader/, member.call(Maintenance.method.moveLeader, { targetID }))));
@@ -113,25 +124,31 @@ function* changePeerUrls(story: Story): Work {
   }
 }
 
-function* compact(story: Story): Work {
-  const key = bytesOf(`x/${story.name}`);
-  const old = revisionOf(yield* story.write(KV.method.put, { key }));
-  // The newest revision is a delete in half of the runs, so the compaction leaves no key with that revision.
-  const revision = revisionOf(
-    yield* story.chance(50) ? story.write(KV.method.deleteRange, { key }) : story.write(KV.method.put, { key }),
-  );
-  yield* story.write(KV.method.compact, { revision });
-  for (const member of story.stage.members()) {
-    yield* expectRefusal(
-      "compaction-ignored",
-      `a read of a compacted revision at ${member.name}`,
-      member.call(KV.method.range, { key, revision: old }),
-      /compacted/,
-    );
-  }
+export function compaction(story: Story): Condition {
+  const key = bytesOf(`x/${story.name}/compacted`);
+  let old = 0n;
+  return {
+    *begin() {
+      old = revisionOf(yield* story.write(KV.method.put, { key }));
+      // After a delete, the compaction leaves no key with the newest revision.
+      const last = story.chance(50) ? story.write(KV.method.deleteRange, { key }) : story.write(KV.method.put, { key });
+      yield* story.write(KV.method.compact, { revision: revisionOf(yield* last) });
+    },
+    end: atOnce,
+    verify(member) {
+      const read = member.call(KV.method.range, { key, revision: old });
+      return expectRefusal("compaction-ignored", `a read of a compacted revision at ${member.name}`, read, /compacted/);
+    },
+  };
 }
 
-/** Waits for the periodic compaction. A member compacts by revisions only every five minutes, and no run is that long. */
+function* compact(story: Story): Work {
+  const { begin, verify } = compaction(story);
+  yield* begin();
+  for (const member of story.stage.members()) yield* verify(member, true);
+}
+
+/** Waits for the periodic compaction. slow-timers.ts has the one by revisions. */
 function* retention(story: Story): Work {
   const { autoCompactionPeriodMs: periodMs } = story.stage.config;
   if (periodMs === 0) return;

@@ -14,12 +14,14 @@ import type { Plan } from "../plan/plan.ts";
 import { enablesV2 } from "../plan/plan-shape.ts";
 import { someOf, withProbability } from "../random-values.ts";
 import { administration, disarmAlarms } from "./administration.ts";
+import { hasShortTokens, withAuthentication } from "./authentication.ts";
 import { backups, download } from "./backups.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import { keys, refusedRead } from "./keys.ts";
 import { leases } from "./leases.ts";
 import { type ApiOptions, MemberApi, type MemberSession, sessionOf } from "./member-api.ts";
 import { monitoring } from "./monitoring.ts";
+import { oddRequests } from "./odd-requests.ts";
 import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./outcomes.ts";
 import { followProcedure, followUps } from "./procedures.ts";
 import { queues } from "./queues.ts";
@@ -33,6 +35,16 @@ import { v2 } from "./v2.ts";
 import { watches } from "./watches.ts";
 import { all, Signal, Task, type Work } from "./work.ts";
 
+/** A member makes some calls itself, for example to end a lease or to wait for a lock. Those need rights too. */
+const asRoot: Exercise = function* (story) {
+  if (hasShortTokens(story)) return;
+  yield* withAuthentication(story, function* () {
+    const chosen = someOf(story.random, [records, watches, administration, leases, queues, oddRequests], 2);
+    for (const [number, exercise] of chosen.entries())
+      yield* exercise(new Story(story.stage, `${story.name}-${number}`, story.random));
+  });
+};
+
 const exerciseOf: { readonly [Name in ExerciseName]: Exercise } = {
   records,
   reads,
@@ -45,10 +57,12 @@ const exerciseOf: { readonly [Name in ExerciseName]: Exercise } = {
   leases,
   queues,
   v2,
+  oddRequests,
+  asRoot,
 };
 
 /** These change or measure the whole cluster, so they run after the others, one at a time. */
-const inTurn: readonly ExerciseName[] = ["administration", "rights", "monitoring"];
+const inTurn: readonly ExerciseName[] = ["administration", "rights", "oddRequests", "asRoot", "monitoring"];
 const attemptsMax = 3;
 /** The newest facts are the most likely to be lost. */
 const factsVerifiedMax = 24;

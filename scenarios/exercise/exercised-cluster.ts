@@ -25,6 +25,8 @@ export interface ExercisedCluster {
   defragment(name: string): Work;
   /** The world must no longer disarm alarms by itself. */
   stopDisarming(): Work;
+  /** Advances the clocks of all members. Absent: the world has real time. */
+  readonly skipTime?: (byMs: number) => void;
   kill(name: string): Work<unknown>;
   /** Kills a member that is late. The result has a broken rule then, and also if it ends with an error. */
   shutDown(name: string, withinMs: number): Work<FaultResult>;

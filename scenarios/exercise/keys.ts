@@ -2,14 +2,9 @@
  * Writes that the load does not make: keys and values of any bytes and lengths, deletes of many keys, and requests that a
  * member must refuse without any effect.
  */
-import type { MessageInitShape } from "../../core/wire/any-message.ts";
-import {
-  Compare_CompareResult,
-  Compare_CompareTarget,
-  KV,
-  type RequestOpSchema,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { oneOf } from "../random-values.ts";
+import type { Operation } from "./calls.ts";
 import type { MemberApi } from "./member-api.ts";
 import {
   asTexts,
@@ -24,8 +19,6 @@ import {
   type Story,
 } from "./story.ts";
 import { all, type Work } from "./work.ts";
-
-type Operation = MessageInitShape<typeof RequestOpSchema>;
 
 export const putOf = (key: string, value: string, lease = 0n): Operation => ({
   request: { case: "requestPut", value: { key: bytesOf(key), value: bytesOf(value), lease } },
@@ -46,7 +39,7 @@ export function* fill(story: Story): Work<string> {
   // A member reads, deletes and loads thousands of keys in slices.
   const { isCalm, isSmall } = story.stage;
   const countMax = (isCalm ? 2_048 : 256) / (isSmall ? 16 : 1);
-  const count = isCalm && story.affords(15) ? story.upTo(16_384, 4_096) : story.upTo(countMax, 12);
+  const count = isCalm && story.affords(isSmall ? 4 : 15) ? story.upTo(16_384, 4_096) : story.upTo(countMax, 12);
   const batch = Math.min(story.stage.config.txnOperationsMax, Math.ceil(count / 4));
   const bytesMax = Math.ceil(story.stage.config.requestBytesMax / (isSmall ? 64 : 4) / count);
   const step = oneOf(story.random, [1, 7_919]);
@@ -115,7 +108,7 @@ export const keys: Exercise = function* (story) {
       store(key, ignoreValue ? old.value : value, revisionOf(response));
     }
   }
-  if (story.stage.isCalm && story.affords(50)) yield* manyRefusals(story, prefix);
+  if (story.stage.isCalm && story.affords(story.stage.isSmall ? 20 : 50)) yield* manyRefusals(story, prefix);
   if (story.stage.isCalm && (!story.stage.isSmall || story.chance(20))) yield* largestWrites(story, `${prefix}largest`);
   yield* story.keep(function* (member: MemberApi) {
     const { kvs } = yield* member.call(KV.method.range, prefixRange(prefix));

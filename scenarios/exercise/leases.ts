@@ -62,7 +62,7 @@ export const leases: Exercise = function* (story) {
   yield* story.write(Lease.method.leaseRevoke, { ID: ids[0] });
   for (const [key, lease] of leaseOfKey) if (lease === ids[0]) leaseOfKey.delete(key);
   yield* story.keep(verify);
-  if (story.stage.isCalm && story.chance(30)) yield* expiry(story, `x/${story.name}-short`);
+  if (story.stage.isCalm && story.chance(story.stage.isSmall ? 50 : 30)) yield* expiry(story, `x/${story.name}-short`);
 };
 
 function* askLeader(story: Story, grants: readonly [Granted, Granted], leaseOfKey: ReadonlyMap<string, bigint>): Work {

@@ -36,6 +36,8 @@ export interface CallOptions {
   /** Never through the gateway. */
   readonly isGrpc?: boolean;
   readonly requireLeader?: boolean;
+  /** A report needs the fields of the requests. */
+  readonly showsRequests?: boolean;
 }
 
 export interface HttpOptions extends CallOptions {
@@ -111,7 +113,8 @@ export class MemberApi {
     for (const message of messages) this.#options.onRequest?.(pathOf(method), message);
     let route = options.isGrpc === true ? undefined : this.#routeOf(method);
     const what = `${method.name} at ${this.name}${route === undefined ? "" : ` through ${route}`}`;
-    this.#options.onCall?.(what);
+    const shown = options.showsRequests ? messages.map((message) => toJsonString(method.input, message)) : [];
+    this.#options.onCall?.([what, ...shown].join(" "));
     const overGrpc = () => this.#overGrpc(method, messages, options);
     let responses = route === undefined ? overGrpc() : this.#overJson(method, route, messages, options);
     return {

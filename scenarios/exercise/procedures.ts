@@ -3,31 +3,31 @@
  * state must be the same afterwards. A member that had a part of it only in memory shows that here.
  */
 
-import {
-  AlarmRequest_AlarmAction as Action,
-  Cluster,
-  KV,
-  Maintenance,
-  Watch,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { Cluster, KV, Maintenance, Watch } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Procedure, procedures } from "../plan/exercises.ts";
-import { idOf, setAlarm } from "./administration.ts";
+import { compaction, idOf, moveLeader } from "./administration.ts";
+import { hasShortTokens, logInAsRoot } from "./authentication.ts";
 import { download } from "./backups.ts";
+import { hasRecentRules } from "./calls.ts";
+import { alarm, authentication, learner, leasedKey, permission } from "./conditions.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { MemberApi } from "./member-api.ts";
 import { expectHealthy } from "./monitoring.ts";
 import { type EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
 import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
-import { hasShortTokens, logInAsRoot, rights, withAuthentication } from "./rights.ts";
+import { rights } from "./rights.ts";
+import { outlastSlowTimers, slowTimerFlags } from "./slow-timers.ts";
 import {
   allKeys,
   bytesOf,
+  type Condition,
   catchUp,
   type Exercise,
   expectEqual,
   expectRefusal,
   plainOf,
+  retryMs,
   type Story,
   unless,
 } from "./story.ts";
@@ -61,6 +61,8 @@ const restartAfter = (stop: "kill" | "shutDown", flags: readonly string[] = []):
     yield* forAll(names, (name) => cluster.start(name, flags));
   };
 
+const withSlowTimers = restartAfter("shutDown", slowTimerFlags);
+
 const stepsOf: { readonly [Name in Procedure]: Steps } = {
   restart: restartAfter("shutDown"),
   crash: restartAfter("kill"),
@@ -76,6 +78,9 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
     const quota = (yield* defragmentAll(story)) + quotaMarginBytes;
     // A member learns its size when it commits.
     yield* restartAfter("kill", [`--quota-backend-bytes=${quota}`, "--backend-batch-interval=10ms"])(story, cluster);
+  },
+  waitMinutes: function* (story, cluster) {
+    if (cluster.skipTime !== undefined && (yield* hasRecentRules(story))) yield* withSlowTimers(story, cluster);
   },
   restore: function* (story, cluster) {
     const { name } = story.anyMember();
@@ -97,7 +102,8 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
       const { status } = yield* story.anyMember().http("GET", "/health", { token: "" });
       expectEqual("no-leader", "the status of /health in the new cluster", status, 200);
     }, servesWithinMs);
-    yield* restartAfter("shutDown")(story, cluster);
+    // An operator may forget to remove the flag.
+    yield* restartAfter("shutDown", story.chance(50) ? ["--force-new-cluster"] : [])(story, cluster);
   },
   movePeerPort: function* (story, cluster) {
     const member = story.anyMember();
@@ -111,7 +117,21 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
 };
 
 /** Exercises that use what a procedure has changed. */
-export const followUps: { readonly [Name in Procedure]?: Exercise } = { signTokens: rights, setQuota: exceedQuota };
+export const followUps: { readonly [Name in Procedure]?: Exercise } = {
+  signTokens: rights,
+  setQuota: exceedQuota,
+  *waitMinutes(story) {
+    const { cluster } = story.stage;
+    if (cluster.skipTime === undefined || !(yield* hasRecentRules(story))) return;
+    yield* outlastSlowTimers(story, {
+      skipTime: cluster.skipTime,
+      *restart() {
+        yield* withSlowTimers(story, cluster);
+        yield* awaitService(story, false);
+      },
+    });
+  },
+};
 
 /** etcd promises neither a time nor an exit code while its peers end too. */
 function* stopInOrder(story: Story, cluster: ExercisedCluster, name: string): Work {
@@ -182,47 +202,89 @@ function* keysAt(member: MemberApi, revision: bigint) {
   return { kvs: listed?.kvs.map(plainOf), hashed };
 }
 
-/** @param hasUsers authentication is enabled already, with certificates */
+/** These come first and leave the flags as they are, so that one member can start again by itself. */
+const plainRestarts: readonly Procedure[] = ["restart", "crash", "defragment"];
+const makesNewCluster = (name: Procedure): boolean => name === "restore" || name === "forceNewCluster";
+
+/**
+ * Turns some conditions on, follows the procedure, and turns them off.
+ *
+ * @param hasUsers authentication is enabled already, with certificates
+ */
 export function* followProcedure(name: Procedure, story: Story, cluster: ExercisedCluster, hasUsers: boolean): Work {
-  const keepsMembers = name !== "restore" && name !== "forceNewCluster";
-  if (!hasUsers && !hasShortTokens(story) && story.chance(30)) {
-    return yield* withAuthentication(story, () => compareAround(name, story, cluster, () => logInAsRoot(story)));
+  const logsIn = !hasUsers && !hasShortTokens(story) && story.chance(30);
+  const possible = [
+    ...[leasedKey, compaction],
+    // The learner takes the port to which a member would move.
+    ...(name === "movePeerPort" ? [] : [learner]),
+    // An alarm comes last, because it refuses the writes of the others.
+    ...(makesNewCluster(name) ? [] : [alarm]),
+  ];
+  const kinds = [...(logsIn ? [authentication, permission] : []), ...possible.filter(() => story.chance(35))];
+  const conditions = kinds.map((kind) => ({ ...kind(story), stays: kind !== learner || !makesNewCluster(name) }));
+  const serve = () => awaitService(story, logsIn);
+  const verify = (condition: Condition, isOn: boolean) =>
+    all(story.stage.members().map((member) => story.read(() => condition.verify(member, isOn))));
+  function* turn(condition: Condition, isOn: boolean): Work {
+    const change = story.eventually(isOn ? condition.begin : condition.end, retryMs);
+    const isMissed = plainRestarts.includes(name) && story.stage.members().length > 2 && story.chance(40);
+    yield* isMissed ? missedByOne(story, change, serve) : change;
+    yield* serve();
+    yield* verify(condition, isOn);
   }
-  const alarmed = keepsMembers && story.chance(30) ? yield* story.read(idOf) : undefined;
-  if (alarmed !== undefined) yield* setAlarm(story, Action.ACTIVATE, alarmed);
-  yield* compareAround(name, story, cluster, atOnce);
-  if (alarmed === undefined) return yield* expectHealthy(story);
-  const put = yield* story.read((member) =>
-    unless(/space exceeded/, member.call(KV.method.put, { key: bytesOf("x") })),
-  );
-  expectEqual(
-    "alarm-ignored",
-    "whether a put succeeds during an alarm from before a restart",
-    put !== undefined,
-    false,
-  );
-  yield* setAlarm(story, Action.DEACTIVATE, alarmed);
+  for (const condition of conditions) yield* turn(condition, true);
+  yield* compareAround(name, story, cluster, serve);
+  for (const condition of conditions) if (condition.stays) yield* verify(condition, true);
+  for (const condition of conditions.toReversed()) yield* turn(condition, false);
+  yield* expectHealthy(story);
 }
 
-function* compareAround(name: Procedure, story: Story, cluster: ExercisedCluster, logIn: () => Work): Work {
+/** @param logsIn authentication may be enabled. A restart has then ended the tokens */
+function awaitService(story: Story, logsIn: boolean): Work {
+  return story.eventually(function* () {
+    for (const { session } of story.stage.members()) session.token = "";
+    if (logsIn) yield* unless(/authentication is not enabled/, logInAsRoot(story));
+    yield* all(story.stage.members().map(catchUp));
+  }, servesWithinMs);
+}
+
+/** With a longer log, the member catches up without a snapshot. */
+const missedEntriesMax = 40;
+
+/** One member is down during the change. It may lead afterwards, because only a leader answers from its own leases. */
+function* missedByOne(story: Story, change: Work<unknown>, serve: () => Work): Work {
+  const { cluster, config } = story.stage;
+  const absent = story.anyMember();
+  // A call would otherwise go to the dead leader, and wait for its time limit.
+  yield* moveLeader(
+    story,
+    story.stage.members().find((member) => member !== absent),
+  );
+  yield* cluster.kill(absent.name);
+  yield* change;
+  const length = config.snapshotEntries + config.snapshotCatchUpEntries + 2;
+  const addEntry = () => story.read((member) => member.call(KV.method.deleteRange, { key: bytesOf("x/missing") }));
+  if (length <= missedEntriesMax) yield* all(Array.from({ length }, addEntry));
+  yield* cluster.start(absent.name);
+  yield* serve();
+  if (story.chance(50)) yield* moveLeader(story, absent);
+}
+
+function* compareAround(name: Procedure, story: Story, cluster: ExercisedCluster, serve: () => Work): Work {
   const before = yield* agreedState(story);
   const revision = yield* story.read(catchUp);
   const keys = yield* story.read((member) => keysAt(member, revision));
   yield* stepsOf[name](story, cluster);
-  yield* story.eventually(function* () {
-    yield* logIn();
-    yield* all(story.stage.members().map(catchUp));
-  }, servesWithinMs);
+  yield* serve();
   const after = yield* agreedState(story);
   const when = `after an operator ${procedures[name]}`;
-  const isNewCluster = name === "restore" || name === "forceNewCluster";
   // A member that has not published its name yet, or an automatic promotion, also changes the list.
   const isListChanging =
     name === "movePeerPort" ||
     story.stage.config.promoteLearners ||
     before.members.some((member) => member.name === "");
   for (const part of parts) {
-    if (part === "members" && isNewCluster)
+    if (part === "members" && makesNewCluster(name))
       expectEqual("members-change", `the number of members ${when}`, after.members.length, 1);
     else if (part !== "members" || !isListChanging)
       expectEqual(`${part}-change`, `the ${part} ${when}`, after[part], before[part]);

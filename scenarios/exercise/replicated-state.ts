@@ -7,13 +7,25 @@ import {
   AlarmType,
   Auth,
   Cluster,
+  KV,
   Lease,
   Maintenance,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import type { MemberApi } from "./member-api.ts";
 import { Unsettled } from "./outcomes.ts";
 import { permissionsOf, rolesOf } from "./records.ts";
-import { asTexts, catchUp, expectEqual, type Story, textOf, unknownMethod, unless } from "./story.ts";
+import {
+  allKeys,
+  asTexts,
+  catchUp,
+  expectEqual,
+  plainOf,
+  revisionOf,
+  type Story,
+  textOf,
+  unknownMethod,
+  unless,
+} from "./story.ts";
 import { all, type Work } from "./work.ts";
 
 /** Its lists are sorted. */
@@ -53,6 +65,25 @@ export function agreedState(story: Story): Work<ReplicatedState> {
       [],
     );
     return first;
+  });
+}
+
+/** @throws Unsettled if the members have different revisions or keys. An expiry can separate them only for a moment. */
+export function agreedKeys(story: Story): Work {
+  return story.eventually(function* () {
+    const [first, ...others] = yield* all(
+      story.stage.members().map(function* (member) {
+        const listed = yield* member.call(KV.method.range, { ...allKeys, keysOnly: true }, { isGrpc: true });
+        return { name: member.name, state: [revisionOf(listed), ...listed.kvs.map(plainOf)] };
+      }),
+    );
+    for (const { name, state } of others)
+      expectEqual(
+        "keys-disagree",
+        `the revision and keys of ${name}, compared with ${first?.name}`,
+        state,
+        first?.state,
+      );
   });
 }
 

@@ -17,6 +17,14 @@ import { type Signal, type Work, waitFor } from "./work.ts";
 /** Verifies at one member what a finished story has left. It must hold for the rest of the run. */
 export type Fact = (member: MemberApi) => Work;
 
+/** A state of the cluster that a story turns on and off. A failed step is repeated, so it must allow for its own effects. */
+export interface Condition {
+  begin(): Work<unknown>;
+  end(): Work<unknown>;
+  /** The member has applied all changes. */
+  verify(member: MemberApi, isOn: boolean): Work;
+}
+
 /** The cluster and the phase, as one story sees them. */
 export interface Stage {
   readonly cluster: ExercisedCluster;
@@ -70,7 +78,7 @@ export class Story {
   chance = (percent: number): boolean => withProbability(this.random, percent);
   upTo = (max: number, min = 1): number => anyMagnitude(this.random, { min, max });
   /** The same as `chance` for a costly step, which a small story seldom takes. */
-  affords = (percent: number): boolean => this.chance(this.stage.isSmall ? percent / 10 : percent);
+  affords = (percent: number): boolean => this.chance(this.stage.isSmall ? percent / 4 : percent);
 
   /** Calls any member. A background task may begin just before or just after the write. */
   *write<In extends DescMessage, Out extends DescMessage>(

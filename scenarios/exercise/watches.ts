@@ -12,6 +12,7 @@ import {
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Event, Event_EventType } from "../../core/wire/gen/mvccpb/kv_pb.ts";
 import { oneOf } from "../random-values.ts";
+import { hasRecentRules } from "./calls.ts";
 import { anyValue, putOf } from "./keys.ts";
 import type { CallOptions } from "./member-api.ts";
 import { CallFailed, lostRevision, Mismatch, Unsettled } from "./outcomes.ts";
@@ -66,7 +67,21 @@ export const watches: Exercise = function* (story) {
     anyWatcher(story, prefix, number),
   );
   yield* compareOnOneStream(story, span, watchers, all);
+  if (isCalm && (yield* hasRecentRules(story))) yield* progress(story, prefix);
 };
+
+/** A watch without events gets a notification when it asks for one, and otherwise after the member's interval. */
+function* progress(story: Story, prefix: string): Work {
+  const { watchProgressMs } = story.stage.config;
+  const progressNotify = watchProgressMs <= 1_000 && story.chance(50);
+  const requests: Request[] = [
+    { requestUnion: { case: "createRequest", value: { key: bytesOf(`${prefix}idle`), progressNotify } } },
+    ...(progressNotify ? [] : [{ requestUnion: { case: "progressRequest", value: {} } } as const]),
+  ];
+  const responses = story.anyMember().stream(Watch.method.watch, requests, { isGrpc: true });
+  const isNotified = yield* readUntil(responses, ({ created, canceled }) => !created && !canceled);
+  expectEqual("watch-ends", "whether an idle watch gets a progress notification", isNotified, true);
+}
 
 function* lastChange(story: Story, prefix: string): Work<bigint> {
   yield* story.pause(story.upTo(100, 10));

@@ -21,6 +21,8 @@ export const exercises = {
   leases: { beside: "unordered", meaning: "leases share a keep-alive stream, move their keys, and expire" },
   queues: { beside: "unordered", meaning: "locks and elections, with cancelled calls and observers" },
   v2: { beside: "unordered", meaning: "files, directories, conditions, expiry and watches of API v2" },
+  oddRequests: { beside: "never", meaning: "each call gets absent fields, values at the borders, and invalid ones" },
+  asRoot: { beside: "never", meaning: "other exercises run while authentication is enabled" },
 } as const;
 export type ExerciseName = keyof typeof exercises;
 export const exerciseNames = Object.keys(exercises) as readonly ExerciseName[];
@@ -32,6 +34,7 @@ export const procedures = {
   defragment: "defragments all members, kills them, and starts them again",
   signTokens: "restarts all members with signed tokens",
   setQuota: "restarts all members with a quota that is nearly reached",
+  waitMinutes: "restarts all members with the jobs that run every five minutes",
   restore: "saves a snapshot, and restores all members from it",
   forceNewCluster: "kills all members, and starts one with --force-new-cluster",
   movePeerPort: "moves a member to another peer port",

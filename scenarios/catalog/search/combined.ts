@@ -9,7 +9,13 @@ import { longWaits, timersOf, totalOf, withWaits } from "../../generate/long-wai
 import { inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import { joinTopics, type Topic } from "../../generate/topic.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";
-import { type ExerciseName, exerciseNames, type PlannedExercises, procedureNames } from "../../plan/exercises.ts";
+import {
+  type ExerciseName,
+  exerciseNames,
+  type PlannedExercises,
+  type Procedure,
+  procedureNames,
+} from "../../plan/exercises.ts";
 import type { Pace, WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext, Variant } from "../../plan/scenario.ts";
 import { anyMagnitude, oneOf, someOf, withProbability } from "../../random-values.ts";
@@ -44,7 +50,7 @@ export function recipeOf(variant: Random, { abilities, pace }: WorldProfile): Re
   const load = oneOf(random, topics);
   const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
   const features = new Map<string, Feature>();
-  const isExercised = load.needs?.includes("exercises") === true || hasExercises(variant, pace);
+  const hasExercises = isExercised({ load, faults }, variant, pace);
   for (const [kind, { features: rows, percents, tunedPercents }] of Object.entries(featureKinds)) {
     const percent = oneOf(
       random,
@@ -52,15 +58,16 @@ export function recipeOf(variant: Random, { abilities, pace }: WorldProfile): Re
     );
     for (const [name, feature] of Object.entries(rows)) {
       const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
-      if (isChosen && isPossible(feature) && (isExercised || kind !== "exercise"))
+      if (isChosen && isPossible(feature) && (hasExercises || kind !== "exercise"))
         features.set(`${kind}/${name}`, feature);
     }
   }
   return { load, faults, features };
 }
 
-const hasExercises = (variant: Random, { exercisedPercent }: Pace): boolean =>
-  withProbability(variant.fork("exercised"), exercisedPercent);
+const isExercised = ({ load, faults }: Pick<Recipe, "load" | "faults">, variant: Random, pace: Pace): boolean =>
+  load.needs?.includes("exercises") === true ||
+  withProbability(variant.fork("exercised"), Math.max(pace.exercisedPercent, faults.exercisedPercent ?? 0));
 
 /** The two topics, and then the features. */
 export const namesOf = ({ load, faults, features }: Recipe): string[] => [
@@ -75,7 +82,8 @@ const crossed = { name: "crossed", share: 7 };
 /** A topic without faults of its own has its turn with those of any other. */
 function turnOf({ load, faults }: Recipe, { exercisedPercent }: Pace) {
   const isCostly = exercisedPercent < 100 && load.needs?.includes("exercises") === true;
-  const share = isCostly ? 2 : (load.share ?? 1);
+  // Where every run has exercises, they need no runs of their own.
+  const share = load.isMostlyExercises ? (isCostly ? 12 : 1) : isCostly ? 2 : (load.share ?? 1);
   return load === faults || load.hasAnyFaults === true ? { name: load.name, share } : crossed;
 }
 
@@ -95,7 +103,7 @@ export const combined: GuidedScenario = {
 
 export function combine(random: Random, profile: WorldProfile, recipe = recipeOf(random, profile)): Variant {
   const { pace } = profile;
-  // Starts and cold members make the end of a drill as costly as its faults. So it has fewer exercises, and its full length.
+  // The start and the end of a drill are costly, so it always has its full length.
   const isDrill = pace.awaitsRestarts;
   const main = mainTopicOf(recipe, random, profile);
   const features = [...recipe.features].filter(([, { fits }]) => fits?.(main) ?? true);
@@ -107,8 +115,8 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
   // The main topic comes last, because it needs its settings.
   const topic = joinTopics([...added, main]);
   const exercises =
-    profile.abilities.has("exercises") && (hasExercises(random, pace) || hasUnrecordedWrites(topic))
-      ? exercisesOf(topic, random.fork("exercises"), profile, (isTuned(recipe) ? 20 : 55) / (isDrill ? 3 : 1))
+    profile.abilities.has("exercises") && (isExercised(recipe, random, pace) || hasUnrecordedWrites(topic))
+      ? exercisesOf(topic, random.fork("exercises"), profile, exercisePercentsOf(recipe, pace))
       : undefined;
   const waitsMs = topic.hasLongWaits === true ? longWaits(random.fork("waits"), timersOf(topic), pace) : [];
   const complete: Topic = {
@@ -174,30 +182,41 @@ function faultsOf({ faults, classes = [] }: Topic, context: GenerationContext, {
   return context.config.leaseReads ? withVisiblePauses(all) : all;
 }
 
-/** @param percent of the exercises that follow the run. All of them together cost as much CPU time as the run itself. */
+/** The shares of the exercises and of the procedures that follow a run. All together cost more than the run itself. */
+function exercisePercentsOf(recipe: Recipe, { awaitsRestarts: isDrill }: Pace) {
+  if (recipe.load.isMostlyExercises) return { after: 45, procedures: 25 };
+  // Starts and cold members make the end of a drill as costly as its faults.
+  if (isDrill) return isTuned(recipe) ? { after: 6, procedures: 2 } : { after: 16, procedures: 5 };
+  return { after: 15, procedures: 12 };
+}
+
 function exercisesOf(
   topic: Topic,
   random: Random,
   { abilities, pace }: WorldProfile,
-  percent: number,
+  percents: ReturnType<typeof exercisePercentsOf>,
 ): PlannedExercises | undefined {
   // Users of the load authenticate with certificates, which the HTTP interfaces do not accept in all releases.
   const hasUsers = topic.load?.beside !== undefined;
   if (hasUsers && !abilities.has("certificates")) return undefined;
   const isSmall = pace.exercisedPercent < 100;
   const isOwn = abilities.has("ownMember");
-  const fits = (name: ExerciseName): boolean => (name === "v2" ? isOwn && !hasUsers : name !== "rights" || !hasUsers);
+  const fits = (name: ExerciseName): boolean =>
+    name === "v2" ? isOwn && !hasUsers : !hasUsers || (name !== "rights" && name !== "asRoot");
   const mayChangeTokens = !hasUsers && topic.config?.tokenTtlSeconds === undefined;
-  const possible = procedureNames.filter((name) =>
-    name === "restore" ? isOwn : name !== "signTokens" || mayChangeTokens,
-  );
+  const isPossible: { readonly [Name in Procedure]?: boolean } = {
+    restore: isOwn,
+    signTokens: mayChangeTokens,
+    waitMinutes: abilities.has("goroutines"),
+  };
+  const possible = procedureNames.filter((name) => isPossible[name] ?? true);
   const during = [...new Set(topic.exercises)].filter(fits);
   return {
     during: isSmall ? someOf(random, during, 3) : during,
-    after: exerciseNames.filter((name) => withProbability(random, isSmall ? 25 : percent) && fits(name)),
+    after: exerciseNames.filter((name) => withProbability(random, percents.after) && fits(name)),
     pauseMs: anyMagnitude(random, { min: isSmall ? 80 : 10, max: 320 }),
     gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
-    procedures: possible.filter(() => withProbability(random, percent / 3)),
+    procedures: possible.filter(() => withProbability(random, percents.procedures)),
     ...(isSmall && { isSmall }),
   };
 }

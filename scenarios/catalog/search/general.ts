@@ -10,7 +10,7 @@ import { closeCompactions } from "../../generate/workload/costly.ts";
 import { usersAndRights } from "../../generate/workload/users.ts";
 import { crowded, filtered, fromThePast, vanishing } from "../../generate/workload/watch-kinds.ts";
 import { at } from "../../plan/timeline.ts";
-import { oneOf } from "../../random-values.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
 import { commonFaults } from "./applications.ts";
 import { everydayLoad } from "./operations.ts";
 import { type NamedTopic, times } from "./search-scenario.ts";
@@ -75,6 +75,27 @@ export const backgroundJobs: NamedTopic = {
     load: everydayLoad,
     faults: slowDisksThroughout,
     durationMs: 8_000,
+  }),
+};
+
+export const everyCall: NamedTopic = {
+  name: "every-call",
+  why: "Each call must work for each kind of caller, and each part of the state must survive each procedure.",
+  needs: ["exercises"],
+  isOnlyCombined: true,
+  isMostlyExercises: true,
+  takes: { load: [0], watch: [0], job: [0], wait: [0], fault: [0], schedule: [0], exercise: [0] },
+  generate: (random) => ({
+    voters: oneOf(random, [1, 3, 3]),
+    config: {
+      // Exercises wait for leases and restarts, so heartbeats would be much of their cost.
+      tickMs: 60,
+      strictReconfig: withProbability(random, 20),
+      ...(withProbability(random, 70) && { snapshotEntries: oneOf(random, [5, 20]), snapshotCatchUpEntries: 2 }),
+    },
+    load: { keys: 3, groups: [{ clients: 2, callsPerSecond: 20, sources: [anyRequests(1, random)] }] },
+    faults: () => [at(500).kill("leader"), at(600).restart("all")],
+    durationMs: 1_500,
   }),
 };
 

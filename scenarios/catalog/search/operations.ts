@@ -88,6 +88,8 @@ export const fullDisks: NamedTopic = {
 export const changingMembers: NamedTopic = {
   name: "changing-members",
   why: "New members must catch up and serve, and every member must remember the changes after a restart or a snapshot.",
+  exercisedPercent: 70,
+  share: 2,
   generate: (random) => ({
     voters: 3,
     spares: 2,
@@ -143,6 +145,8 @@ export const anyFaults: NamedTopic = {
 export const leavingMembers: NamedTopic = {
   name: "leaving-members",
   why: "A learner must stay one, and a removed leader must stay away, also after restarts and snapshots.",
+  exercisedPercent: 70,
+  share: 2,
   generate: (random) => ({
     voters: 4,
     spares: 1,

@@ -22,6 +22,10 @@ export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
   readonly isOnlyCombined?: true;
   /** True: its load suits all faults, so it mostly takes those of another topic. */
   readonly hasAnyFaults?: true;
+  /** True: it has few calls and faults, and many exercises and procedures after them. */
+  readonly isMostlyExercises?: true;
+  /** The least share of its runs that have exercises. Only those compare the membership, users and leases of members. */
+  readonly exercisedPercent?: number;
   /** By kind of feature: a run has one of these percentages of its rows. Absent: those of the kind. */
   readonly takes?: { readonly [kind: string]: readonly [number, ...number[]] };
   /** Replaces fields of its scenario. */

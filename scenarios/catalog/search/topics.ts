@@ -11,7 +11,7 @@ import {
   crashesInLongCompaction,
   crashesInSync,
 } from "./crashes.ts";
-import { backgroundJobs, everyOption, everyOptionOfUsers, patientClients } from "./general.ts";
+import { backgroundJobs, everyCall, everyOption, everyOptionOfUsers, patientClients } from "./general.ts";
 import {
   anyFaults,
   changingMembers,
@@ -75,4 +75,5 @@ export const mainTopics: readonly [NamedTopic, ...NamedTopic[]] = [
   everyOptionOfUsers,
   backgroundJobs,
   patientClients,
+  everyCall,
 ];

@@ -36,6 +36,16 @@ test("a correct member keeps its state through every procedure", async () => {
   expect(check).toMatchObject({ verdict: "holds" });
 });
 
+test.each<[string, Partial<PlannedExercises>]>([
+  ["obey the rights of each caller", { after: ["rights", "asRoot"] }],
+  ["survive odd requests", { after: ["oddRequests", "administration", "watches"], procedures: ["crash"] }],
+  ["learn each condition from a snapshot", { procedures: ["restart", "crash", "defragment"] }],
+])("three correct members %s", async (_what, planned) => {
+  const config = { snapshotEntries: 5, snapshotCatchUpEntries: 2, strictReconfig: false };
+  const check = await exercised(planOf(planned, { voters: 3, config }));
+  expect([check?.verdict, check?.violations]).toEqual(["holds", []]);
+});
+
 test("exercises act as root in a run whose users have enabled authentication", async () => {
   const operations = [
     { op: "auth", change: "addUser", user: "root", password: "root" },

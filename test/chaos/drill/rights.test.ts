@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { promiseOf } from "../../../chaos/drill/exercise/promises.ts";
 import { Auth } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { withAuthentication } from "../../../scenarios/exercise/authentication.ts";
 import { CallFailed, Mismatch, Mismatches, Unsettled } from "../../../scenarios/exercise/outcomes.ts";
-import { withAuthentication } from "../../../scenarios/exercise/rights.ts";
 import type { Story } from "../../../scenarios/exercise/story.ts";
 import { atOnce, waitFor } from "../../../scenarios/exercise/work.ts";
 

@@ -91,6 +91,9 @@ function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault)
     isVoter: (name) => !named(name).isLearner,
     defragment: (target) => waitFor((done) => makeFault({ fault: "defragment", target }, done)),
     stopDisarming: () => waitFor((done) => operator.stopDisarming(done)),
+    skipTime: (byMs) => {
+      for (const node of nodes) node.skipTime(byMs);
+    },
     kill: (name) => atOnce(() => named(name).kill({ powerLoss: false })),
     shutDown: (name, withinMs) =>
       waitFor((done) =>
