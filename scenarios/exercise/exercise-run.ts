@@ -78,6 +78,8 @@ export interface ExerciseOptions extends Pick<ApiOptions, "onRequest"> {
   readonly plan: Pick<Plan, "members" | "clients" | "phases"> & { readonly exercises: PlannedExercises };
   readonly cluster: ExercisedCluster;
   readonly random: Random;
+  /** The number of earlier runs on this cluster with the same `random`. */
+  readonly repetition?: number;
 }
 
 export class ExerciseRun {
@@ -101,7 +103,7 @@ export class ExerciseRun {
   constructor(options: ExerciseOptions) {
     this.#options = options;
     const { cluster, random } = options;
-    this.#suffix = random.fork("names").below(1_000_000);
+    this.#suffix = random.fork("names").below(1_000_000) + (options.repetition ?? 0);
     this.#sessions = cluster.links.map(sessionOf);
   }
 
@@ -123,7 +125,7 @@ export class ExerciseRun {
   readonly endFaults = (): void => this.#faultsOver.abort();
 
   /** Call this when the history is complete and the cluster is healthy. It stops at the first violation. */
-  *finish(): Work {
+  *finish(beforeProcedures?: Work): Work {
     const { plan, cluster } = this.#options;
     const { during, after, procedures } = plan.exercises;
     const phase = this.#phaseOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, this.#closing);
@@ -147,6 +149,7 @@ export class ExerciseRun {
     for (const name of inTurn.filter((each) => after.includes(each))) yield* tell(name);
     yield* verifyFacts();
     if (procedures.length === 0) yield* this.#mustSucceed("state", agreedState, phase, 1);
+    else if (beforeProcedures !== undefined) yield* beforeProcedures;
     const hasUsers = plan.clients.some(({ user }) => user !== undefined);
     for (const name of procedures) {
       yield* this.#mustSucceed(name, (story) => followProcedure(name, story, cluster, hasUsers), phase, 1);

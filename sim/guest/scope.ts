@@ -12,6 +12,7 @@ import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "..
 import type { GuestProcess } from "./host/process.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedText } from "./world/goroutines.ts";
+import { leaksCheck } from "./world/leaks.ts";
 import { checkRepetition, Effects } from "./world/repetition.ts";
 import { resultOfWorld } from "./world/result.ts";
 import { shrinkOnGuests } from "./world/shrink.ts";
@@ -70,11 +71,23 @@ async function checkedRunOf<Seen>(
   look: (world: GuestWorld, result: Pick<RunResult, "checks">) => Seen,
 ) {
   const startedMs = performance.now();
-  const { result, seen } = await withWorld(plan, { ...options, findsLeaks: options.untilMs === undefined }, (world) => {
+  const findsLeaks = options.untilMs === undefined;
+  const first = await withWorld(plan, { ...options, findsLeaks }, (world) => {
     const result = resultOfWorld(world);
-    return { result, seen: look(world, result) };
+    return { result, seen: look(world, result), isUndecided: world.leaks?.isUndecided };
   });
-  return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen };
+  const result = first.isUndecided ? await withLeaksDecided(plan, first.result) : first.result;
+  return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen: first.seen };
+}
+
+/** Takes the check `leaks` from a run without the procedures, which is the same run until they begin. */
+async function withLeaksDecided(plan: Plan, result: Omit<RunResult, "wallMs">): Promise<typeof result> {
+  const shorter = { ...plan, ...(plan.exercises && { exercises: { ...plan.exercises, procedures: [] } }) };
+  const leaks = await withWorld(shorter, { findsLeaks: true }, (world) => world.leaks);
+  if (leaks === undefined) return result;
+  const checks = result.checks.map((check) => (check.name === leaksCheck ? leaks.check : check));
+  const untested = [...(result.untested ?? []).filter(({ name }) => name !== leaksCheck), ...leaks.untested];
+  return { ...result, ...verdictOfRun({ ...result, plan, checks, untested }) };
 }
 
 const withWorld = <Result>(plan: Plan, options: WorldOptions, look: (world: GuestWorld) => Result) =>

@@ -21,8 +21,8 @@ export interface LeakWorld extends Pick<Stage, "plan" | "timeline" | "network"> 
   readonly nodes: readonly GuestNode[];
   /** The goroutines of each node before the first call. */
   readonly calm: ReadonlyMap<GuestNode, readonly Goroutine[]>;
-  /** Runs a plan on the cluster as it is, without a history. */
-  readonly run: (plan: Plan, done: () => void) => void;
+  /** Runs a plan and its exercises on the cluster as it is, without a history. Repetitions count from 1. */
+  readonly run: (plan: Plan, repetition: number, done: () => void) => void;
 }
 
 /** Fewer are not examined: the work of a moment, such as a request to a peer, needs as many. */
@@ -33,6 +33,7 @@ const repetitions = 3;
 /** For the nodes to notice that their clients are gone. */
 const disconnectMs = 30;
 const hourMs = 3_600_000;
+const endedByRestart = "a procedure restarted the members while one held more than in the calm cluster";
 
 /** For each of the `hours`, all clocks skip one, and the nodes then run for `runMs`. */
 interface Wait {
@@ -91,22 +92,38 @@ export class LeakSearch {
     return resultOf(leaksCheck, this.#suspects.slice(0, 1).map(violationOf), this.#judged, holds);
   }
 
+  get hasCounted(): boolean {
+    return this.#judged > 0;
+  }
+
+  /** `countOnly` has found a surplus. Only a run without the restarts can tell whether it is a leak. */
+  get isUndecided(): boolean {
+    return this.#lack === endedByRestart;
+  }
+
   /** Call it when the plan has ended. */
   begin(done: () => void): void {
-    const steps = this.#steps();
-    const next = (): void => {
-      const step = steps.next();
-      if (step.done) done();
-      else step.value(next);
-    };
-    next();
+    carryOut(this.#steps(), done);
+  }
+
+  /** Replaces `begin` in a run that goes on. Skipped time and repetitions would break the expectations of that run. */
+  countOnly(done: () => void): void {
+    carryOut(this.#findSuspects(), () => {
+      this.#lack = this.#suspects.length > 0 ? endedByRestart : undefined;
+      this.#world.network.admitClients();
+      done();
+    });
+  }
+
+  *#findSuspects(): Steps {
+    this.#lack = "the simulation met a limit after the plan";
+    yield* this.#wait(disconnectMs);
+    this.#suspects = this.#world.nodes.flatMap((node) => this.#suspectsOf(node)).sort(byWeight);
   }
 
   *#steps(): Steps {
     const { nodes, plan, run, network } = this.#world;
-    this.#lack = "the simulation met a limit after the plan";
-    yield* this.#wait(disconnectMs);
-    this.#suspects = nodes.flatMap((node) => this.#suspectsOf(node)).sort(byWeight);
+    yield* this.#findSuspects();
     yield* this.#settle(shortWaits, this.#hasSurplus);
     for (let turn = 0; turn < repetitions; turn++) {
       const [first] = this.#suspects;
@@ -117,7 +134,7 @@ export class LeakSearch {
         return repeated === undefined ? [] : { atMs, fault: repeated };
       });
       network.admitClients();
-      yield (done) => run({ ...plan, faults }, done);
+      yield (done) => run({ ...plan, faults }, turn + 1, done);
       const examined = this.#suspects;
       yield* this.#wait(disconnectMs);
       yield* this.#settle(shortWaits, hasGrown);
@@ -188,6 +205,12 @@ export class LeakSearch {
     if (!this.#untested.some((it) => it.reason === reason))
       this.#untested.push({ kind: "check", name: leaksCheck, reason });
   }
+}
+
+function carryOut(steps: Steps, done: () => void): void {
+  const step = steps.next();
+  if (step.done) done();
+  else step.value(() => carryOut(steps, done));
 }
 
 const surplusOf = ({ holding, counts: [calm = 0] }: Suspect): number => holding.count - calm;

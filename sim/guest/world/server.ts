@@ -24,8 +24,16 @@ export type MakeFault = (fault: Fault, done: () => void) => void;
 
 /** Calls that the history does not record. */
 export interface BesideLoad {
-  /** The history is complete. `isHealthy`: all nodes have answered the final reads. It may stop and start them. */
-  end(cluster: { readonly isHealthy: boolean }, done: () => void): void;
+  /** The history is complete. It may stop and start the nodes. */
+  end(cluster: EndOfLoad, done: () => void): void;
+  check(): CheckResult;
+}
+
+interface EndOfLoad {
+  /** All nodes have answered the final reads. */
+  readonly isHealthy: boolean;
+  /** Runs before the first node is stopped. It may reset the connections of all clients. */
+  readonly beforeRestarts?: (done: () => void) => void;
 }
 
 export interface Server {
@@ -45,8 +53,8 @@ export interface Server {
   start(onServing: () => void): void;
   /** The history has begun. */
   begin(): void;
-  /** The load begins. */
-  besideLoad?(makeFault: MakeFault): BesideLoad | undefined;
+  /** The load begins. `repetition` is 0 for the plan itself. A later one stops no node, and is not checked. */
+  besideLoad?(makeFault: MakeFault, repetition: number): BesideLoad | undefined;
   /** One for each node. */
   clientsOf(user: string | undefined): readonly MemberClient[];
   /** Whether each node serves that runs. */

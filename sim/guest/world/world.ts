@@ -68,8 +68,6 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   readonly assertions = new Assertions();
   /** With `findsLeaks`: the goroutines of each node before the first call. */
   readonly calm = new Map<GuestNode, readonly Goroutine[]>();
-  /** With `findsLeaks`, once the history has begun. */
-  leaks: LeakSearch | undefined;
   /** Undefined until the plan has ended. */
   outcome: PlanOutcome | undefined;
   /** Why the run cannot give a verdict. */
@@ -84,6 +82,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   readonly #crashes: Violation[] = [];
   /** Set while and after it looks for leaks. Nothing of that time is recorded, or counts for another check. */
   #ending: Ending | undefined;
+  #leaks: LeakSearch | undefined;
   #seeksLeaks = false;
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
@@ -123,6 +122,11 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
   readonly nowMs = (): number =>
     Math.round((this.timeline.nowMs - (this.#zeroMs ?? this.timeline.nowMs)) * 1_000) / 1_000;
 
+  /** With `findsLeaks`, once the history has begun. */
+  get leaks(): LeakSearch | undefined {
+    return this.#findsLeaks ? this.#leaks : undefined;
+  }
+
   get isOver(): boolean {
     return (this.outcome !== undefined && !this.#seeksLeaks) || this.obstacle !== undefined || this.isStopped;
   }
@@ -146,8 +150,8 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
 
   /** Runs the clients and faults of a plan, and the final reads. */
   run(plan: Plan): void {
-    const beside = this.server.besideLoad?.(this.faults.make);
-    const ended = beside === undefined ? this.#end : (outcome: PlanOutcome) => this.#endAfter(beside, outcome);
+    const beside = this.server.besideLoad?.(this.faults.make, 0);
+    const ended = (outcome: PlanOutcome): void => this.#endHistory(outcome, beside);
     this.#carryOut({ plan, recorder: this.recorder, nowMs: this.nowMs, ended });
     if (this.#untilMs === undefined) return;
     this.timeline.later(this.#untilMs, () => {
@@ -191,29 +195,36 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     }).begin();
   }
 
-  readonly #end = (outcome: PlanOutcome): void => {
-    this.outcome = outcome;
+  #endHistory(outcome: PlanOutcome, beside: BesideLoad | undefined): void {
     this.faults.conclude(this.recorder.history);
-    // The calls of a node that does not serve pile up, which is no leak.
-    if (this.leaks === undefined || outcome.missing.length > 0 || this.#crashes.length > 0) return;
+    const isHealthy = outcome.missing.length === 0;
+    // The calls of a node that does not serve pile up, which is no leak. A failed exercise may leave it in any state.
+    const mayCompare = (): boolean => isHealthy && this.#crashes.length === 0 && beside?.check().verdict !== "violated";
+    const beforeRestarts = (done: () => void): void =>
+      this.#leaks !== undefined && mayCompare() ? this.#leaks.countOnly(done) : done();
+    const end = (): void => {
+      this.outcome = outcome;
+      if (mayCompare()) this.#seekLeaks();
+    };
+    this.#isHistoryComplete = beside !== undefined;
+    if (beside === undefined) end();
+    else beside.end({ isHealthy, beforeRestarts }, end);
+  }
+
+  #seekLeaks(): void {
+    if (this.leaks === undefined || this.leaks.hasCounted) return;
     this.#ending = this.ending;
     this.#seeksLeaks = true;
     this.leaks.begin(() => {
       this.#seeksLeaks = false;
     });
-  };
-
-  /** That work may restart and remove nodes, so no search for leaks follows it. */
-  #endAfter(beside: BesideLoad, outcome: PlanOutcome): void {
-    this.faults.conclude(this.recorder.history);
-    this.#isHistoryComplete = true;
-    beside.end({ isHealthy: outcome.missing.length === 0 }, () => {
-      this.outcome = outcome;
-    });
   }
 
-  readonly #repeat = (plan: Plan, ended: () => void): void => {
+  readonly #repeat = (plan: Plan, repetition: number, done: () => void): void => {
     const zeroMs = this.nowMs();
+    const beside = this.server.besideLoad?.(this.faults.make, repetition);
+    const ended = ({ missing }: PlanOutcome): void =>
+      beside === undefined ? done() : beside.end({ isHealthy: missing.length === 0 }, done);
     this.#carryOut({ plan, recorder: new Recorder({ plan }), nowMs: () => this.nowMs() - zeroMs, ended });
   };
 
@@ -246,9 +257,10 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
       if (belief !== undefined) recorder.record({ type: "role", atMs: 0, member, ...belief });
     }
     server.begin();
-    if (!this.#findsLeaks) return;
+    // The count before the procedures changes the schedule, so a trace of the same plan needs it too.
+    if (!this.#findsLeaks && plan.exercises === undefined) return;
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
-    this.leaks = new LeakSearch({ ...this.#stage, nodes: server.nodes, calm: this.calm, run: this.#repeat });
+    this.#leaks = new LeakSearch({ ...this.#stage, nodes: server.nodes, calm: this.calm, run: this.#repeat });
   }
 
   readonly #handleExit = (name: string, exit: Exit): void => {

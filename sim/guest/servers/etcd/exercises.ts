@@ -3,7 +3,6 @@
  */
 import { createHash } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
-import type { CheckResult } from "../../../../scenarios/check/verdict.ts";
 import { shutdownResultOf } from "../../../../scenarios/drive/faults.ts";
 import type { GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
 import { ExerciseRun } from "../../../../scenarios/exercise/exercise-run.ts";
@@ -46,26 +45,28 @@ export function beginExercises(
   stage: Stage,
   etcd: Etcd,
   makeFault: MakeFault,
-): (BesideLoad & { check(): CheckResult }) | undefined {
+  repetition: number,
+): BesideLoad | undefined {
   const { plan } = stage;
   if (plan.exercises === undefined || hasUsers(plan)) return undefined;
   const { during, after, procedures } = plan.exercises;
   const exercises = {
     ...plan.exercises,
     ...{ during: withoutV2(during), after: withoutV2(after) },
-    procedures: procedures.filter((name) => name !== "restore"),
+    procedures: procedures.filter((name) => name !== "restore" && repetition === 0),
   };
   const cluster = clusterOf(stage, etcd, makeFault);
-  const run = new ExerciseRun({ plan: { ...plan, exercises }, cluster, random: stage.random.fork("exercises") });
-  function* end(isHealthy: boolean): Work {
-    if (isHealthy) yield* run.finish();
+  const random = stage.random.fork("exercises");
+  const run = new ExerciseRun({ plan: { ...plan, exercises }, cluster, random, repetition });
+  function* end(isHealthy: boolean, beforeProcedures: Work): Work {
+    if (isHealthy) yield* run.finish(beforeProcedures);
     yield* run.close();
   }
   run.begin();
   return {
     check: () => run.check,
-    end: ({ isHealthy }, done) =>
-      start(end(isHealthy), done, (error) => {
+    end: ({ isHealthy, beforeRestarts = (next) => next() }, done) =>
+      start(end(isHealthy, waitFor(beforeRestarts)), done, (error) => {
         throw error;
       }),
   };

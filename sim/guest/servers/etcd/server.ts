@@ -36,7 +36,7 @@ export class EtcdServer implements Server {
   readonly #alarms = new Map<string, Violation>();
   /** Undefined until the history begins. */
   #recordedSettings: Set<string> | undefined;
-  #exercises: ReturnType<typeof beginExercises>;
+  #exercises: BesideLoad | undefined;
 
   constructor(stage: Stage) {
     const observer = { started: this.#recordSettings, line: this.#read };
@@ -68,9 +68,10 @@ export class EtcdServer implements Server {
     for (const member of this.nodes) this.#recordSettings(member);
   }
 
-  besideLoad(makeFault: MakeFault): BesideLoad | undefined {
-    this.#exercises = beginExercises(this.#stage, this, makeFault);
-    return this.#exercises;
+  besideLoad(makeFault: MakeFault, repetition: number): BesideLoad | undefined {
+    const exercises = beginExercises(this.#stage, this, makeFault, repetition);
+    this.#exercises ??= exercises;
+    return exercises;
   }
 
   get untested(): readonly Untested[] {
