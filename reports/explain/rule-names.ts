@@ -70,7 +70,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "an upgrade or a downgrade goes wrong": "version-too-high version-overdue release-overdue",
   "a member can exhaust its memory or its links": `message-bytes window-exceeded uncommitted-bytes-exceeded
     snapshot-floods-link watch-limit-exceeded`,
-  "a member leaks resources": "goroutine-leak file-leak socket-leak",
+  "a member leaks resources": "goroutine-leak file-leak socket-leak gauge-leak memory-leak",
   "a member crashed": "member-stopped members-stay-up correct-member-ended exception assertion",
   "a member cannot start": "member-refused-to-start log-refused crash-taken-for-damage",
   "a member did not shut down in order": "shutdown-error shutdown-late",

@@ -36,7 +36,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     addedBy: ["simulator", "drill", "program"],
   },
   leaks: {
-    meaning: "No member gathers goroutines, open files or sockets that outlive its clients and all timeouts.",
+    meaning: "No member gathers goroutines, open files, sockets or memory that outlive its clients and all timeouts.",
     addedBy: ["etcd simulator"],
   },
   shutdowns: {

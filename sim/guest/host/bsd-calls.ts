@@ -50,7 +50,9 @@ export function bsdCalls({ descriptors, machine, memory, beforeEffect }: Guest):
     }),
     receive_from: on(DatagramSocket, (socket, at, length, addressAt) => {
       const taken = socket.take(memory.bytes(at, length));
-      return typeof taken === "number" ? -taken : store(addressAt, socket, taken.from) || taken.bytes.length;
+      if (typeof taken === "number") return -taken;
+      descriptors.readBytes += taken.bytes.length;
+      return store(addressAt, socket, taken.from) || taken.bytes.length;
     }),
     set_option: on(GuestSocket, (socket, level, option, value) => {
       socket.options.set(`${level}/${option}`, value);

@@ -36,6 +36,8 @@ export type Descriptor = OpenFile | Channel | Listener | Stream;
 export const rootDescriptor = 3;
 
 export class Descriptors {
+  /** The sum of all reads. */
+  readBytes = 0;
   readonly #open = new Map<number, Descriptor>();
   /** Numbers are not used again, so a late call cannot reach another file. */
   #next = 0;

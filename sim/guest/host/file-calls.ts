@@ -106,6 +106,12 @@ export class FileCalls {
 
   /** Returns the number of bytes, or a negative error number. */
   #read(open: Descriptor, target: Uint8Array): number {
+    const count = this.#readFrom(open, target);
+    this.#guest.descriptors.readBytes += Math.max(0, count);
+    return count;
+  }
+
+  #readFrom(open: Descriptor, target: Uint8Array): number {
     if (open.type !== "file") return open.type === "listener" ? -errno.EINVAL : open.read(target);
     if (open.node.type !== "file") return -errno.EISDIR;
     if (open.position < 0) return -errno.EINVAL;

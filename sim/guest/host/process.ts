@@ -11,6 +11,7 @@ import { type Descriptor, Descriptors } from "./descriptors.ts";
 import { errno } from "./errno.ts";
 import { FileCalls } from "./file-calls.ts";
 import type { Guest, Machine } from "./guest.ts";
+import { Heap, type HeapVariables } from "./heap.ts";
 import { failedCall, isTrap } from "./host-errors.ts";
 import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
@@ -27,6 +28,7 @@ export interface ProcessOptions {
   readonly environment: readonly string[];
   /** Absent: the process initializes itself, and stops before its `main`. */
   readonly image?: Image;
+  readonly heapVariables?: HeapVariables | undefined;
   readonly input?: string;
   /** Only for programs with the overlay of packages. */
   readonly invocation?: Invocation;
@@ -75,6 +77,8 @@ class Lack {
 }
 
 export class GuestProcess {
+  /** Undefined if the host cannot find the variables of its runtime. */
+  readonly heap: Heap | undefined;
   readonly #options: ProcessOptions;
   readonly #descriptors = new Descriptors();
   readonly #memory: Memory;
@@ -93,11 +97,12 @@ export class GuestProcess {
   #stackText: Buffer[] | undefined;
 
   constructor(options: ProcessOptions) {
-    const { machine, image, instance } = options;
+    const { machine, image, instance, heapVariables } = options;
     this.#options = options;
     this.#spin = options.onSpin && new SpinWatch();
     this.#memory = instance.memory;
     this.#layout = image;
+    this.heap = heapVariables && new Heap(instance.memory, heapVariables, () => this.#wakeAt(machine.timeline.nowNs));
     instance.connect(this.#imports(), this.#lacking);
     this.#openStreams();
     if (image !== undefined) instance.load(image);
@@ -127,6 +132,11 @@ export class GuestProcess {
 
   get descriptors(): Iterable<Descriptor> {
     return this.#descriptors.all;
+  }
+
+  /** From its sockets and files, since its start. */
+  get readBytes(): number {
+    return this.#descriptors.readBytes;
   }
 
   pause(): void {

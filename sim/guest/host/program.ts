@@ -9,6 +9,7 @@ import { SimRandom } from "../../random.ts";
 import { Clock } from "./clock.ts";
 import { Disk } from "./disk.ts";
 import type { Machine } from "./guest.ts";
+import { type HeapVariables, heapVariablesOf } from "./heap.ts";
 import { type Image, Instance, memoryBytes } from "./instance.ts";
 import { Network } from "./network.ts";
 import { GuestProcess, type ProcessOptions } from "./process.ts";
@@ -40,6 +41,7 @@ export function optimizeLate(): void {
 
 export class Program {
   readonly #module: WasmModule;
+  readonly #heapVariables: HeapVariables | undefined;
   readonly #environment: readonly string[];
   readonly #images = new Map<string, Image>();
   readonly #freeInstances: Instance[] = [];
@@ -47,6 +49,7 @@ export class Program {
   /** @param environment lines such as GOGC=400 */
   constructor(bytes: Uint8Array, environment: readonly string[]) {
     this.#module = new wasm.Module(tuned(bytes, memoryBytes));
+    this.#heapVariables = heapVariablesOf(bytes);
     this.#environment = environment;
   }
 
@@ -66,7 +69,14 @@ export class Program {
       const usedBytes = [...this.#freeInstances, instance].reduce((sum, each) => sum + each.usedBytes(image), 0);
       if (usedBytes <= freeBytesMax) this.#freeInstances.push(instance);
     };
-    return new GuestProcess({ ...options, instance, environment, image, onRelease });
+    return new GuestProcess({
+      ...options,
+      instance,
+      environment,
+      image,
+      onRelease,
+      heapVariables: this.#heapVariables,
+    });
   }
 
   /** Runs the program on a machine of its own until it exits, and returns what it printed. */

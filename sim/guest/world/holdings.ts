@@ -1,17 +1,18 @@
 /*
  * Counts what a process holds, by the place to which it belongs: goroutines by their creator, open files by their name,
- * and sockets by their port.
+ * and sockets by their port. Its memory and its gauges have no such place.
  */
 import { pathOf } from "../../../scenarios/disk/file-tree.ts";
 import { type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
 import type { Descriptor } from "../host/descriptors.ts";
 import { GuestSocket } from "../host/guest-socket.ts";
+import type { GuestProcess } from "../host/process.ts";
 import { Socket } from "../host/socket.ts";
 import type { GuestNode } from "./node.ts";
 
 export interface Holding {
-  readonly kind: "goroutine" | "file" | "socket";
-  /** A function, a file name or a port. It is the same in all runs. */
+  readonly kind: "goroutine" | "file" | "socket" | "gauge" | "memory";
+  /** A function, a file name, a port or the name of a gauge. It is the same in all runs. */
   readonly place: string;
   readonly count: number;
   readonly goroutines: readonly Goroutine[];
@@ -23,8 +24,8 @@ export type Holdings = ReadonlyMap<string, Holding>;
 export function holdingsOf(node: GuestNode, goroutines: readonly Goroutine[]): Holdings {
   const holdings = new Map<string, Holding & { count: number; goroutines: Goroutine[] }>();
   const add = (kind: Holding["kind"], place: string): Goroutine[] => {
-    const holding = holdings.get(`${kind} ${place}`) ?? { kind, place, count: 0, goroutines: [] };
-    holdings.set(`${kind} ${place}`, holding);
+    const holding = holdings.get(keyOf({ kind, place })) ?? { kind, place, count: 0, goroutines: [] };
+    holdings.set(keyOf(holding), holding);
     holding.count += 1;
     return holding.goroutines;
   };
@@ -40,6 +41,17 @@ export function holdingsOf(node: GuestNode, goroutines: readonly Goroutine[]): H
   }
   return holdings;
 }
+
+/** A server may keep what it has read in a log, a table, an index and a cache. */
+export const copiesMax = 4;
+
+/** Counts the KiB of a heap that the input of its process does not explain. */
+export function memoryHolding(heapBytes: number, { readBytes }: GuestProcess): Holding {
+  const count = Math.max(0, Math.floor((heapBytes - copiesMax * readBytes) / 1_024));
+  return { kind: "memory", place: "the heap", count, goroutines: [] };
+}
+
+export const keyOf = ({ kind, place }: Pick<Holding, "kind" | "place">): string => `${kind} ${place}`;
 
 /** A library such as net/http creates the goroutines of all handlers, so the server's outermost function is added. */
 function originOf({ creator, frames }: Goroutine, { isOwn }: GuestNode): string {

@@ -11,7 +11,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Goroutine } from "../../../scenarios/program/go/stacks.ts";
 import type { GuestProcess } from "../host/process.ts";
 import { leakedText } from "./goroutines.ts";
-import { type Holding, type Holdings, holdingsOf } from "./holdings.ts";
+import { copiesMax, type Holding, type Holdings, holdingsOf, keyOf, memoryHolding } from "./holdings.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 
@@ -29,6 +29,10 @@ export interface LeakWorld extends Pick<Stage, "plan" | "timeline" | "network"> 
 const surplusMin = 3;
 /** Nor are the sockets and goroutines of a pool of connections. etcd keeps up to eight of them for each peer. */
 const pooledPerPeer = 10;
+/** A heap may also grow by so much in each run of the plan: for buffers, and for the records around stored data. */
+const heapSlackKib = { perRun: 1_024, perCall: 2 };
+/** For a garbage collection, or for an answer with gauges. */
+const measureMs = 10;
 const repetitions = 3;
 /** For the nodes to notice that their clients are gone. */
 const disconnectMs = 30;
@@ -60,12 +64,13 @@ interface Suspect {
   readonly counts: number[];
 }
 
-type Steps = Generator<(done: () => void) => void, void>;
+type Steps<Result = void> = Generator<(done: () => void) => void, Result>;
 
 export class LeakSearch {
   readonly #world: LeakWorld;
   /** The highest count of any node, because their roles change. */
   readonly #calm = new Map<string, number>();
+  readonly #heapSlackKib: number;
   readonly #untested: Untested[] = [];
   #suspects: readonly Suspect[] = [];
   #judged = 0;
@@ -74,10 +79,18 @@ export class LeakSearch {
   /** Call it in the calm cluster. */
   constructor(world: LeakWorld) {
     this.#world = world;
+    const calls = world.plan.clients.reduce((sum, client) => sum + client.calls.length, 0);
+    this.#heapSlackKib = heapSlackKib.perRun + heapSlackKib.perCall * calls;
     for (const [node, goroutines] of world.calm) {
-      for (const [key, { count }] of holdingsOf(node, goroutines)) {
-        this.#calm.set(key, Math.max(count, this.#calm.get(key) ?? 0));
+      const { process } = node;
+      // A collection would change the run, so the calm heap includes the garbage of the start.
+      const memory = process?.heap ? [memoryHolding(process.heap.allocatedBytes, process)] : [];
+      for (const holding of [...holdingsOf(node, goroutines).values(), ...memory]) {
+        this.#calm.set(keyOf(holding), Math.max(holding.count, this.#calmCountOf(holding)));
       }
+      if (process === undefined || process.heap !== undefined || this.#untested.length > 0) continue;
+      const reason = "memory is not compared: the host cannot find the heap of this build; link it without -s";
+      this.#untested.push({ kind: "check", name: leaksCheck, reason });
     }
   }
 
@@ -87,8 +100,8 @@ export class LeakSearch {
 
   get check(): CheckResult {
     if (this.#lack !== undefined) return untestedResult(leaksCheck, this.#lack);
-    const holds = "no process gathers goroutines, open files or sockets";
-    // Leaked goroutines keep their files and sockets, so those are the same bug.
+    const holds = "no process gathers goroutines, open files, sockets or memory";
+    // Leaked goroutines keep their files, sockets and memory, so those are the same bug.
     return resultOf(leaksCheck, this.#suspects.slice(0, 1).map(violationOf), this.#judged, holds);
   }
 
@@ -118,7 +131,9 @@ export class LeakSearch {
   *#findSuspects(): Steps {
     this.#lack = "the simulation met a limit after the plan";
     yield* this.#wait(disconnectMs);
-    this.#suspects = this.#world.nodes.flatMap((node) => this.#suspectsOf(node)).sort(byWeight);
+    const suspects: Suspect[] = [];
+    for (const node of this.#world.nodes) suspects.push(...(yield* this.#suspectsOf(node)));
+    this.#suspects = suspects.sort(byWeight);
   }
 
   *#steps(): Steps {
@@ -137,24 +152,61 @@ export class LeakSearch {
       yield (done) => run({ ...plan, faults }, turn + 1, done);
       const examined = this.#suspects;
       yield* this.#wait(disconnectMs);
-      yield* this.#settle(shortWaits, hasGrown);
+      yield* this.#settle(shortWaits, this.#hasGrown);
       if (turn > 0 || faults.length === plan.faults.length) continue;
       for (const suspect of examined.filter((it) => !this.#suspects.includes(it) && this.#hasSurplus(it))) {
         this.#leaveOut(suspect, "they did not grow again, but some faults of the plan cannot be repeated");
       }
     }
-    yield* this.#settle(longWaits, hasGrown);
+    yield* this.#settle(longWaits, this.#hasGrown);
     this.#lack = undefined;
   }
 
-  #suspectsOf(node: GuestNode): Suspect[] {
+  *#suspectsOf(node: GuestNode): Steps<Suspect[]> {
     const { process } = node;
     if (process === undefined || node.isRemoved || node.membership !== "now") return [];
     this.#judged += 1;
-    return [...holdingsOf(node, node.goroutines())]
-      .map(([key, holding]) => ({ node, process, key, holding, counts: [this.#calm.get(key) ?? 0] }))
+    return [...(yield* this.#holdingsOf(node))]
+      .map(([key, holding]) => ({ node, process, key, holding, counts: [this.#calmCountOf(holding)] }))
       .filter(this.#hasSurplus);
   }
+
+  #calmCountOf(holding: Holding): number {
+    return this.#calm.get(keyOf(holding)) ?? 0;
+  }
+
+  *#holdingsOf(node: GuestNode): Steps<Holdings> {
+    const holdings = new Map(holdingsOf(node, node.goroutines()));
+    const add = (holding: Holding): void => void holdings.set(keyOf(holding), holding);
+    const memory = yield* this.#memorySurplusOf(node);
+    if (memory !== undefined) add(memory);
+    node.readGauges?.((place, count) => add({ kind: "gauge", place, count, goroutines: [] }));
+    yield* this.#wait(measureMs);
+    return holdings;
+  }
+
+  /** Collects garbage only while a surplus remains. The objects of a `sync.Pool` survive one collection. */
+  *#memorySurplusOf(node: GuestNode): Steps<Holding | undefined> {
+    const { process } = node;
+    if (process?.heap === undefined) return undefined;
+    let bytes: number | undefined = process.heap.allocatedBytes;
+    for (let collections = 0; bytes !== undefined && node.process === process; collections++) {
+      const holding = memoryHolding(bytes, process);
+      if (holding.count - this.#calmCountOf(holding) < this.#heapSlackKib) break;
+      if (collections === 2) return holding;
+      process.heap.collect();
+      yield* this.#wait(measureMs);
+      bytes = process.heap.liveBytes;
+    }
+    return undefined;
+  }
+
+  /** A pool grows a little whenever more calls overlap than ever before. A leak grows as much as in the plan itself. */
+  readonly #hasGrown = ({ holding, counts }: Suspect): boolean => {
+    const [calm = 0, first = 0] = counts;
+    const growthMin = holding.kind === "memory" ? this.#heapSlackKib : 2;
+    return holding.count - (counts.at(-1) ?? 0) >= Math.max(growthMin, (first - calm) / 3);
+  };
 
   readonly #hasSurplus = (suspect: Suspect): boolean => {
     const { members } = this.#world.plan;
@@ -163,7 +215,8 @@ export class LeakSearch {
     const isOfPeers =
       members.some(({ joins }) => joins) ||
       !goroutines.some(({ creator }) => creator && suspect.node.isOwn(creator.function));
-    return surplusOf(suspect) >= surplusMin + (kind !== "file" && isOfPeers ? pooledPerPeer * (members.length - 1) : 0);
+    const isPooled = (kind === "goroutine" || kind === "socket") && isOfPeers;
+    return surplusOf(suspect) >= surplusMin + (isPooled ? pooledPerPeer * (members.length - 1) : 0);
   };
 
   /** Waits while a suspect remains. Skipping the clocks costs nothing, and an idle second as much as five calls. */
@@ -174,7 +227,7 @@ export class LeakSearch {
         for (const node of this.#world.nodes) node.skipTime(hourMs);
         yield* this.#wait(runMs);
       }
-      this.#count();
+      yield* this.#count();
       this.#suspects = this.#suspects.filter(remains);
     }
   }
@@ -185,7 +238,7 @@ export class LeakSearch {
     yield (done) => timeline.later(ms, done);
   }
 
-  #count(): void {
+  *#count(): Steps {
     const counted = new Map<GuestNode, Holdings>();
     for (const suspect of this.#suspects) {
       const { node, process, key, holding } = suspect;
@@ -194,7 +247,7 @@ export class LeakSearch {
         suspect.holding = { ...holding, count: 0 };
         continue;
       }
-      const holdings = counted.get(node) ?? holdingsOf(node, node.goroutines());
+      const holdings = counted.get(node) ?? (yield* this.#holdingsOf(node));
       counted.set(node, holdings);
       suspect.holding = holdings.get(key) ?? { ...holding, count: 0 };
     }
@@ -215,13 +268,7 @@ function carryOut(steps: Steps, done: () => void): void {
 
 const surplusOf = ({ holding, counts: [calm = 0] }: Suspect): number => holding.count - calm;
 
-/** A pool grows a little whenever more calls overlap than ever before. A leak grows as much as in the plan itself. */
-function hasGrown({ holding, counts }: Suspect): boolean {
-  const [calm = 0, first = 0] = counts;
-  return holding.count - (counts.at(-1) ?? 0) >= Math.max(2, (first - calm) / 3);
-}
-
-const kinds = ["goroutine", "file", "socket"];
+const kinds = ["goroutine", "file", "socket", "gauge", "memory"];
 const byWeight = (a: Suspect, b: Suspect): number =>
   kinds.indexOf(a.holding.kind) - kinds.indexOf(b.holding.kind) || surplusOf(b) - surplusOf(a);
 
@@ -241,15 +288,22 @@ function repeatedFault(fault: Fault, other: string | undefined): Fault | undefin
   return mayStopMember(fault) || unrepeatable.includes(fault.fault) ? undefined : fault;
 }
 
-const nouns = { goroutine: "goroutines from", file: "descriptors of", socket: "sockets with" };
+const nouns = {
+  goroutine: "goroutines from",
+  file: "descriptors of",
+  socket: "sockets with",
+  gauge: "objects of the gauge",
+  memory: "memory in",
+};
 const textOf = ({ kind, place }: Holding): string => `${nouns[kind]} ${place}`;
 
 function violationOf({ node, holding, counts: [calm, first, ...later] }: Suspect): Violation {
   const { kind, place, count, goroutines } = holding;
   const growth = `${calm} in the calm cluster, ${first} after the plan, and ${later.join(", ")} and ${count} after each repetition of it`;
+  const unit = kind === "memory" ? ` (KiB beyond ${copiesMax} times the bytes that it has read)` : "";
   return {
     rule: `${kind}-leak`,
-    text: `${node.name} gathers ${textOf(holding)}: ${growth}. They stay for a day after the last client has disconnected`,
+    text: `${node.name} gathers ${textOf(holding)}${unit}: ${growth}. They stay for a day after the last client has disconnected`,
     calls: [],
     watches: [],
     member: node.name,

@@ -73,6 +73,9 @@ export abstract class GuestNode {
   /** Receives each line of the log, inside the call that prints it. */
   protected abstract read(line: string): void;
 
+  /** Asks the process for its own counts of things that only connected clients need. It may never answer. */
+  readGauges?(onGauge: (name: string, count: number) => void): void;
+
   /** The end of the log of its last process. */
   get lines(): readonly string[] {
     return this.#lines;

@@ -3,13 +3,15 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { exerciseNames, type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
+import { readGauges } from "../../../sim/guest/servers/etcd/gauges.ts";
+import { EtcdMember } from "../../../sim/guest/servers/etcd/member.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
@@ -45,6 +47,7 @@ describe.skipIf(noGo !== undefined)(`exercises in virtual time${noGo === undefin
     const check = first.checks.find(({ name }) => name === "exercises");
     expect(check).toMatchObject({ verdict: "holds" });
     expect(check?.judged).toBeGreaterThan(exerciseNames.length);
+    expect(first.checks).toContainEqual(expect.objectContaining({ name: "leaks", verdict: "holds", judged: 3 }));
     expect(first.untested).toContainEqual(expect.objectContaining({ kind: "test", name: "v2" }));
     expect([second.digest, second.checks]).toEqual([first.digest, first.checks]);
   });
@@ -53,6 +56,19 @@ describe.skipIf(noGo !== undefined)(`exercises in virtual time${noGo === undefin
     const result = await guestScope.run(await planOn("3.7.5", { after: ["records"], procedures: procedureNames }));
     expect(result.checks.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
     expect(result.untested).toContainEqual(expect.objectContaining({ kind: "test", name: "restore" }));
+  });
+
+  test("a leak that only an exercise causes is found, although a procedure restarts the members", async () => {
+    const gauges = new Set<string>();
+    const spy = vi.spyOn(EtcdMember.prototype, "readGauges").mockImplementation(function (this: EtcdMember, onGauge) {
+      readGauges(this.machine, (name) => gauges.add(name));
+      onGauge("planted", 3 * this.lines.filter((line) => line.includes('"added a user"')).length);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const plan = await planOn("3.7.5", { after: ["records"], procedures: ["crash"] });
+    const { checks } = await guestScope.run({ ...plan, faults: [] });
+    expect(checks.flatMap(({ violations }) => violations)).toMatchObject([{ rule: "gauge-leak", place: "planted" }]);
+    expect(gauges.size).toBe(4);
   });
 
   test("the put of a refused transaction stays in etcd 3.5.17, and the plan shrinks to that exercise", async () => {

@@ -81,6 +81,9 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     ["goroutine-leak", "leaks: goroutine-leak at main.hold"],
     ["file-leak", "leaks: file-leak at /data/config"],
     ["socket-leak", expect.stringMatching(/^leaks: socket-leak at port \d+$/)],
+    ["memory-leak", "leaks: memory-leak at the heap"],
+    ["garbage", undefined],
+    ["cache", undefined],
     ["timers", undefined],
     ["pool", undefined],
   ] as const)("the check of leaks judges the server with %s", async ([server, cause]) => {

@@ -12,6 +12,7 @@ import type { LogLine, Stage } from "../../world/stage.ts";
 import { clientPort, ipOf, peerPort } from "./addresses.ts";
 import { buildOf } from "./builds.ts";
 import { type EtcdProgram, inputOf, programOf } from "./etcd-program.ts";
+import { readGauges } from "./gauges.ts";
 import { hasUsers, storeKey, userFlags } from "./users.ts";
 
 export interface MemberObserver {
@@ -62,6 +63,10 @@ export class EtcdMember extends GuestNode {
     this.#flagsOfStart = flags;
     this.start();
     this.#flagsOfStart = [];
+  }
+
+  override readGauges(onGauge: (name: string, count: number) => void): void {
+    readGauges(this.machine, onGauge);
   }
 
   protected launch(options: Launch): GuestProcess {

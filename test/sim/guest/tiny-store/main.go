@@ -48,15 +48,26 @@ func answer(log *os.File, words []string) string {
 var (
 	forgotten []any
 	workers   = make(chan bool, 40)
+	buffers   sync.Pool
 )
 
-// hold takes resources for a request. A timer and a pool with a limit are no mistakes.
+const bufferBytes = 32 << 10
+
+// hold takes resources for a request. Garbage, a timer, and a pool or a cache with a limit are no mistakes.
 func hold() {
 	switch flaw {
 	case "goroutine-leak":
 		go func() { make(chan bool) <- true }()
 	case "file-leak":
 		forgotten = append(forgotten, must(os.Open(os.Args[1])))
+	case "memory-leak":
+		forgotten = append(forgotten, make([]byte, bufferBytes))
+	case "garbage":
+		buffers.Put(make([]byte, bufferBytes))
+	case "cache":
+		if len(forgotten) < 40 {
+			forgotten = append(forgotten, make([]byte, 8*bufferBytes))
+		}
 	case "timers":
 		file := must(os.Open(os.Args[1]))
 		go func() {

@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { setting, store } from "faultline";
 
-const resources = ["goroutine-leak", "file-leak", "socket-leak", "timers", "pool"];
+const resources = ["goroutine-leak", "file-leak", "socket-leak", "memory-leak", "timers", "pool", "garbage", "cache"];
 const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources]);
 const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
 
