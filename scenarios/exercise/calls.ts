@@ -126,6 +126,7 @@ function rangesOf(story: Story) {
 export function otherCalls(story: Story, lease: bigint): Call[] {
   const { key, across, endless } = rangesOf(story);
   const [name, none, ID] = [story.name, `${story.name}-missing`, unknownId];
+  const peerURLs = ["http://127.0.0.1:1"];
   const ofRoot = (calls: { readonly [name: string]: Send }, more?: Partial<Call>): Call[] =>
     Object.entries(calls).map(([name, send]) => ({ name, needs: ["root"], send: withoutEffect(send), ...more }));
   const recent = (name: string, need: Need, send: Send): Call => ({ name, needs: [need], send, isRecent: true });
@@ -161,6 +162,8 @@ export function otherCalls(story: Story, lease: bigint): Call[] {
     harmful("an end of authentication", "root", sending(Auth.method.authDisable, {})),
     harmful("a new password", "root", sending(Auth.method.userChangePassword, { name, password: "first" })),
     harmful("a deletion of a user", "root", sending(Auth.method.userDelete, { name })),
+    // Raft would drop it beside the removal below.
+    harmful("a change of a member", "root", withoutEffect(sending(Cluster.method.memberUpdate, { ID, peerURLs }))),
     ...ofRoot({
       "a new role": sending(Auth.method.roleAdd, { name }),
       "a new user": sending(Auth.method.userAdd, { name: "root", password: "root" }),
@@ -186,7 +189,6 @@ export function otherCalls(story: Story, lease: bigint): Call[] {
         "a downgrade": sending(Maintenance.method.downgrade, { version: "none" }),
         "a removal of a member": sending(Cluster.method.memberRemove, { ID }),
         "a promotion": sending(Cluster.method.memberPromote, { ID }),
-        "a change of a member": sending(Cluster.method.memberUpdate, { ID, peerURLs: ["http://127.0.0.1:1"] }),
       },
       { isRecent: true },
     ),

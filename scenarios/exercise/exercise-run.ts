@@ -234,11 +234,13 @@ export class ExerciseRun {
   *#mustSucceed(name: string, exercise: Exercise, phase: Phase, attempts = attemptsMax): Work {
     // A retry does not count, so it changes no choice of a later story.
     const choices = this.#numbered(`${name}/`);
+    const running = phase.cluster.running().length;
     for (let attempt = 1; this.#violations.length === 0; attempt++) {
       const calls: string[] = [];
       const unsettled = yield* this.#attempt(name, exercise, phase, { choices, calls });
       if (unsettled === undefined || phase.signal.isAborted) return;
-      if (attempt < attempts) continue;
+      // After the crash of a member, the report needs the calls of this attempt.
+      if (attempt < attempts && phase.cluster.running().length >= running) continue;
       // A slow story can lose its revision to an automatic compaction in every attempt.
       if (phase.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return;
       this.#report(name, unsettled, calls, `${unsettled.rule}-when-healed`);

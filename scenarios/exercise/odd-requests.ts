@@ -32,6 +32,7 @@ import {
 } from "./calls.ts";
 import { putOf } from "./keys.ts";
 import { grantLasting } from "./leases.ts";
+import { CallFailed } from "./outcomes.ts";
 import { agreedKeys } from "./replicated-state.ts";
 import { bytesOf, type Exercise, expectRefusal, revisionOf, type Story, unless } from "./story.ts";
 import { readAll, type Work } from "./work.ts";
@@ -53,6 +54,8 @@ interface Values {
   readonly keys: readonly [string, ...string[]];
   readonly names: readonly [string, ...string[]];
   readonly numbers: readonly [bigint, ...bigint[]];
+  /** Further values of each enumeration. */
+  readonly choices: readonly number[];
 }
 
 export const oddRequests: Exercise = function* (story) {
@@ -69,6 +72,7 @@ export const oddRequests: Exercise = function* (story) {
     keys: [key, key, `${key}\0`, `${key}/`],
     names: [name, name, `${name}-none`, `${name}-new`],
     numbers: [...borders, lease, lease, revision, revision + 1n],
+    choices: story.chance(25) ? [unknownChoice] : [],
   };
   for (let count = 0; count < 100; count++) {
     for (const method of someOf(story.random, methods, 1)) yield* sendAny(story, method, values);
@@ -81,7 +85,9 @@ function* sendAny(story: Story, method: DescMethod, values: Values): Work {
   const requests = Array.from({ length: count }, () => anyMessage(story, method.input, values, 0));
   const mayWait = method.methodKind !== "unary" || method === Lock.method.lock || method === Election.method.campaign;
   const options = { isGrpc: true, ...(mayWait && { timeoutMs: story.upTo(64) }), showsRequests: true };
+  const running = story.stage.members().length;
   yield* unless(mayWait ? /^/ : anyRefusal, readAll(story.anyMember().stream(method, requests, options)));
+  if (story.stage.members().length < running) throw new CallFailed(method.name, "a member has ended");
   if (method !== Maintenance.method.alarm) return;
   const { alarms } = yield* story.write(Maintenance.method.alarm, { action: Action.GET });
   for (const { memberID, alarm } of alarms) {
@@ -111,7 +117,8 @@ function anyMessage(story: Story, { members }: DescMessage, values: Values, dept
 function anyValue(story: Story, field: DescField, values: Values, depth: number): unknown {
   const { random } = story;
   if (field.message !== undefined) return anyMessage(story, field.message, values, depth + 1);
-  if (field.enum !== undefined) return oneOf(random, [unknownChoice, ...field.enum.values.map(({ number }) => number)]);
+  if (field.enum !== undefined)
+    return someOf(random, [...values.choices, ...field.enum.values.map(({ number }) => number)], 1)[0];
   if (field.scalar === ScalarType.BOOL) return true;
   if (field.scalar === ScalarType.STRING) return oneOf(random, values.names);
   if (field.scalar === ScalarType.BYTES)
@@ -176,7 +183,12 @@ function* invalidRequests(story: Story, text: string, lease: bigint): Work {
     ["a right for no key", "invalidAuthMgmt", sending(Auth.method.roleGrantPermission, { name, perm: backwards })],
   ];
   // The other members of etcd crash on this one (etcd#9173), which hides all that follows.
-  if (story.chance(5)) calls.push(["an update without a URL", "memberBadUrls", sending(Cluster.method.memberUpdate, { ID, peerURLs: [name] })]);
+  if (story.chance(5))
+    calls.push([
+      "an update without a URL",
+      "memberBadUrls",
+      sending(Cluster.method.memberUpdate, { ID, peerURLs: [name] }),
+    ]);
   for (const [what, refusal, send] of calls) {
     const call = send(story.anyMember(), { isGrpc: true });
     yield* expectRefusal("invalid-request-accepted", what, call, new RegExp(refusals[refusal].text));

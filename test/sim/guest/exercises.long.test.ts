@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
-import { exerciseNames, type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
+import { exerciseNames, exercises, type PlannedExercises, procedureNames } from "../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { buildsOfTarget } from "../../../sim/campaign/etcd-builds.ts";
@@ -41,8 +41,10 @@ describe.skipIf(noGo !== undefined)(`exercises in virtual time${noGo === undefin
   }, 2 * buildMsMax);
 
   test("etcd 3.7.5 passes each exercise, and a run repeats exactly", async () => {
-    const during = exerciseNames.filter((name) => name !== "administration" && name !== "rights");
-    const plan = await planOn("3.7.5", { during, after: exerciseNames });
+    const during = exerciseNames.filter((name) => exercises[name].beside !== "never");
+    // These two meet open bugs of that release.
+    const after = exerciseNames.filter((name) => name !== "oddRequests" && name !== "asRoot");
+    const plan = await planOn("3.7.5", { during, after });
     const [first, second] = [await guestScope.run(plan), await guestScope.run(plan)];
     const check = first.checks.find(({ name }) => name === "exercises");
     expect(check).toMatchObject({ verdict: "holds" });
