@@ -460,6 +460,18 @@ describe("replicas", () => {
     expect(check("replicas", new Recorder().add(replica("a", 5, 1)).add(replica("b", 4, 2)))?.verdict).toBe("holds");
   });
 
+  test.each([
+    [0, "holds"],
+    [1, "violated"],
+  ])("hashes without their revision belong to the requested revision %i", (revision, verdict) => {
+    const recorder = new Recorder().add(replica("a", 5, 1)).add(replica("b", 5, 1));
+    for (const id of [1, 2]) {
+      const answer = { op: "hashKv", hash: id, compactRevision: 0, hashRevision: 0 } as const;
+      recorder.call(id, { op: "hashKv", revision }, "a").ok(id, id, answer);
+    }
+    expect(check("replicas", recorder)?.verdict).toBe(verdict);
+  });
+
   test("hashes that clients request count too", () => {
     const recorder = new Recorder();
     for (const [id, hash] of [

@@ -27,9 +27,11 @@ export function checkReplicas(context: CheckContext): CheckResult {
     if (final) finals.set(event.member, revision);
   }
   for (const op of context.history.ops) {
-    if (op.answer?.op !== "hashKv") continue;
-    const { hashRevision: revision, compactRevision, hash } = op.answer;
-    samples.push({ member: op.member, revision, compactRevision, hash, calls: [op.id] });
+    if (op.answer?.op !== "hashKv" || op.step.source.op !== "hashKv") continue;
+    const { hashRevision, compactRevision, hash } = op.answer;
+    // etcd before 3.6 does not say which revision it has hashed.
+    const revision = hashRevision || op.step.source.revision;
+    if (revision > 0) samples.push({ member: op.member, revision, compactRevision, hash, calls: [op.id] });
   }
   const violations: Violation[] = [];
   const first = new Map<string, Sample>();
