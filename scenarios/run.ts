@@ -102,6 +102,8 @@ export interface RunCause {
   readonly position: number;
   /** Another cause of the run, whose damage it shows. See `toldCausesOf`. */
   readonly follows?: string | undefined;
+  /** A campaign tells the new causes of one mechanism together. Absent: the cause stands alone. */
+  readonly mechanism?: string | undefined;
   /** Its directory below `--excuse`. Absent: the cause is new. */
   readonly known?: string | undefined;
 }

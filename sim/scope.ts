@@ -29,7 +29,10 @@ export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
    * For members that may have several bugs at once: returns the run with the finding of the lowest rank first, and with
    * its `causes`. Undefined if no finding has a finite rank. Absent: the first violation is the cause of a run.
    */
-  focus?(run: RunResult<Kind>, rankOf: (cause: string, isTold: boolean) => number): RunResult<Kind> | undefined;
+  focus?(
+    run: RunResult<Kind>,
+    rankOf: (cause: string, group: string | undefined) => number,
+  ): RunResult<Kind> | undefined;
   /** The first mistake in a plan file that `parseAnyPlan` cannot find, because only the scope knows its steps. */
   issueOf?(plan: Kind): ValidationIssue | undefined;
   /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */

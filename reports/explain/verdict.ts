@@ -105,7 +105,12 @@ export function jsonOfRun(
     ...(run.lossUndone ? { lossUndone: run.lossUndone } : {}),
     ...(run.known === undefined ? {} : { known: run.known }),
     ...(run.causes && {
-      causes: run.causes.map(({ cause, known, follows }) => ({ cause, isKnown: known !== undefined, follows })),
+      causes: run.causes.map(({ cause, known, follows, mechanism }) => ({
+        cause,
+        isKnown: known !== undefined,
+        follows,
+        mechanism,
+      })),
     }),
     ...(run.digest === undefined ? {} : { digest: run.digest }),
     ...(run.world === "real" ? { target: run.target, network: run.network ?? "proxy" } : {}),

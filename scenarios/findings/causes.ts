@@ -11,6 +11,7 @@ import type { RunCause } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { FaultEvidence } from "./fault-evidence.ts";
+import { mechanismOf } from "./mechanisms.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 
 export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
@@ -18,6 +19,7 @@ export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedA
   readonly cause: string;
   /** The cause of its origin. */
   readonly follows?: string | undefined;
+  readonly mechanism?: string | undefined;
 }
 
 type Checked = { readonly checks: readonly CheckResult[] };
@@ -65,10 +67,14 @@ export function findingsOf(run: CheckedRun): Finding[] {
   for (const evidence of [...ofStore, ...others]) {
     const cause = causeTextOf(evidence);
     const follows = evidence.origin && causeTextOf(evidence.origin);
-    if (!findings.has(cause)) findings.set(cause, { ...evidence, cause, follows });
+    if (findings.has(cause)) continue;
+    findings.set(cause, { ...evidence, cause, follows, mechanism: mechanismOf(evidence, ofStore) });
   }
   return [...findings.values()];
 }
+
+/** Equal for the causes that a campaign tells as one bug. */
+export const groupOfCause = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">): string => mechanism ?? cause;
 
 type ToldCause = Pick<RunCause, "cause" | "follows" | "known">;
 
@@ -98,18 +104,21 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): s
  * Returns the run with its findings as `causes`. The finding with the lowest rank comes first, also among the checks.
  * Undefined if no finding has a finite rank.
  *
- * @param rankOf also learns whether the cause is among `toldCausesOf`
+ * @param rankOf also gets the group of the cause, if that is among `toldCausesOf`
  * @param knownAs the directory that excuses a finding. Excused findings come last.
  */
 export function focusedOn<Run extends CheckedRun>(
   run: Run,
-  rankOf: (cause: string, isTold: boolean) => number,
+  rankOf: (cause: string, group: string | undefined) => number,
   knownAs?: (finding: Finding) => string | undefined,
 ) {
   const all = findingsOf(run).map((finding) => ({ ...finding, known: knownAs?.(finding) }));
   const told = toldCausesOf(all);
   const findings = all
-    .map((finding) => ({ ...finding, rank: rankOf(finding.cause, told.includes(finding)) }))
+    .map((finding) => ({
+      ...finding,
+      rank: rankOf(finding.cause, told.includes(finding) ? groupOfCause(finding) : undefined),
+    }))
     .sort((a, b) => Number(a.known !== undefined) - Number(b.known !== undefined) || Math.sign(a.rank - b.rank) || 0);
   const [first] = findings;
   if (first === undefined || !Number.isFinite(first.rank)) return undefined;
@@ -119,13 +128,14 @@ export function focusedOn<Run extends CheckedRun>(
 
 /** @param known the directory that excuses the finding */
 export function runCauseOf({ checks }: Checked, finding: Finding, known?: string): RunCause {
-  const { cause, check, violation, follows } = finding;
+  const { cause, check, violation, follows, mechanism } = finding;
   const position = checks.find(({ name }) => name === check)?.violations.indexOf(violation) ?? 0;
   return {
     cause,
     check,
     position: Math.max(0, position),
     ...(follows && { follows }),
+    ...(mechanism && { mechanism }),
     ...(known !== undefined && { known }),
   };
 }

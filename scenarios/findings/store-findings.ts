@@ -24,6 +24,8 @@ export interface StoreFinding extends Evidence {
    * checks, and took its circumstance from the {@link StoreOnset}.
    */
   readonly recordedAs: readonly { readonly check: string; readonly onset: StoreOnset }[];
+  /** Absent for a store without revisions. */
+  readonly onset?: StoreOnset;
   /** Set if the violation proves that stored data is wrong. A single wrong answer does not. */
   readonly damage?: StoreOnset;
 }
@@ -110,7 +112,7 @@ function findingsByRevisions(run: CheckedRun): StoreFinding[] {
   const own = (check: string, violation: Violation): StoreFinding => {
     const onset = new StoreOnset(run, violation);
     const damage = damageRules.includes(violation.rule) && { damage: onset };
-    return { check, violation, circumstance: onset.circumstance, recordedAs: [{ check, onset }], ...damage };
+    return { check, violation, circumstance: onset.circumstance, onset, recordedAs: [{ check, onset }], ...damage };
   };
   const wrong = violationsOf(run, "linearizable").map((violation) => own("linearizable", violation));
   const replicas = violationsOf(run, "replicas");

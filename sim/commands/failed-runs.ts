@@ -13,7 +13,7 @@ import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import { findingsOf, focusedOn, toldCausesOf } from "../../scenarios/findings/causes.ts";
+import { findingsOf, focusedOn, groupOfCause, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -76,8 +76,8 @@ export class FailedRuns {
   #withCauses(run: RunResult<AnyPlan>): RunResult<AnyPlan> {
     const { excused } = this.#options;
     // A bug that shows in most runs must not hide a rare one.
-    const rankOf = (cause: string, isTold: boolean): number =>
-      isTold ? (this.#groups.get(cause)?.count ?? 0) : Number.MAX_SAFE_INTEGER;
+    const rankOf = (_cause: string, group: string | undefined): number =>
+      group === undefined ? Number.MAX_SAFE_INTEGER : (this.#groups.get(group)?.count ?? 0);
     if (excused === undefined) return scopeOf(run.plan).focus?.(run, rankOf) ?? run;
     return focusedOn(run, rankOf, (finding) => excused.nameOf(finding)) ?? run;
   }
@@ -103,14 +103,16 @@ export class FailedRuns {
 
   /** The page of a run explains each of its causes. */
   #tellFound(summary: ListedRun["summary"], path: string): void {
-    const causes = toldCausesOf(summary.causes ?? []).filter(
-      (it) => it.known === undefined && !this.#told.has(it.cause),
-    );
+    const causes: string[] = [];
+    for (const it of toldCausesOf(summary.causes ?? [])) {
+      if (it.known !== undefined || this.#told.has(groupOfCause(it))) continue;
+      this.#told.add(groupOfCause(it));
+      causes.push(it.cause);
+    }
     if (summary.causes !== undefined && causes.length === 0) return;
-    for (const { cause } of causes) this.#told.add(cause);
     this.#options.progress.print([
       `found    ${explanationOf(summary)?.name ?? "an undecided run"}: ${repeatLine(summary)}`,
-      ...causes.map(({ cause }) => `  cause    ${cause}`),
+      ...causes.map((cause) => `  cause    ${cause}`),
       `  page     ${join(path, "report.html")}`,
     ]);
   }
@@ -168,7 +170,8 @@ export class FailedRuns {
   /** @returns the number of runs of this cause so far */
   #count(run: RunResult<AnyPlan>): number {
     const candidate = { run, parts: scopeOf(run.plan).sizeOf(run.plan), position: this.runs.length };
-    const key = run.causes?.[0]?.cause ?? groupOf(run);
+    const [first] = run.causes ?? [];
+    const key = first === undefined ? groupOf(run) : groupOfCause(first);
     const group = this.#groups.get(key) ?? { count: 0, smallest: candidate };
     this.#groups.set(key, group);
     if (candidate.parts < group.smallest.parts) group.smallest = candidate;

@@ -173,6 +173,64 @@ describe("further harms to the stored data", () => {
   });
 });
 
+describe("the causes of one mechanism", () => {
+  const afterDefragment = "after a crash that followed a defragmentation";
+  const runOf = (seed: number, before: HistoryEvent[], check: CheckResult, known?: string) => {
+    const run = {
+      ...syntheticRun(),
+      scenario: "s",
+      seed,
+      history: [...rightPuts, ...before, ...collision],
+      checks: [check],
+    };
+    const focused =
+      focusedOn(
+        run,
+        () => 0,
+        () => known,
+      ) ?? expect.fail("the run has findings");
+    return { summary: summaryOf(focused), directory: undefined };
+  };
+  const crash = [fault("defragment"), fault("kill")];
+
+  test("are told together, each with a seed", () => {
+    expect(causesOf([runOf(1, crash, twice), runOf(2, crash, lost)])).toMatchObject([
+      {
+        key: `linearizable: revision-claimed-twice ${afterDefragment}`,
+        harms: [`durable: lost-write ${afterDefragment} (s 2)`],
+      },
+    ]);
+  });
+
+  test("are not excused together", () => {
+    const causes = causesOf([runOf(1, crash, twice, "accepted"), runOf(2, crash, lost)]);
+    expect(causes.flatMap(({ key, excuse }) => (excuse ? [] : key))).toEqual([
+      `durable: lost-write ${afterDefragment}`,
+    ]);
+  });
+
+  test("need the same evidence, and a plain crash is none for a stale read", () => {
+    const stale = violated("linearizable", { rule: "real-time", calls: [20, 21] });
+    const runs = [crash, [fault("kill")], [fault("kill", "power lost: n1")], denied, []].map((it) =>
+      runOf(1, it, twice),
+    );
+    expect(causesOf([...runs, runOf(2, [], lost), runOf(3, [fault("kill")], stale)])).toHaveLength(7);
+  });
+
+  test("count a run once, and keep different forbidden calls apart", () => {
+    const places = [
+      "rights: a put at N without a token",
+      "signTokens: a put at N by a user",
+      "rights: a read at N by a user",
+    ];
+    const check = violated("exercises", ...places.map((place) => ({ rule: "allowed-without-right", place })));
+    expect(causesOf([runOf(1, [], check)]).map(({ runs, harms }) => [runs.length, harms.length])).toEqual([
+      [1, 1],
+      [1, 0],
+    ]);
+  });
+});
+
 const stalled = violated("progress", { rule: "no-progress" });
 
 test("a wrong store explains other checks only with evidence, and never a missing check of a right", () => {

@@ -1,7 +1,13 @@
 /*
  * Groups failed runs by their cause, so that each cause is told once.
  */
-import { causeOf, harmsOf, toldCausesOf, withViolationFirst } from "../../../scenarios/findings/causes.ts";
+import {
+  causeOf,
+  groupOfCause,
+  harmsOf,
+  toldCausesOf,
+  withViolationFirst,
+} from "../../../scenarios/findings/causes.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 import { countText } from "../../html.ts";
 import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "../explanation.ts";
@@ -15,12 +21,13 @@ export interface ListedRun {
   readonly directory: string | undefined;
 }
 
-/** The runs of a campaign that have the same cause. */
+/** The runs of a campaign that have the same cause, or new causes of the same mechanism. */
 export interface Cause {
+  /** The cause of the example. */
   readonly key: string;
   /** Why its runs do not fail the command. */
   readonly excuse?: string | undefined;
-  /** The causes that only follow from it. Each has an excuse of its own. */
+  /** The causes that follow from it, and the others of its mechanism with a run of each. Each has an excuse of its own. */
   readonly harms: readonly string[];
   /** The smallest of the runs that have an explanation. */
   readonly example: ListedRun;
@@ -28,36 +35,60 @@ export interface Cause {
   readonly runs: readonly ListedRun[];
 }
 
-type Found = Pick<Cause, "key" | "excuse"> & { readonly run: ListedRun; readonly causes: RunSummary["causes"] };
+type Found = Pick<Cause, "key" | "excuse"> & {
+  readonly group: string;
+  readonly run: ListedRun;
+  readonly causes: RunSummary["causes"];
+};
 
 const seedsShownMax = 12;
 
 /** Equal for the runs of one cause and one scope. */
 export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `${run.scope ?? ""} ${causeOf(run)}`;
 
-/** Violations first, excused causes last, and then the causes with the most runs. */
-export function causesOf(runs: readonly ListedRun[], excuses?: ReadonlyMap<RunSummary, string>): Cause[] {
+/**
+ * Violations first, excused causes last, and then the causes with the most runs.
+ *
+ * @param groupOfTold equal for the causes that are told together
+ */
+export function causesOf(
+  runs: readonly ListedRun[],
+  excuses?: ReadonlyMap<RunSummary, string>,
+  groupOfTold = groupOfCause,
+): Cause[] {
   const found = runs.flatMap((run): Found | Found[] => {
     const { summary } = run;
     if (summary.verdict === "holds") return [];
     const { causes } = summary;
-    if (causes === undefined) return { run, key: groupOf(summary), excuse: excuses?.get(summary), causes };
+    const key = groupOf(summary);
+    if (causes === undefined) return { run, key, group: key, excuse: excuses?.get(summary), causes };
     return toldCausesOf(causes).map((cause) => {
       const excuse = cause.known && `known cause: ${cause.cause}`;
-      return { run: showing(run, cause), key: cause.cause, excuse, causes };
+      return { run: showing(run, cause), key: cause.cause, group: groupOfTold(cause), excuse, causes };
     });
   });
-  const causes = groupBy(found, ({ key, excuse }) => `${key} ${excuse}`).map(([, group]): Cause => {
-    const [{ key, excuse }] = group;
-    const all = group.map(({ run }) => run);
-    const example = all.reduce((best, run) => (isBetterExample(run, best) ? run : best));
-    const ofRuns = group.map(({ causes = [] }) => causes);
-    return { key, excuse, harms: harmsOf(key, ofRuns), example, runs: all };
-  });
+  const causes = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`).map(([, group]) => toldTogether(group));
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
   return causes.sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
 }
+
+function toldTogether(group: readonly Found[]): Cause {
+  const best = bestOf(group);
+  const { key, excuse, run: example } = best;
+  const byCause = new Map(groupBy(group, (found) => found.key));
+  const ofRuns = group.map(({ causes = [] }) => causes);
+  const following = [...byCause.keys()].flatMap((cause) => harmsOf(cause, ofRuns)).filter((it) => !byCause.has(it));
+  const others = [...byCause].flatMap(([cause, all]) =>
+    cause === key ? [] : `${cause} (${seedsText([bestOf(all).run])})`,
+  );
+  // A run with several of these causes counts once.
+  const runs = new Map([...group, best].map(({ causes, run }) => [causes ?? run, run]));
+  return { key, excuse, harms: [...new Set(following), ...others], example, runs: [...runs.values()] };
+}
+
+const bestOf = (group: readonly Found[]): Found =>
+  group.reduce((best, found) => (isBetterExample(found.run, best.run) ? found : best));
 
 /** The run with only this one of its causes. Its explanation, shrinking and drill may be those of another. */
 function showing({ summary, directory }: ListedRun, cause: RunCause): ListedRun {

@@ -10,7 +10,7 @@ import { explanationOf, shortened } from "../explanation.ts";
 import { repeatLine } from "../repeat-line.ts";
 import { linesOfUntested } from "../untested-text.ts";
 import { causesOfCampaign, failingCausesOf, type JudgedCampaign, tallyText } from "./campaign.ts";
-import { type Cause, linesOfCause } from "./causes.ts";
+import { type Cause, causesOf, linesOfCause } from "./causes.ts";
 
 /** GitHub shows ten errors of a step, and a summary of at most 1 MiB. */
 const causesShownMax = 10;
@@ -65,7 +65,9 @@ export function githubAnnotationsOf(campaign: JudgedCampaign): string[] {
  * @param path the file of the repository to which GitLab attaches the findings
  */
 export function codeQualityOf(campaign: JudgedCampaign, path: string): string {
-  const findings = failingCausesOf(campaign).map((cause) => {
+  const separate = causesOf(campaign.runs, campaign.judgement.excuses, ({ cause }) => cause);
+  const failing = separate.filter(({ excuse }) => excuse === undefined);
+  const findings = failing.map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);
     const group = cause.key;
     return {
