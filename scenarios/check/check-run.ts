@@ -12,6 +12,9 @@ import type { CheckBudget, CheckResult } from "./verdict.ts";
 /** Steps that one check may spend on the history of one run: about five seconds of one core. */
 export const runBudget: CheckBudget = { steps: 5_000_000 };
 
+/** For the many beginnings of histories that shrinking checks. A whole run confirms their result with the full budget. */
+export const prefixBudget: CheckBudget = { steps: 20_000 };
+
 /** @throws when the plan names a check that does not exist */
 export function checkRun(
   history: readonly HistoryEvent[],

@@ -1,37 +1,46 @@
 /*
  * Removes the exercises that a failure does not need.
  */
-import type { PlannedExercises } from "../plan/exercises.ts";
+import type { Violation } from "../check/verdict.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { Failure } from "./plan-parts.ts";
-import type { Attempts, SmallestPlan } from "./smallest-plan.ts";
+import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
 const lists = ["during", "after", "procedures"] as const;
 type Keeps = (name: string, list: (typeof lists)[number]) => boolean;
 
-/** Tries no exercise, then only the one that the violation names, and then removes one at a time. */
-export function* fewerExercises(smallest: SmallestPlan<Plan>, { violation }: Failure): Attempts<Plan> {
-  const { exercises, ...without } = smallest.plan;
-  if (exercises === undefined) return;
-  const [named] = violation?.place?.split(":") ?? [];
-  const isNamed = lists.some((list) => exercises[list].some((name) => name === named));
-  if (!isNamed && (yield* smallest.offer(without))) return;
-  const changed = (change: (present: PlannedExercises) => PlannedExercises): Plan | undefined => {
-    const { plan } = smallest;
-    const present = plan.exercises ?? exercises;
-    const next = change(present);
-    return JSON.stringify(next) === JSON.stringify(present) ? undefined : { ...plan, exercises: next };
+export function keepingExercises(plan: Plan, keeps: Keeps): Plan {
+  if (plan.exercises === undefined) return plan;
+  const { during, after, procedures } = plan.exercises;
+  const exercises = {
+    ...plan.exercises,
+    during: during.filter((name) => keeps(name, "during")),
+    after: after.filter((name) => keeps(name, "after")),
+    procedures: procedures.filter((name) => keeps(name, "procedures")),
   };
-  const keeping = (keeps: Keeps): Plan | undefined =>
-    changed((present) => ({
-      ...present,
-      during: present.during.filter((name) => keeps(name, "during")),
-      after: present.after.filter((name) => keeps(name, "after")),
-      procedures: present.procedures.filter((name) => keeps(name, "procedures")),
-    }));
-  yield* smallest.offer(keeping((name) => name === named));
-  for (const list of lists) {
-    for (const gone of exercises[list]) yield* smallest.offer(keeping((name, of) => name !== gone || of !== list));
-  }
-  yield* smallest.offer(changed((present) => ({ ...present, gatewayPercent: 0 })));
+  return { ...plan, exercises };
+}
+
+export const withoutExercises = ({ exercises: _removed, ...plan }: Plan): Plan => plan;
+
+/** Keeps only the exercise or procedure that the violation names. The steps that all exercises share still run. */
+export const withNamedExercise = (plan: Plan, violation: Violation | undefined): Plan =>
+  keepingExercises(plan, (name) => name === violation?.place?.split(":")[0]);
+
+const entriesOf = ({ exercises }: Plan): string[] =>
+  lists.flatMap((list) => exercises?.[list].map((name) => `${list} ${name}`) ?? []);
+
+const exerciseList: PlanList<Plan> = {
+  length: (plan) => entriesOf(plan).length,
+  without: (plan, from, count) => {
+    const removed = entriesOf(plan).slice(from, from + count);
+    return keepingExercises(plan, (name, list) => !removed.includes(`${list} ${name}`));
+  },
+};
+
+/** Removes exercises in ever smaller groups, and then their use of the gateway. */
+export function* fewerExercises(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  yield* smallest.removeItems([exerciseList]);
+  const { plan } = smallest;
+  if (plan.exercises === undefined || plan.exercises.gatewayPercent === 0) return;
+  yield* smallest.offer({ ...plan, exercises: { ...plan.exercises, gatewayPercent: 0 } });
 }

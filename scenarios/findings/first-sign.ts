@@ -2,7 +2,7 @@
  * Finds the time from which a run shows its cause. Later faults and calls cannot be needed, and a run of a similar plan
  * may end there.
  */
-import { checkRun } from "../check/check-run.ts";
+import { checkRun, prefixBudget } from "../check/check-run.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import type { RunResult } from "../run.ts";
 import { findingsOf } from "./causes.ts";
@@ -23,7 +23,7 @@ function firstSignMs(run: RunResult): number | undefined {
     event === undefined || event.type === "meta" ? 0 : event.atMs;
   const shows = (untilMs: number): boolean => {
     const known = history.filter((event) => timeOf(event) < untilMs);
-    const findings = findingsOf({ ...run, history: known, checks: checkRun(known, plan) });
+    const findings = findingsOf({ ...run, history: known, checks: checkRun(known, plan, prefixBudget) });
     return findings.some(({ cause }) => cause === causes?.[0]?.cause);
   };
   const final = history.find((event) => event.type === "phase" && event.phase === "final");

@@ -7,6 +7,7 @@
  */
 import { isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
+import { withRevisionsKept } from "./made-plan.ts";
 import { type Failure, type Part, type PartId, partsOf, withoutParts } from "./plan-parts.ts";
 import type { Attempts, SmallestPlan } from "./smallest-plan.ts";
 import { schedulesOf } from "./time-cuts.ts";
@@ -23,10 +24,10 @@ interface Cut {
 }
 
 /** How many parts of each family a failure is expected to need, apart from its evidence. */
-const neededAtFirst = { fault: 1.2, call: 0.8, watch: 0.2 } as const;
-const evidenceOdds = 9;
+const neededAtFirst = { fault: 1.5, call: 2, watch: 0.2 } as const;
+const oddsMin = { evidence: 9, support: 1 };
 const unusedFactor = 0.05;
-const missFactor = 2.5;
+const missFactor = { alone: 8, together: 2.5 };
 
 export class LikelyCuts {
   readonly #smallest: SmallestPlan<Plan>;
@@ -53,15 +54,20 @@ export class LikelyCuts {
     const [cut] = cutsOf(estimates).sort((a, b) => b.gain - a.gain);
     const first = cut?.parts[0];
     if (cut === undefined || first === undefined || cut.gain < gainMin) return false;
-    const plan = withoutParts(this.#smallest.plan, new Set(cut.parts.map(({ id }) => id)));
-    // A large cut is worth further schedules.
+    const rest = withoutParts(this.#smallest.plan, new Set(cut.parts.map(({ id }) => id)));
+    const plan = rest && withRevisionsKept(rest, this.#failure().history);
+    // The same schedule keeps the failure most often. A large cut is worth another one, and so is one that is tried again.
     const share = cut.parts.length / estimates.filter(({ family }) => family === first.family).length;
-    const schedules = cut.isGroup || cut.parts.length < 3 || share < 0.15 ? 1 : share < 0.4 ? 2 : 3;
     const misses = this.#misses.get(first.id) ?? 0;
-    if (yield* this.#smallest.offer(...schedulesOf(plan, { first: misses, count: schedules }))) return true;
+    const count = (cut.parts.length < 3 ? misses > 0 : share >= 0.4 && !cut.isGroup) ? 1 : 0;
+    if (yield* this.#smallest.offer(plan, ...schedulesOf(plan, { first: misses + 1, count }))) return true;
     this.#misses.set(first.id, misses + 1);
     for (const { id, odds, role } of cut.parts) {
-      this.#odds.set(id, missFactor * (role === "unused" ? odds / unusedFactor : odds));
+      this.#odds.set(
+        id,
+        (cut.parts.length === 1 ? missFactor.alone : missFactor.together) *
+          (role === "unused" ? odds / unusedFactor : odds),
+      );
     }
     return true;
   }
@@ -75,7 +81,7 @@ export class LikelyCuts {
       const share = suspicion / Math.max(suspicion, totals[family]);
       const odds = this.#odds.get(id) ?? neededAtFirst[family] * share;
       this.#odds.set(id, odds);
-      if (role === "evidence") return { ...part, odds: Math.max(odds, evidenceOdds) };
+      if (role === "evidence" || role === "support") return { ...part, odds: Math.max(odds, oddsMin[role]) };
       return { ...part, odds: role === "unused" ? odds * unusedFactor : odds };
     });
   }
@@ -107,7 +113,7 @@ function cutsOfFamily(parts: readonly Estimate[], weight: number): Cut[] {
     if (gain > best.gain) best = { count: position + 1, gain };
   }
   const groups = new Map<string, Estimate[]>();
-  for (const part of sorted.filter(({ role }) => role !== "evidence")) {
+  for (const part of sorted.filter(({ role }) => role !== "evidence" && role !== "support")) {
     for (const name of part.groups) groups.get(name)?.push(part) ?? groups.set(name, [part]);
   }
   const ofGroups = [...groups.values()].map((group) => {

@@ -3,9 +3,11 @@
  * from the violation: its calls, their keys, and their times. They decide only which cut is tried first.
  */
 import type { Violation } from "../check/verdict.ts";
-import type { HistoryEvent } from "../history/history.ts";
+import { type CallEvent, type HistoryEvent, isKv } from "../history/history.ts";
 import { type Fault, isRepair, type PlannedFault, repairOf } from "../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedOperation } from "../plan/plan.ts";
+import { operationsIn } from "./circumstances.ts";
+import { eventsOfFaults, writtenRevisionsOf } from "./made-plan.ts";
 import { readable } from "./shrink-plan.ts";
 
 /** It stays the same when other parts are removed or times change. */
@@ -19,8 +21,8 @@ export interface Part {
   readonly groups: readonly string[];
   /** Relative to the other parts of its family. */
   readonly suspicion: number;
-  /** "evidence": the violation names it. "unused": the run has not made it. */
-  readonly role?: "evidence" | "unused" | undefined;
+  /** "evidence": the violation names it. "support": the evidence builds on it. "unused": the run has not made it. */
+  readonly role?: "evidence" | "support" | "unused" | undefined;
 }
 
 export interface Failure {
@@ -46,16 +48,14 @@ function nearnessTo(evidenceMs: readonly number[], atMs: number, nearMs: number)
   return 0.01 + 1 / (1 + Math.min(...evidenceMs.map((ms) => Math.abs(ms - atMs))) / nearMs) ** 2;
 }
 
-function faultParts({ faults }: Plan, failure: Failure): Part[] {
-  const { history } = failure;
+function faultParts(plan: Plan, failure: Failure): Part[] {
   const evidenceMs = evidenceTimesOf(failure);
-  const made = history.filter((it) => it.type === "fault").filter(({ result }) => result === "done");
-  return faults.map(({ atMs, fault }) => {
+  const events = eventsOfFaults(plan, failure.history);
+  return plan.faults.map(({ atMs, fault }) => {
     // A stall lasts, so its time says nothing.
-    const suspicion = fault.fault === "stall" ? 0.3 : nearnessTo(evidenceMs, atMs, 1_500);
-    const isMade = made.some((it) => it.fault === fault.fault && it.atMs >= atMs);
-    const groups = isRepair(fault) ? [] : [fault.fault];
-    const role = isMade ? undefined : "unused";
+    const suspicion = fault.fault === "stall" ? 0.3 : nearnessTo(evidenceMs, events.get(fault)?.atMs ?? atMs, 1_500);
+    const groups = isRepair(fault) ? [] : [fault.fault, ...(events.has(fault) ? [] : ["unused"])];
+    const role = events.has(fault) ? undefined : "unused";
     return { id: fault, family: "fault", atMs, groups, suspicion, role };
   });
 }
@@ -65,7 +65,7 @@ const keyOf = (operation: PlannedOperation): string | undefined => {
   return "key" in operation ? operation.key : "list" in operation ? operation.list : undefined;
 };
 
-/** A read seldom changes what follows. A rare call, such as a compaction, often does. */
+/** A read or a refused call seldom changes what follows. A rare call, such as a compaction, often does. */
 function callParts({ clients }: Plan, failure: Failure): Part[] {
   const { history, violation } = failure;
   const evidenceMs = evidenceTimesOf(failure);
@@ -73,20 +73,53 @@ function callParts({ clients }: Plan, failure: Failure): Part[] {
   const calls = clients.flatMap(({ client, calls }) => calls.map((call) => ({ ...call, client })));
   const isEvidence = ({ id }: PlannedCall): boolean => violation?.calls.includes(id) === true;
   const keys = new Set(calls.filter(isEvidence).flatMap(({ operation }) => keyOf(operation) ?? []));
+  const [idle, support] = [idleCallsOf(history), supportOf(failure)];
   const counts = new Map<string, number>();
   for (const { operation } of calls) counts.set(operation.op, (counts.get(operation.op) ?? 0) + 1);
   return calls.map((call) => {
     const { op } = call.operation;
     const key = keyOf(call.operation);
-    const ofKind = (op === "range" || op === "readAll" ? 0.25 : 1) / Math.sqrt(counts.get(op) ?? 1);
+    const ofKind = (idle.has(call.id) ? 0.1 : 1) / Math.sqrt(counts.get(op) ?? 1);
     const ofKey = key === undefined || keys.size === 0 || keys.has(key) ? 1 : 0.25;
+    // Rights last, so the time of their change says nothing.
+    const ofTime = op === "auth" ? 1 : nearnessTo(evidenceMs, call.atMs, 800);
     return {
       ...{ id: callIdOf(call), family: "call", atMs: call.atMs },
-      groups: [op, `client ${call.client}`, `key ${key}`],
-      suspicion: ofKind * ofKey * nearnessTo(evidenceMs, call.atMs, 400),
-      role: isEvidence(call) ? "evidence" : made.has(call.id) ? undefined : "unused",
+      groups: [op, `client ${call.client}`, `key ${key}`, ...(idle.has(call.id) ? ["idle"] : [])],
+      suspicion: ofKind * ofKey * ofTime,
+      role: isEvidence(call) ? "evidence" : support.has(call.id) ? "support" : made.has(call.id) ? undefined : "unused",
     };
   });
+}
+
+/** The calls that were refused, or that only read keys. */
+function idleCallsOf(history: readonly HistoryEvent[]): Set<number> {
+  const written = writtenRevisionsOf(history);
+  const outcomes = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.outcome]] : [])));
+  const isIdle = ({ id, operation }: CallEvent): boolean =>
+    operation.op === "range" ||
+    operation.op === "readAll" ||
+    outcomes.get(id) === "failed" ||
+    (outcomes.get(id) === "ok" && isKv(operation) && !written.has(id));
+  return new Set(history.flatMap((it) => (it.type === "call" && isIdle(it) ? it.id : [])));
+}
+
+/** For each call of the violation: its login, the grant of its lease, and the last put of a key that it reads or deletes. */
+function supportOf({ history, violation }: Failure): Set<number | undefined> {
+  const calls = history.filter((it) => it.type === "call");
+  const written = writtenRevisionsOf(history);
+  const support = calls.flatMap(({ id, login, operation }, position) => {
+    if (operation.op === "compact" && operation.revision === violation?.revision) return id;
+    if (violation?.calls.includes(id) !== true) return [];
+    const prepares = (earlier: CallEvent, used: CallEvent["operation"]): boolean =>
+      used.op === "put"
+        ? earlier.operation.op === "leaseGrant" && earlier.operation.lease === used.lease
+        : written.has(earlier.id) &&
+          operationsIn(earlier.operation).some((it) => it.op === "put" && "key" in used && it.key === used.key);
+    const before = calls.slice(0, position);
+    return [login, ...operationsIn(operation).map((used) => before.findLast((it) => prepares(it, used))?.id)];
+  });
+  return new Set(support);
 }
 
 function watchParts({ watches }: Plan, { history, violation }: Failure): Part[] {

@@ -170,6 +170,14 @@ export function* mergeClients(smallest: SmallestPlan<Plan>): Attempts<Plan> {
 /** The settings that count log entries. A failure that needs a snapshot needs so many calls first. */
 const thresholds = ["snapshotCatchUpEntries", "snapshotEntries"] as const;
 
+/** Lowers both settings at once, so that so many entries cause a snapshot. Undefined if they are that low already. */
+export function withSnapshotsAfter(plan: Plan, entries: number): Plan | undefined {
+  const limits = { snapshotEntries: entries, snapshotCatchUpEntries: entries >> 1 };
+  const higher = thresholds.filter((field) => Number(plan.members[0]?.config[field]) > limits[field]);
+  const lowered = Object.fromEntries(higher.map((field) => [field, limits[field]]));
+  return higher.length === 0 ? undefined : withConfig(plan, (config) => ({ ...config, ...lowered }));
+}
+
 /** Halves these settings and the start revisions of watches, so that the next round can remove calls. */
 export function* lowerThresholds(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   for (const field of thresholds) {

@@ -5,6 +5,7 @@
 import type { PlannedFault } from "../plan/faults.ts";
 import { repairOf } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
+import { eventsOfFaults, withRevisionsKept } from "./made-plan.ts";
 import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
 
@@ -32,20 +33,41 @@ export function schedulesOf(plan: Plan | undefined, { first = 0, count }: { firs
 }
 
 /**
- * Begins the plan so long before its first evidence. Faults that last until then stay. The member that led then changes
- * places with the first leader. Undefined if that would remove little.
+ * Begins the plan so long before its first evidence. Faults that last or wait until then stay, and each client begins at
+ * the member that it had reached. The member that led then changes places with the first leader. Undefined if that would remove little.
  */
 export function withoutBeginning(plan: Plan, failure: Failure, leadMs: number): Plan | undefined {
   const { safetyMs } = plan.phases;
   const firstMs = Math.min(...evidenceTimesOf(failure));
   // Multiples of 100 ms keep the phases of most timers.
   const toMs = Math.floor((Math.min(firstMs, safetyMs) - leadMs) / 100) * 100;
-  const rest = Number.isFinite(firstMs) && toMs > safetyMs / 3 ? withoutSpan(plan, { fromMs: 0, toMs }) : undefined;
+  // The calls that set up the users stay.
+  const enabled = callsOf(plan.clients).find(
+    ({ operation }) => operation.op === "auth" && operation.change === "enable",
+  );
+  const fromMs = enabled === undefined ? 0 : Math.ceil(enabled.atMs / 100) * 100 + 100;
+  const rest =
+    Number.isFinite(firstMs) && toMs - fromMs > safetyMs / 4 ? withoutSpan(plan, { fromMs, toMs }) : undefined;
   if (rest === undefined) return undefined;
-  const lasting = plan.faults.filter((it) => lastsUntil(it, toMs, plan)).map((it) => ({ ...it, atMs: 0 }));
+  const events = eventsOfFaults(plan, failure.history);
+  const isPending = ({ atMs, fault }: PlannedFault): boolean =>
+    atMs < toMs && (events.get(fault)?.atMs ?? -Infinity) + (fault.fault === "interrupt" ? fault.forMs : 0) >= toMs;
+  const lasting = plan.faults
+    .filter((it) => it.atMs >= fromMs && (isPending(it) || lastsUntil(it, toMs, plan)))
+    .map((it) => ({ ...it, atMs: fromMs }));
   const leaderAt = (ms: number) =>
     failure.history.filter((it) => it.type === "role").findLast((it) => it.role === "leader" && it.atMs <= ms)?.member;
-  return readable(withSwapped({ ...rest, faults: [...lasting, ...rest.faults] }, [leaderAt(0), leaderAt(toMs)]));
+  const memberOf = new Map(failure.history.flatMap((it) => (it.type === "call" ? [[it.id, it.member]] : [])));
+  const clients = rest.clients.flatMap((client) => {
+    const [first] = client.calls;
+    if (first === undefined) return [];
+    const home = plan.members.findIndex(({ name }) => name === memberOf.get(first.id));
+    return home < 0 ? client : { ...client, home };
+  });
+  const faults = [...lasting, ...rest.faults].sort((a, b) => a.atMs - b.atMs);
+  return readable(
+    withSwapped(withRevisionsKept({ ...rest, clients, faults }, failure.history), [leaderAt(0), leaderAt(toMs)]),
+  );
 }
 
 function lastsUntil(planned: PlannedFault, untilMs: number, { faults }: Plan): boolean {

@@ -2,11 +2,14 @@
  * The limit of a search or of shrinking. A limit in runs gives the same result on every machine; one in time does not.
  */
 import { amountText } from "../../reports/html.ts";
+import type { RunResult } from "../../scenarios/run.ts";
 
-/** The work ends at the limit that it reaches first. Either may be infinite. */
+/** The work ends at the limit that it reaches first. Each may be infinite. */
 export interface Budget {
   readonly ms: number;
   readonly runs: number;
+  /** The sum of {@link effortOf} all runs. Absent: no limit. */
+  readonly effort?: number;
 }
 
 export const noBudget: Budget = { ms: 0, runs: 0 };
@@ -25,8 +28,23 @@ export const budgetText = ({ ms, runs }: Budget): string =>
     .filter(Boolean)
     .join(" or ");
 
+/**
+ * The cost of a run on a Go server, from counts that are the same on every machine. On etcd, a unit is about a millisecond
+ * of CPU time.
+ */
+export function effortOf({
+  history,
+  operations,
+  events = 0,
+}: Pick<RunResult, "history" | "operations" | "events">): number {
+  const starts = history.filter((it) => it.type === "life" && it.event === "started").length;
+  const members = history.find((it) => it.type === "meta")?.members.length ?? 1;
+  return 50 * starts + members * operations + events / 50;
+}
+
 /** Begins the budget. The returned function tells whether a further run may begin. */
-export function spending({ ms, runs }: Budget, signal?: AbortSignal): (runsSoFar: number) => boolean {
+export function spending({ ms, runs, effort = Infinity }: Budget, signal?: AbortSignal) {
   const endMs = performance.now() + ms;
-  return (runsSoFar) => runsSoFar < runs && performance.now() < endMs && signal?.aborted !== true;
+  return (runsSoFar: number, effortSoFar = 0): boolean =>
+    runsSoFar < runs && effortSoFar < effort && performance.now() < endMs && signal?.aborted !== true;
 }

@@ -10,13 +10,14 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
+import { effortOf } from "./budget.ts";
 import type { Pool } from "./pool.ts";
 
 /** The mode in which the failure occurred, and the limit of its shrinking. */
 export interface FailureShrinking {
   readonly mode?: RunMode;
-  /** False ends the shrinking. It receives the number of runs so far. */
-  readonly mayGoOn: (tries: number) => boolean;
+  /** False ends the shrinking. It receives the number of runs so far, and their effort on Go servers. */
+  readonly mayGoOn: (tries: number, effort: number) => boolean;
   /** Receives the smallest plan so far, before each run. */
   readonly onProgress?: (plan: AnyPlan) => void;
   /** After its abort, no run starts. */
@@ -48,6 +49,7 @@ export async function shrinkFailure(
       ? pool.runOnGuests(plan, { untilMs })
       : unlessInterrupted(() => scope.run(plan, { ...mode, untilMs }));
   let tries = 0;
+  let effort = 0;
   let lastFailed: RunResult<AnyPlan> | undefined;
   /** The last run that was not ended early, and the plans that have failed since. */
   let whole = { run: lastFailed, since: [] as AnyPlan[] };
@@ -55,9 +57,10 @@ export async function shrinkFailure(
   const smallest = new SmallestPlan(failed.plan);
   for (const attempt of scope.shrink(smallest, () => lastFailed ?? first)) {
     onProgress?.(smallest.plan);
-    const result = mayGoOn(tries) ? await run(attempt.plan, attempt.untilMs) : undefined;
+    const result = mayGoOn(tries, effort) ? await run(attempt.plan, attempt.untilMs) : undefined;
     if (result === undefined) break;
     tries += 1;
+    if (isGuestPlan(attempt.plan)) effort += effortOf(result);
     const shown = showingCauseOf(failed, result);
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
     attempt.fails = shown !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);

@@ -64,7 +64,7 @@ export function run(argv: readonly string[]): Promise<number> {
         `for each cause (default: ${shrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
       ),
     )
-    .addOption(flag("--shrink-runs", `(default on a Go server, in place of seconds: ${guestShrinkRunsDefault})`))
+    .addOption(flag("--shrink-runs", `(default on a Go server, in place of seconds: up to ${guestShrinkRunsDefault})`))
     .addOption(flag("--no-shrink"))
     .option(
       "--drills <n>",

@@ -26,10 +26,14 @@ import { ownScopeOf } from "../scopes.ts";
 /** The time for shrinking one cause. `faultline shrink` can continue from there. */
 export const shrinkSDefault = 15;
 /** A run on a Go server takes about a second, and far longer on a busy machine, so its shrinking counts runs. */
-export const guestShrinkRunsDefault = 100;
+export const guestShrinkRunsDefault = 400;
+/** A run of a large plan costs thirty times as much as one of a small plan, so it gets fewer. */
+const guestShrinkEffort = 90_000;
 
 export const defaultShrinking = (isOfGuest: boolean, coreS = shrinkSDefault): Budget =>
-  isOfGuest ? { ms: Infinity, runs: guestShrinkRunsDefault } : { ms: coreS * 1_000, runs: Infinity };
+  isOfGuest
+    ? { ms: Infinity, runs: guestShrinkRunsDefault, effort: guestShrinkEffort }
+    : { ms: coreS * 1_000, runs: Infinity };
 
 /** The command that runs the plan at this path in the same mode. */
 export const replayLine = (path: string, mode: RunMode, target?: string): string =>

@@ -1,7 +1,7 @@
 /*
  * Checks a world whose run has ended.
  */
-import { checkRun } from "../../../scenarios/check/check-run.ts";
+import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
 import { checkFlags } from "../../../scenarios/check/flags.ts";
 import { type CheckResult, resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { verdictOfRun, withoutChecks } from "../../../scenarios/findings/run-verdict.ts";
@@ -44,7 +44,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
 function checksOf(world: GuestWorld, ofNodes: readonly CheckResult[], met: SituationCounts): readonly CheckResult[] {
   const { plan, recorder, faults, outcome, obstacle } = world;
   if (outcome === undefined) {
-    const soFar = world.isStopped && obstacle === undefined ? checkRun(recorder.history, plan) : [];
+    const soFar = world.isStopped && obstacle === undefined ? checkRun(recorder.history, plan, prefixBudget) : [];
     const violated = soFar.filter(({ verdict }) => verdict === "violated");
     return [...violated, ...ofNodes, unknownResult("run-complete", 0, obstacle ?? "the run ended early")];
   }

@@ -2,9 +2,16 @@
  * Shrinks a plan for Go servers. A run takes seconds, so the cuts with the highest expected gain come first, and a run
  * ends soon after the time at which the last one failed. Each stall is narrowed to the functions that matter.
  */
-import { fewerExercises } from "../../../scenarios/findings/exercise-cuts.ts";
+
+import {
+  fewerExercises,
+  keepingExercises,
+  withNamedExercise,
+  withoutExercises,
+} from "../../../scenarios/findings/exercise-cuts.ts";
 import { failureOf } from "../../../scenarios/findings/first-sign.ts";
 import { LikelyCuts } from "../../../scenarios/findings/likely-cuts.ts";
+import { asMade, withAlikeClientsMerged } from "../../../scenarios/findings/made-plan.ts";
 import { callIdOf, type Failure, partsOf, withoutParts } from "../../../scenarios/findings/plan-parts.ts";
 import {
   callsOf,
@@ -14,8 +21,11 @@ import {
   resetOptions,
   simplifyCalls,
   simplifyLinks,
+  sizeOf,
   withoutSpan,
+  withSnapshotsAfter,
 } from "../../../scenarios/findings/shrink-plan.ts";
+import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/simpler-faults.ts";
 import type { Attempts, SmallestPlan } from "../../../scenarios/findings/smallest-plan.ts";
 import {
   schedulesOf,
@@ -24,17 +34,26 @@ import {
   withPromptInterrupt,
 } from "../../../scenarios/findings/time-cuts.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import type { Plan, PlannedCall, PlannedClient } from "../../../scenarios/plan/plan.ts";
+import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { leaksCheck } from "./leaks.ts";
 
 /** The expected gain of the last cut of each kind, in calls. */
-const gainMin = { large: 4, small: 0.2 };
+const gainMin = { large: 4, medium: 1, small: 0.2 };
+/** A plan with more parts is worth a second series of cuts. */
+const readableParts = 20;
+/** Other faults can make a plan larger at first, so only plans above both sizes get them. */
+const tangled = { faults: 4, parts: 60 };
 /** Another schedule can show the violation so much later. */
 const slackMs = 1_000;
+/** No plan lasts so long. A run with any such limit leaves out the search for leaks, which can repeat the plan three times. */
+const wholePlanMs = 86_400_000;
 /** Many failures need only their last moments. Such a short run is cheap, so it gets the most schedules. */
 const beginnings = [
-  { leadMs: 500, count: 6 },
+  { leadMs: 500, count: 3 },
   { leadMs: 2_000, count: 3 },
+  { leadMs: 4_000, count: 2 },
+  { leadMs: 8_000, count: 2 },
 ];
 
 export function* shrinkOnGuests(smallest: SmallestPlan<Plan>, failedRun: () => RunResult): Attempts<Plan> {
@@ -53,7 +72,8 @@ class GuestShrinking {
   readonly #failedRun: () => RunResult;
   readonly #probes: ReadonlySet<ReturnType<typeof callIdOf>>;
   readonly #failsOver: boolean;
-  readonly #cuts: LikelyCuts;
+  readonly #check: string | undefined;
+  #cuts: LikelyCuts;
   #last: { readonly run: RunResult; readonly failure: Failure } | undefined;
   #endsEarly = true;
   #idleMissesLeft = 2;
@@ -64,27 +84,33 @@ class GuestShrinking {
     this.#failedRun = failedRun;
     this.#probes = new Set(probes.map(callIdOf));
     this.#failsOver = failover;
+    this.#check = failedRun().checks.find(({ verdict }) => verdict === "violated")?.name;
     this.#cuts = new LikelyCuts(smallest, this.#failure, this.#probes);
   }
 
   *attempts(): Attempts<Plan> {
     const smallest = this.#smallest;
-    // The first cut changes no event before the violation. If it loses the cause, that needs the end of the run.
-    if (!(yield* smallest.offer(this.#usedPart()))) this.#endsEarly = false;
-    yield* fewerExercises(smallest, this.#failure());
-    while (this.#failure().shownMs === undefined && (yield* smallest.offer(firstHalf(smallest.plan))));
-    for (const { leadMs, count } of beginnings) {
-      const rest = withoutBeginning(smallest.plan, this.#failure(), leadMs);
-      if (yield* smallest.offer(...schedulesOf(rest, { count }))) break;
+    if (this.#check === "exercises") yield* this.#isolateExercise();
+    const whole = smallest.plan;
+    yield* this.#shorten();
+    yield* this.#simplifyFaults(whole);
+    yield* this.#dropExercises();
+    for (const gain of [gainMin.large, gainMin.medium]) {
+      yield* this.#hastenSnapshots();
+      yield* this.#cut(gain);
+      yield* this.#dropExercises();
+      yield* this.#dropBeginning();
+      yield* this.#mergeAlikeClients();
     }
-    yield* this.#cut(gainMin.large);
     yield* smallest.repeat(
-      () => smallest.offer(withAlikeClientsMerged(smallest.plan)),
+      () => this.#cut(gainMin.small),
+      () => this.#dropExercises(),
+      () => this.#mergeAlikeClients(),
       () => narrowStalls(smallest, this.#failure),
       () => promptInterrupts(smallest, this.#failure),
       lowerThresholds,
-      () => fewerExercises(smallest, this.#failure()),
-      () => this.#cut(gainMin.small),
+      fewerExercises,
+      () => this.#beginAgain(),
     );
     // A store may lack the calls into which others would be simplified.
     const ofEtcd = smallest.plan.store === undefined ? [resetOptions, simplifyCalls] : [];
@@ -98,10 +124,11 @@ class GuestShrinking {
     );
   }
 
-  /** Undefined: the violation needs the whole run. */
+  /** Undefined: the violation needs the search for leaks. */
   endMsOf({ phases }: Plan): number | undefined {
     const { shownMs } = this.#failure();
-    if (!this.#endsEarly || shownMs === undefined) return undefined;
+    if (this.#check === leaksCheck) return undefined;
+    if (!this.#endsEarly || shownMs === undefined) return wholePlanMs;
     return phases.safetyMs + Math.ceil(Math.max(0, shownMs - this.#smallest.plan.phases.safetyMs)) + slackMs;
   }
 
@@ -111,28 +138,113 @@ class GuestShrinking {
     return this.#last.failure;
   };
 
+  /** An exercise makes its own calls, so most of its failures need neither the load nor the faults. */
+  *#isolateExercise(): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    const failure = this.#failure();
+    const load = partsOf(plan, failure).filter(({ id, family }) => family !== "fault" && !this.#probes.has(id));
+    const unloaded = withoutParts(plan, new Set(load.map(({ id }) => id)));
+    const calm = unloaded && withoutSpan(unloaded, { fromMs: 0, toMs: plan.phases.safetyMs });
+    const plans = [calm, unloaded].flatMap((it) => (it ? [withNamedExercise(it, failure.violation), it] : []));
+    yield* this.#smallest.offer(...plans);
+  }
+
+  *#dropExercises(): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    if (plan.exercises === undefined || this.#check === "exercises") return;
+    yield* this.#smallest.offer(...schedulesOf(withoutExercises(plan), { count: 2 }));
+  }
+
+  /** Removes what follows the violation, and then most of what precedes it. */
+  *#shorten(): Attempts<Plan> {
+    const smallest = this.#smallest;
+    const made = asMade(smallest.plan, this.#failure().history);
+    // These cuts change no event before the violation. If they lose the cause, that needs the end of the run.
+    if (!(yield* smallest.offer(this.#usedPart(made), this.#usedPart(smallest.plan)))) this.#endsEarly = false;
+    while (this.#failure().shownMs === undefined && (yield* smallest.offer(firstHalf(smallest.plan))));
+    yield* this.#dropBeginning();
+  }
+
+  *#dropBeginning(): Attempts<Plan> {
+    const smallest = this.#smallest;
+    const plain = this.#plain(asMade(smallest.plan, this.#failure().history));
+    for (const { leadMs, count } of beginnings) {
+      const rest = withoutBeginning(plain, this.#failure(), leadMs);
+      if (yield* smallest.offer(...schedulesOf(rest, { count }))) return yield* this.#dropEnd();
+    }
+  }
+
+  /** Another schedule can show the violation far earlier. */
+  *#dropEnd(): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    const isEarly = (this.#failure().shownMs ?? Infinity) < 0.8 * plan.phases.safetyMs - 200;
+    if (isEarly && (yield* this.#smallest.offer(this.#usedPart(plan)))) this.#endsEarly = true;
+  }
+
+  /** @param whole has the calls at their planned times, which no fault has delayed */
+  *#simplifyFaults(whole: Plan): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    if (plan.faults.length <= tangled.faults || sizeOf(plan) <= tangled.parts) return;
+    const failure = this.#failure();
+    const lagging = this.#hasSnapshot ? withLaggingMember(this.#plain(whole), failure) : [];
+    if (yield* this.#smallest.offer(...lagging, withTimedInterrupts(plan, failure.history))) yield* this.#dropEnd();
+  }
+
+  get #hasSnapshot(): boolean {
+    return (this.#failedRun().situations?.snapshotInstalled ?? 0) > 0;
+  }
+
+  /** A cut that changes the whole schedule anyway also removes the exercises. */
+  #plain(plan: Plan): Plan {
+    return this.#check === "exercises" ? plan : withoutExercises(plan);
+  }
+
+  /** A failure that needs a snapshot needs as many writes as the settings say. */
+  *#hastenSnapshots(): Attempts<Plan> {
+    if (!this.#hasSnapshot) return;
+    const plans = [2, 6].map((entries) => withSnapshotsAfter(this.#smallest.plan, entries));
+    if (yield* this.#smallest.offer(...plans)) yield* this.#dropEnd();
+  }
+
+  /** The first attempt also merges clients whose calls overlap. */
+  *#mergeAlikeClients(): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    yield* this.#smallest.offer(
+      withAlikeClientsMerged(plan, []),
+      withAlikeClientsMerged(plan, this.#failure().history),
+    );
+  }
+
+  /** The estimates have learnt from larger plans. If many parts are left, some of their cuts have missed by chance. */
+  *#beginAgain(): Attempts<Plan> {
+    if (sizeOf(this.#smallest.plan) <= readableParts) return;
+    this.#cuts = new LikelyCuts(this.#smallest, this.#failure, this.#probes);
+    yield* this.#cut(gainMin.small);
+  }
+
   /** After each cut, it also removes the time that has become unnecessary, because that makes all further runs faster. */
   *#cut(gain: number): Attempts<Plan> {
     const smallest = this.#smallest;
     for (let before = smallest.plan; yield* this.#cuts.tryNext(gain); before = smallest.plan) {
       if (smallest.plan === before) continue;
-      const { safetyMs } = smallest.plan.phases;
-      if ((this.#failure().shownMs ?? safetyMs) < 0.75 * safetyMs - slackMs) yield* smallest.offer(this.#usedPart());
+      yield* this.#dropEnd();
       const shorter = this.#idleMissesLeft > 0 ? withoutIdleTime(smallest.plan) : undefined;
       if (shorter !== undefined && !(yield* smallest.offer(shorter))) this.#idleMissesLeft -= 1;
     }
   }
 
   /** The plan up to its violation, without the calls that the run has not made. */
-  #usedPart(): Plan | undefined {
-    const { plan } = this.#smallest;
+  #usedPart(plan: Plan): Plan | undefined {
     const failure = this.#failure();
     const { safetyMs } = plan.phases;
     const endMs = Math.ceil(failure.shownMs ?? Infinity);
     const unused = partsOf(plan, failure).filter(
       ({ id, family, role, atMs }) => family === "call" && !this.#probes.has(id) && (role === "unused" || atMs > endMs),
     );
-    const used = withoutParts(plan, new Set(unused.map(({ id }) => id)));
+    // The later exercises follow the history, so they can only fail themselves, or end a member.
+    const needsLater = this.#check === "exercises" || (this.#check === "members-stay-up" && endMs > safetyMs);
+    const early = keepingExercises(plan, (_, list) => list === "during" || needsLater);
+    const used = withoutParts(early, new Set(unused.map(({ id }) => id)));
     return used && withoutSpan(used, { fromMs: Math.min(safetyMs, endMs + 200), toMs: safetyMs });
   }
 }
@@ -160,16 +272,6 @@ function probesOf({ clients, members, phases: { safetyMs, progressBoundMs } }: P
     if (probe !== undefined) probes.add(probe);
   }
   return { probes: [...probes], failover };
-}
-
-/** Gives the calls of all clients that begin at the same member, and behave alike, to the first of them. */
-function withAlikeClientsMerged(plan: Plan): Plan | undefined {
-  const kindOf = ({ home, user, failover }: PlannedClient): string => `${home} ${user} ${failover}`;
-  const clients = plan.clients.flatMap((client) => {
-    const alike = plan.clients.filter((other) => kindOf(other) === kindOf(client));
-    return alike[0] === client ? { ...client, calls: callsOf(alike) } : [];
-  });
-  return clients.length < plan.clients.length ? { ...plan, clients } : undefined;
 }
 
 function* promptInterrupts(smallest: SmallestPlan<Plan>, failure: () => Failure): Attempts<Plan> {

@@ -3,14 +3,19 @@
  */
 import { expect, test } from "vitest";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { asMade, withRevisionsKept } from "../../../scenarios/findings/made-plan.ts";
 import { callsOf, sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
+import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/simpler-faults.ts";
 import { withoutBeginning, withPromptInterrupt } from "../../../scenarios/findings/time-cuts.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { criticalMoments } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { spending } from "../../../sim/campaign/budget.ts";
 import { shrinkFailure } from "../../../sim/campaign/shrink-failure.ts";
+import { defaultShrinking } from "../../../sim/commands/write-run-command.ts";
 import { putsPlan } from "./puts-plan.ts";
 
 const builds = [{ source: "3.5.2", version: "3.5.2", hash: "0123456789abcdef" }];
@@ -41,12 +46,12 @@ function historyOf(plan: Plan): HistoryEvent[] {
 /** Returns what a member's crash has besides its rule, or undefined if the run holds. */
 type Bug = (plan: Plan, untilMs: number | undefined) => Partial<Violation> | undefined;
 
-async function shrink(plan: Plan, bug: Bug, runsMax = 100) {
+async function shrink(plan: Plan, bug: Bug, runsMax = 100, checkName = "members-stay-up") {
   const ends: (number | undefined)[] = [];
   const runOf = (of: Plan, untilMs?: number): RunResult => {
     const found = bug(of, untilMs);
     const violations = found ? [{ rule: "crash", text: "", calls: [], watches: [], ...found }] : [];
-    const check = resultOf("members-stay-up", violations, 3, "");
+    const check = resultOf(checkName, violations, 3, "");
     const origin = { scenario: "puts", seed: 1, world: "sim", target: "etcd@3.5.2", wallMs: 1, operations: 0 } as const;
     return { ...origin, plan: of, history: historyOf(of), checks: [check], verdict: check.verdict };
   };
@@ -143,4 +148,85 @@ test("an interrupt that counted many calls waits only for the one at which it fi
     shownMs: 0,
   });
   expect(first?.faults).toEqual([{ atMs: 700, fault: { ...fault, count: 1 } }]);
+});
+
+test("a failed exercise loses its load, its faults and the other exercises in one run", async () => {
+  const exercises = {
+    during: ["reads"],
+    after: ["keys", "rights"],
+    procedures: ["crash"],
+    pauseMs: 9,
+    gatewayPercent: 0,
+  } as const;
+  const bug: Bug = (of) => (of.exercises?.after.includes("rights") ? { place: "rights: a put" } : undefined);
+  const { plan } = await shrink({ ...busyPlan(), exercises }, bug, 1, "exercises");
+  expect(plan.exercises).toMatchObject({ during: [], after: ["rights"], procedures: [] });
+  expect(sizeOf(plan)).toBe(5);
+  expect(parsePlan(serialisePlan(plan))).toMatchObject({ ok: true });
+});
+
+test.each([
+  ["leaks", 5],
+  ["final-reads", 1],
+])("five attempts for the check %s make %i whole runs", async (name, count) => {
+  const { ends } = await shrink(busyPlan(), () => ({}), 5, name);
+  expect(ends.filter((untilMs) => untilMs === undefined)).toHaveLength(count);
+});
+
+test("the default budget allows many cheap runs, but few costly ones", () => {
+  const mayGoOn = spending(defaultShrinking(true));
+  expect([mayGoOn(300, 30_000), mayGoOn(30, 100_000)]).toEqual([true, false]);
+});
+
+const put = { op: "put", key: "k", value: "v" } as const;
+const client = { client: 1, home: 0, timeoutMs: 1_000, failover: true };
+const called = { type: "call", client: 1, member: "n3", atMs: 0, operation: put } as const;
+const done = { type: "fault", members: ["n2"], result: "done", detail: "" } as const;
+
+test("a plan as it was made has the times of its late calls, and the members of its roles", () => {
+  const clients = [{ ...client, calls: [{ id: 1, atMs: 5, operation: put }] }];
+  const history = [
+    { ...done, fault: "kill", atMs: 10 },
+    { ...called, id: 1, atMs: 700.5 },
+  ];
+  expect(asMade({ ...putsPlan(builds, [at(10).kill("leader")]), clients }, history)).toMatchObject({
+    faults: [at(10).kill("n2")],
+    clients: [{ calls: [{ atMs: 700 }] }],
+  });
+});
+
+test("a compaction still aims at the same write when later writes are removed", () => {
+  const answered = { type: "return", client: 1, atMs: 0, outcome: "ok", raftTerm: 2, answer: { op: "put" } } as const;
+  const history: HistoryEvent[] = [
+    ...[2, 3, 4, 5, 6].map((id) => ({ ...answered, id, revision: id })),
+    { ...called, id: 7, operation: { op: "compact", revision: 3 } },
+  ];
+  const compact = { id: 7, atMs: 0, operation: { op: "compact", revisionBack: 3 } } as const;
+  const calls = [...[3, 6].map((id) => ({ id, atMs: 0, operation: put })), compact];
+  const { clients } = withRevisionsKept({ ...busyPlan(), clients: [{ ...client, calls }] }, history);
+  expect(callsOf(clients).at(-1)?.operation).toMatchObject({ revisionBack: 1 });
+});
+
+test("the member of the violation is the first that lags in place of all faults", () => {
+  const violation = { rule: "wrong-answer", text: "", calls: [1], watches: [] };
+  const plans = withLaggingMember(busyPlan(), { history: [{ ...called, id: 1 }], violation, shownMs: 0 });
+  expect(plans.map(({ faults }) => faults[0])).toEqual(["n3", "n1", "n2"].map((name) => at(700).isolate(name)));
+});
+
+test("an interrupt becomes the fault that it has made, and one that has waited in vain goes", () => {
+  const fault = {
+    fault: "interrupt",
+    after: "hostCalled",
+    count: 32,
+    by: "kill",
+    target: "self",
+    delayMs: 2,
+    forMs: 9,
+  } as const;
+  const history = [{ ...done, fault: "interrupt", atMs: 700, detail: `it ${criticalMoments.hostCalled}` }];
+  const plan = putsPlan(
+    builds,
+    [5, 800].map((atMs) => ({ atMs, fault: { ...fault } })),
+  );
+  expect(withTimedInterrupts(plan, history)?.faults).toEqual([at(702).kill("n2"), at(711).restart("n2")]);
 });

@@ -1,0 +1,60 @@
+/*
+ * Replaces faults by simpler ones with the same effect. A failure that many faults have caused together is lost by almost
+ * any cut, because each cut changes what the others do.
+ */
+import type { HistoryEvent } from "../history/history.ts";
+import { isRole } from "../plan/fault-fields.ts";
+import type { PlannedFault } from "../plan/faults.ts";
+import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
+import type { Plan } from "../plan/plan.ts";
+import { eventsOfFaults } from "./made-plan.ts";
+import type { Failure } from "./plan-parts.ts";
+import { readable, withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
+
+const lag = { fromMs: 700, toMs: 2_500, planMs: 3_200 };
+
+/**
+ * Many faults only let a member fall behind, so that it needs a snapshot. These plans cut off one member instead, under the
+ * first seconds of the load. The members of the violation come first.
+ */
+export function withLaggingMember(plan: Plan, { history, violation }: Failure): Plan[] {
+  const { safetyMs } = plan.phases;
+  const short = withoutSpan({ ...plan, faults: [] }, { fromMs: Math.min(safetyMs, lag.planMs), toMs: safetyMs });
+  if (short === undefined || safetyMs <= lag.toMs) return [];
+  const named = history.flatMap((it) => {
+    if (it.type === "watchOpen" && violation?.watches.includes(it.watch)) return it.member;
+    return it.type === "call" && violation?.calls.includes(it.id) ? it.member : [];
+  });
+  const initial = plan.members.flatMap(({ name, joins }) => (joins ? [] : name));
+  const targets = [...new Set([...named, ...initial])].filter((name) => initial.includes(name)).slice(0, 3);
+  return targets.map((target) => ({
+    ...(withSnapshotsAfter(short, 2) ?? short),
+    faults: [
+      { atMs: lag.fromMs, fault: { fault: "isolate", target } },
+      { atMs: lag.toMs, fault: { fault: "healNetwork" } },
+    ],
+  }));
+}
+
+/**
+ * Replaces each interrupt by the fault that it has made, at that time. An interrupt that counts calls would hit another
+ * member after a cut. Undefined if the plan has none.
+ */
+export function withTimedInterrupts(plan: Plan, history: readonly HistoryEvent[]): Plan | undefined {
+  if (!plan.faults.some(({ fault }) => fault.fault === "interrupt")) return undefined;
+  const events = eventsOfFaults(plan, history);
+  const faults = plan.faults.flatMap((planned): PlannedFault[] => {
+    const { fault: interrupt } = planned;
+    if (interrupt.fault !== "interrupt") return [planned];
+    const met = events.get(interrupt);
+    const target = interrupt.target === "self" ? met?.members[0] : interrupt.target;
+    if (met === undefined || target === undefined) return [];
+    // The repair must reach the same member, which a role does not ensure.
+    if (isRole(target)) return [planned];
+    const { fault, repair } = faultsOfInterrupt(interrupt, target);
+    const atMs = Math.ceil(met.atMs) + interrupt.delayMs;
+    return [{ atMs, fault }, ...(repair === undefined ? [] : [{ atMs: atMs + interrupt.forMs, fault: repair }])];
+  });
+  const made = faults.filter(({ atMs }) => atMs < plan.phases.safetyMs);
+  return readable({ ...plan, faults: made.sort((a, b) => a.atMs - b.atMs) });
+}
