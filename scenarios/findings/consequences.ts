@@ -67,6 +67,8 @@ export class Consequences {
 
   #followsCrash(check: string, { rule, member }: Violation): boolean {
     if (this.#down.size === 0) return false;
+    // A story calls every member. Only its wrong answers do not depend on that.
+    if (check === "exercises") return rule === "call-fails-when-healed";
     const size = this.#history.find((event) => event.type === "meta")?.members.length ?? 0;
     const lacksQuorum = 2 * this.#down.size >= size;
     // `healCore` repairs only a quorum, so progress needs each of its members.
