@@ -212,7 +212,7 @@ const makesNewCluster = (name: Procedure): boolean => name === "restore" || name
  * @param hasUsers authentication is enabled already, with certificates
  */
 export function* followProcedure(name: Procedure, story: Story, cluster: ExercisedCluster, hasUsers: boolean): Work {
-  const logsIn = !hasUsers && !hasShortTokens(story) && story.chance(30);
+  const logsIn = !hasUsers && !hasShortTokens(story) && story.chance(50);
   const possible = [
     ...[leasedKey, compaction],
     // The learner takes the port to which a member would move.
@@ -220,22 +220,29 @@ export function* followProcedure(name: Procedure, story: Story, cluster: Exercis
     // An alarm comes last, because it refuses the writes of the others.
     ...(makesNewCluster(name) ? [] : [alarm]),
   ];
-  const kinds = [...(logsIn ? [authentication, permission] : []), ...possible.filter(() => story.chance(35))];
+  const kinds = [...(logsIn ? [authentication, permission] : []), ...possible.filter(() => story.chance(60))];
   const conditions = kinds.map((kind) => ({ ...kind(story), stays: kind !== learner || !makesNewCluster(name) }));
   const serve = () => awaitService(story, logsIn);
   const verify = (condition: Condition, isOn: boolean) =>
     all(story.stage.members().map((member) => story.read(() => condition.verify(member, isOn))));
-  function* turn(condition: Condition, isOn: boolean): Work {
-    const change = story.eventually(isOn ? condition.begin : condition.end, retryMs);
-    const isMissed = plainRestarts.includes(name) && story.stage.members().length > 2 && story.chance(40);
-    yield* isMissed ? missedByOne(story, change, serve) : change;
-    yield* serve();
-    yield* verify(condition, isOn);
+  function* turn(turned: readonly Condition[], isOn: boolean): Work {
+    function* change(): Work {
+      for (const { begin, end } of turned) {
+        yield* story.eventually(isOn ? begin : end, retryMs);
+        yield* serve();
+      }
+    }
+    const mayMiss = turned.length > 0 && plainRestarts.includes(name) && story.stage.members().length > 2;
+    yield* mayMiss && story.chance(75) ? missedByOne(story, change(), serve) : change();
+    for (const condition of turned) yield* verify(condition, isOn);
   }
-  for (const condition of conditions) yield* turn(condition, true);
+  yield* turn(conditions, true);
   yield* compareAround(name, story, cluster, serve);
   for (const condition of conditions) if (condition.stays) yield* verify(condition, true);
-  for (const condition of conditions.toReversed()) yield* turn(condition, false);
+  // The end of a permission shows only while authentication is enabled.
+  const last = conditions.splice(0, logsIn ? 1 : 0);
+  yield* turn(conditions.reverse(), false);
+  yield* turn(last, false);
   yield* expectHealthy(story);
 }
 

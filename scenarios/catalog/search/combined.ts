@@ -184,10 +184,10 @@ function faultsOf({ faults, classes = [] }: Topic, context: GenerationContext, {
 
 /** The shares of the exercises and of the procedures that follow a run. All together cost more than the run itself. */
 function exercisePercentsOf(recipe: Recipe, { awaitsRestarts: isDrill }: Pace) {
-  if (recipe.load.isMostlyExercises) return { after: 45, procedures: 25 };
+  if (recipe.load.isMostlyExercises) return { after: 45, procedures: 22 };
   // Starts and cold members make the end of a drill as costly as its faults.
   if (isDrill) return isTuned(recipe) ? { after: 6, procedures: 2 } : { after: 16, procedures: 5 };
-  return { after: 15, procedures: 12 };
+  return { after: 12, procedures: 8 };
 }
 
 function exercisesOf(
@@ -216,7 +216,8 @@ function exercisesOf(
     after: exerciseNames.filter((name) => withProbability(random, percents.after) && fits(name)),
     pauseMs: anyMagnitude(random, { min: isSmall ? 80 : 10, max: 320 }),
     gatewayPercent: hasUsers ? 0 : oneOf(random, [0, 30, 80]),
-    procedures: possible.filter(() => withProbability(random, percents.procedures)),
+    // A crash is the cheapest of them, because it waits for no shutdown.
+    procedures: possible.filter((name) => withProbability(random, percents.procedures * (name === "crash" ? 2 : 1))),
     ...(isSmall && { isSmall }),
   };
 }

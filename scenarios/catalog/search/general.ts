@@ -91,7 +91,7 @@ export const everyCall: NamedTopic = {
       // Exercises wait for leases and restarts, so heartbeats would be much of their cost.
       tickMs: 60,
       strictReconfig: withProbability(random, 20),
-      ...(withProbability(random, 70) && { snapshotEntries: oneOf(random, [5, 20]), snapshotCatchUpEntries: 2 }),
+      ...(withProbability(random, 85) && { snapshotEntries: oneOf(random, [5, 10]), snapshotCatchUpEntries: 2 }),
     },
     load: { keys: 3, groups: [{ clients: 2, callsPerSecond: 20, sources: [anyRequests(1, random)] }] },
     faults: () => [at(500).kill("leader"), at(600).restart("all")],
