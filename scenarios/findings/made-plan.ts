@@ -81,7 +81,8 @@ export function withRevisionsKept(plan: Plan, history: readonly HistoryEvent[]):
   const aimed = (call: PlannedCall): PlannedCall => {
     const revisionBack = lags.get(call.id);
     if (call.operation.op !== "compact" || revisionBack === undefined) return call;
-    return { ...call, operation: { ...call.operation, revisionBack, ofAnyClient: true } };
+    const { sparesUnseen: _, ...planned } = call.operation;
+    return { ...call, operation: { ...planned, revisionBack, ofAnyClient: true } };
   };
   return {
     ...plan,

@@ -108,7 +108,10 @@ export const authShapes: { readonly [change: string]: Shape } = {
 /** By the name of the operation. */
 export const operationShapes: Fields = {
   ...kvShapes,
-  compact: objectOf({ op, revisionBack: revision }, { physical: trueOrFalse, ofAnyClient: trueOrFalse }),
+  compact: objectOf(
+    { op, revisionBack: revision },
+    { physical: trueOrFalse, ofAnyClient: trueOrFalse, sparesUnseen: trueOrFalse },
+  ),
   leaseGrant: objectOf({ op, lease, ttlSeconds: wholeNumber({ min: 1, max: 9_000_000_000 }) }),
   leaseRevoke: objectOf({ op, lease }),
   leaseKeepAlive: objectOf({ op, lease }),

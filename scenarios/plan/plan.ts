@@ -58,6 +58,8 @@ export interface PlannedCompact {
   readonly physical?: true;
   /** Counts from the newest revision that any client saw. A client that only compacts learns none from a refusal. */
   readonly ofAnyClient?: true;
+  /** True: it stops before revisions that no client has seen yet, so that a watch can still show them to the checks. */
+  readonly sparesUnseen?: true;
 }
 export type PlannedKvOperation = RangeOperation | PlannedPastRange | PutOperation | DeleteRangeOperation | PlannedTxn;
 /** A request of a plan. It may refer to what its client has seen, which only the run determines. */

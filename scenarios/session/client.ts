@@ -112,10 +112,7 @@ export class ClientSession {
       return;
     }
     this.#next += 1;
-    if (call.operation.op === "compact" && call.operation.ofAnyClient === true) {
-      this.#observed.learnRevision(this.#recorder.revisions.newest);
-    }
-    const operation = this.#observed.resolve(call.operation);
+    const operation = this.#resolve(call);
     this.#inFlight = { callId: call.id, operation, deadlineMs: nowMs + this.#timeoutMs };
     const member = this.#member;
     const name = this.#members[member] ?? "";
@@ -133,6 +130,14 @@ export class ClientSession {
     const credential =
       token === undefined ? certificateOf(this.#user) : ({ type: "token", token: token.token } as const);
     outputs.push(callOutputOf({ callId: call.id, member, operation, credential }));
+  }
+
+  #resolve({ operation: planned }: PlannedCall): Operation {
+    if (planned.op !== "compact") return this.#observed.resolve(planned);
+    if (planned.ofAnyClient) this.#observed.learnRevision(this.#recorder.revisions.newest);
+    const operation = this.#observed.resolve(planned);
+    if (operation.op !== "compact" || !planned.sparesUnseen) return operation;
+    return { ...operation, revision: this.#recorder.seen.compactableUpTo(operation.revision) };
   }
 
   #hasSeenWrite(): boolean {

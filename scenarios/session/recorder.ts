@@ -5,6 +5,7 @@
 import type { HistoryEvent } from "../history/history.ts";
 import type { Plan } from "../plan/plan.ts";
 import { HistoryKeyValues } from "./history-key-values.ts";
+import { SeenRevisions } from "./seen-revisions.ts";
 
 export class Recorder {
   /** All events so far, in order. */
@@ -13,6 +14,7 @@ export class Recorder {
   readonly keyValues = new HistoryKeyValues();
   /** The newest revision in any reply, and the newest compaction that was requested. */
   readonly revisions = { newest: 1, compacted: 1 };
+  readonly seen = new SeenRevisions(this.history);
   readonly #sink: ((event: HistoryEvent) => void) | undefined;
   #nextClient: number;
   #nextCall: number;

@@ -289,6 +289,12 @@ test("a violated check without details has a cause", () => {
   expect(causesIn([], violated("durable"), violated("mine"))).toEqual(["durable: violated", "mine: violated"]);
 });
 
+test("a crash explains the failed calls of an exercise, but not its wrong answers", () => {
+  const crashed = violated("members-stay-up", { rule: "members-stay-up", member: "n1" });
+  const exercises = violated("exercises", { rule: "call-fails-when-healed" }, { rule: "keys-differ" });
+  expect(causesIn([], crashed, exercises)).toEqual(["members-stay-up", "exercises: keys-differ"]);
+});
+
 test("ten crashes with one message do not hide a later crash with another", () => {
   const messages = [...Array.from({ length: 12 }, (_, number) => `panic: index ${number}`), "panic: other"];
   const crashes = messages.map((message) => ({ rule: "members-stay-up", text: "", calls: [], watches: [], message }));

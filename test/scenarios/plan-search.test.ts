@@ -115,6 +115,13 @@ test("leases are checked, except on an etcd whose members may have unequal elect
   expect([...new Set(unchecked(onEtcd).map(({ features }) => features?.[1]))]).toEqual(["faults-of/late-messages"]);
 });
 
+test("no run with automatic compactions checks watches, because its history lacks those compactions", () => {
+  const plans = Array.from({ length: 600 }, (_, seed) => combine(randomOf(seed), frugal));
+  const compacting = plans.filter(({ cluster }) => cluster?.config?.autoCompactionPeriodMs !== undefined);
+  expect(compacting).not.toEqual([]);
+  expect(compacting.filter(({ checks }) => checks?.includes("watch"))).toEqual([]);
+});
+
 test("the order of the topics depends on the first seed", () => {
   const orders = [1, 100_000].map((firstSeed) => searched(12, { firstSeed }).map(({ features }) => features?.[0]));
   expect(orders[0]).not.toEqual(orders[1]);

@@ -121,6 +121,7 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
   const waitsMs = topic.hasLongWaits === true ? longWaits(random.fork("waits"), timersOf(topic), pace) : [];
   const complete: Topic = {
     ...topic,
+    load: { ...topic.load, sparesUnseen: !hasUnrecordedWrites(topic) && (isChanged || main.load?.isWatched !== false) },
     // Heartbeats would be most of the cost of a long run.
     config: { ...(totalOf(waitsMs) > topicMsDefault && { tickMs: 60 }), ...topic.config },
     durationMs: main.durationMs ?? topicMsDefault,
@@ -159,9 +160,11 @@ function mainTopicOf(recipe: Recipe, random: Random, { pace }: WorldProfile): To
     ...ofFaults
   } = recipe.faults.generate(random.fork("faults"), pace);
   const { load = {}, contenders, exercises = [], flags = [], config } = ofLoad;
+  // A history lacks automatic compactions, so they suit only the load of their own topic.
+  const { autoCompactionPeriodMs: _periodMs, ...configOfFaults } = ofFaults.config ?? {};
   return {
     ...ofFaults,
-    config: { ...config, ...ofFaults.config },
+    config: { ...config, ...configOfFaults },
     flags: [...flags, ...(ofFaults.flags ?? [])],
     load,
     exercises,

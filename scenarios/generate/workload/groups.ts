@@ -37,12 +37,14 @@ export interface GroupOptions {
   readonly watchers?: readonly WatchKind[];
   /** False: no watcher of all keys, because it would copy each large value once more. */
   readonly isWatched?: boolean;
+  /** True: compactions wait for the watchers of all keys if many writes have no answer. */
+  readonly sparesUnseen?: boolean;
   /** Another workload that runs at the same time, with its own watchers. The groups then act as this user. */
   readonly beside?: { readonly workload: Workload; readonly user: string };
 }
 
 export const grouped =
-  ({ keys: keyCount, groups, watchers = [], isWatched = true, beside }: GroupOptions): Workload =>
+  ({ keys: keyCount, groups, watchers = [], isWatched = true, sparesUnseen, beside }: GroupOptions): Workload =>
   (context) => {
     const keys = keyNames(keyCount);
     const { members, safetyMs, callsUntilMs, pace } = context;
@@ -79,7 +81,8 @@ export const grouped =
     // These writes prove progress after the faults.
     const probes = { clients: 2, callsPerSecond: pace.probesPerSecond };
     addGroup({ ...probes, sources: [puts(1)] }, { fromMs: safetyMs, untilMs: callsUntilMs });
-    if (beside !== undefined) return { clients, watches: other.watches };
+    const planned = sparesUnseen ? clients.map(sparingUnseen) : clients;
+    if (beside !== undefined) return { clients: planned, watches: other.watches };
     const kinds: readonly WatchKind[] = [...(isWatched ? members : []).map(() => () => ({})), ...watchers];
     const watches = kinds.map((kind, number) => ({
       ...watchOfAll,
@@ -87,8 +90,15 @@ export const grouped =
       home: number % members.length,
       ...kind(context.random.fork(`watch/${number}`), context),
     }));
-    return { clients, watches };
+    return { clients: planned, watches };
   };
+
+const sparingUnseen = (client: PlannedClient): PlannedClient => ({
+  ...client,
+  calls: client.calls.map((call) =>
+    call.operation.op === "compact" ? { ...call, operation: { ...call.operation, sparesUnseen: true } } : call,
+  ),
+});
 
 /** The rate to which the busiest groups are limited, so that all calls together stay within `pace.callsMax`. */
 export function rateMaxOf(

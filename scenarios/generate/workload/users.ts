@@ -161,7 +161,8 @@ export const usersAndRights =
   (context) => {
     const { clients, watches } = mix({
       clients: usersMax,
-      operationsPerSecond,
+      // A refused call is cheap, so the users may exceed the pace a little.
+      operationsPerSecond: Math.min(operationsPerSecond, Math.ceil((1_200 * context.pace.callsMax) / context.safetyMs)),
       keys: keysMax,
       watchers: 2,
       // Without logins, because each change of rights ends a signed token, and most requests would then be refused for that.
