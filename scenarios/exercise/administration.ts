@@ -52,7 +52,7 @@ function* alarms(story: Story): Work {
   const key = bytesOf(`x/${story.name}`);
   try {
     for (const id of ids) yield* setAlarm(story, Action.ACTIVATE, id);
-    if (yield* hasRecentRules(story)) yield* callsWithoutSpace(story);
+    yield* callsWithoutSpace(story);
     for (const [position, id] of ids.entries()) {
       const member = story.anyMember();
       const listed = yield* member.call(Maintenance.method.alarm, { action: Action.GET });
@@ -83,7 +83,8 @@ function* alarms(story: Story): Work {
 }
 
 /** An operator must still be able to read and to delete. */
-function* callsWithoutSpace(story: Story): Work {
+export function* callsWithoutSpace(story: Story): Work {
+  if (!(yield* hasRecentRules(story))) return;
   for (const call of callsOnKeys(story, 0n).filter(() => story.chance(50))) {
     const [what, sent] = [`${textOfCall(call)} during an alarm`, call.send(story.anyMember())];
     yield* call.needs.includes("space") ? expectRefusal("alarm-ignored", what, sent, /space exceeded/) : sent;

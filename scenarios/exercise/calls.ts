@@ -85,7 +85,7 @@ const withoutEffect =
   (send: Send): Send =>
   (member, options) =>
     unless(
-      /(?:member|role name) not found|already exists|not granted|URLs are invalid|future revision|no leader|not leader|transferee|version format/,
+      /(?:member|role name) not found|already exists|not granted|future revision|election: no leader|not leader|transferee|version format/,
       send(member, options),
     );
 
@@ -126,6 +126,7 @@ function rangesOf(story: Story) {
 export function otherCalls(story: Story, lease: bigint): Call[] {
   const { key, across, endless } = rangesOf(story);
   const [name, none, ID] = [story.name, `${story.name}-missing`, unknownId];
+  const leader = { name: key, key, rev: 1n, lease };
   const peerURLs = ["http://127.0.0.1:1"];
   const ofRoot = (calls: { readonly [name: string]: Send }, more?: Partial<Call>): Call[] =>
     Object.entries(calls).map(([name, send]) => ({ name, needs: ["root"], send: withoutEffect(send), ...more }));
@@ -142,6 +143,8 @@ export function otherCalls(story: Story, lease: bigint): Call[] {
     harmful("a lease revoke", "write", sending(Lease.method.leaseRevoke, { ID: lease })),
     harmful("a lock", "write", sending(Lock.method.lock, { name: key, lease })),
     harmful("a campaign", "write", sending(Election.method.campaign, { name: key, lease })),
+    harmful("a proclamation", "write", sending(Election.method.proclaim, { leader })),
+    harmful("a resignation", "write", sending(Election.method.resign, { leader })),
     { name: "an unlock", needs: ["write"], send: sending(Lock.method.unlock, { key }) },
     {
       name: "a query of an election",
@@ -162,9 +165,11 @@ export function otherCalls(story: Story, lease: bigint): Call[] {
     harmful("an end of authentication", "root", sending(Auth.method.authDisable, {})),
     harmful("a new password", "root", sending(Auth.method.userChangePassword, { name, password: "first" })),
     harmful("a deletion of a user", "root", sending(Auth.method.userDelete, { name })),
+    harmful("a new member", "root", sending(Cluster.method.memberAdd, { peerURLs, isLearner: true })),
     // Raft would drop it beside the removal below.
     harmful("a change of a member", "root", withoutEffect(sending(Cluster.method.memberUpdate, { ID, peerURLs }))),
     ...ofRoot({
+      "a start of authentication": sending(Auth.method.authEnable, {}),
       "a new role": sending(Auth.method.roleAdd, { name }),
       "a new user": sending(Auth.method.userAdd, { name: "root", password: "root" }),
       "a list of users": sending(Auth.method.userList, {}),

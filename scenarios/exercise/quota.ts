@@ -3,7 +3,7 @@
  * disarm.
  */
 import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { disarmAlarms } from "./administration.ts";
+import { callsWithoutSpace, disarmAlarms } from "./administration.ts";
 import { Mismatch } from "./outcomes.ts";
 import { bytesOf, type Exercise, expectEqual, prefixRange, revisionOf, type Story, unless } from "./story.ts";
 import { all, type Work } from "./work.ts";
@@ -13,6 +13,7 @@ export const quotaMarginBytes = 2_000_000n;
 const valueBytes = 30_000;
 /** Several times the margin, because a file grows in steps. */
 const putsMax = 400;
+const burst = 10;
 
 /** Returns the size of the largest backend afterwards. */
 export function* defragmentAll(story: Story): Work<bigint> {
@@ -33,8 +34,11 @@ export const exceedQuota: Exercise = function* (story) {
   const prefix = "x/quota/";
   const value = bytesOf("q".repeat(valueBytes));
   const put = (number: number) => story.anyMember().call(KV.method.put, { key: bytesOf(prefix + number), value });
-  for (let number = 0; (yield* unless(/space exceeded/, put(number))) !== undefined; number++) {
-    if (number === putsMax) {
+  // A member admits concurrent puts before it knows their size, so the backend also grows beyond its quota.
+  const burstFrom = (first: number) =>
+    all(Array.from({ length: burst }, (_none, position) => unless(/space exceeded/, put(first + position))));
+  for (let number = 0; !(yield* burstFrom(number)).includes(undefined); number += burst) {
+    if (number >= putsMax) {
       throw new Mismatch("quota-ignored", `${putsMax * valueBytes} bytes fit into ${quotaMarginBytes} below the quota`);
     }
   }
@@ -44,6 +48,7 @@ export const exceedQuota: Exercise = function* (story) {
       .call(Maintenance.method.alarm, { action: AlarmRequest_AlarmAction.GET });
     expectEqual("alarms-differ", "whether an alarm is raised after a refused put", alarms.length > 0, true);
   });
+  yield* callsWithoutSpace(story);
   const revision = revisionOf(yield* story.write(KV.method.deleteRange, prefixRange(prefix)));
   yield* unless(/compacted/, story.write(KV.method.compact, { revision, physical: true }, { timeoutMs: 15_000 }));
   // Only the member that answered has certainly finished the compaction.
