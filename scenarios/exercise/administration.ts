@@ -12,7 +12,7 @@ import {
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { someOf } from "../random-values.ts";
 import { callsOnKeys, hasRecentRules, textOfCall } from "./calls.ts";
-import type { MemberApi } from "./member-api.ts";
+import type { MemberApi } from "./story/member-api.ts";
 import {
   asTexts,
   bytesOf,
@@ -25,8 +25,8 @@ import {
   revisionOf,
   type Story,
   unless,
-} from "./story.ts";
-import { all, atOnce, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { all, atOnce, type Work } from "./story/work.ts";
 
 export const administration: Exercise = function* (story) {
   for (const task of [alarms, moveLeader, changePeerUrls, compact, downgrade]) if (story.chance(70)) yield* task(story);

@@ -13,10 +13,10 @@ import {
 import { idOf, setAlarm } from "./administration.ts";
 import { denied, disableAuthentication, enableAuthentication, logInAsRoot } from "./authentication.ts";
 import { grantLasting } from "./leases.ts";
-import type { MemberApi } from "./member-api.ts";
 import { expectHealthy } from "./monitoring.ts";
-import { bytesOf, type Condition, catchUp, expectEqual, expectRefusal, type Story, unless } from "./story.ts";
-import type { Work } from "./work.ts";
+import type { MemberApi } from "./story/member-api.ts";
+import { bytesOf, type Condition, catchUp, expectEqual, expectRefusal, type Story, unless } from "./story/story.ts";
+import type { Work } from "./story/work.ts";
 
 function* expectSuccess(rule: string, what: string, call: Work<unknown>, succeeds: boolean): Work {
   expectEqual(rule, `whether ${what} succeeds`, (yield* call) !== undefined, succeeds);

@@ -16,13 +16,10 @@ import { someOf, withProbability } from "../random-values.ts";
 import { administration, disarmAlarms } from "./administration.ts";
 import { hasShortTokens, withAuthentication } from "./authentication.ts";
 import { backups, download } from "./backups.ts";
-import type { ExercisedCluster } from "./exercised-cluster.ts";
 import { keys, refusedRead } from "./keys.ts";
 import { leases } from "./leases.ts";
-import { type ApiOptions, MemberApi, type MemberSession, sessionOf } from "./member-api.ts";
 import { monitoring } from "./monitoring.ts";
 import { oddRequests } from "./odd-requests.ts";
-import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./outcomes.ts";
 import { followProcedure, followUps } from "./procedures.ts";
 import { queues } from "./queues.ts";
 import { defragmentAll } from "./quota.ts";
@@ -30,10 +27,13 @@ import { reads } from "./reads.ts";
 import { records } from "./records.ts";
 import { agreedState } from "./replicated-state.ts";
 import { rights } from "./rights.ts";
-import { type Exercise, type Fact, type Stage, Story, sleep, unless } from "./story.ts";
+import type { ExercisedCluster } from "./story/exercised-cluster.ts";
+import { type ApiOptions, MemberApi, type MemberSession, sessionOf } from "./story/member-api.ts";
+import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
+import { type Exercise, type Fact, type Stage, Story, sleep, unless } from "./story/story.ts";
+import { all, Signal, Task, type Work } from "./story/work.ts";
 import { v2 } from "./v2.ts";
 import { watches } from "./watches.ts";
-import { all, Signal, Task, type Work } from "./work.ts";
 
 /** A member makes some calls itself, for example to end a lease or to wait for a lock. Those need rights too. */
 const asRoot: Exercise = function* (story) {

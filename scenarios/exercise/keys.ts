@@ -5,7 +5,7 @@
 import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { oneOf } from "../random-values.ts";
 import type { Operation } from "./calls.ts";
-import type { MemberApi } from "./member-api.ts";
+import type { MemberApi } from "./story/member-api.ts";
 import {
   asTexts,
   bytesOf,
@@ -17,8 +17,8 @@ import {
   prefixRange,
   revisionOf,
   type Story,
-} from "./story.ts";
-import { all, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { all, type Work } from "./story/work.ts";
 
 export const putOf = (key: string, value: string, lease = 0n): Operation => ({
   request: { case: "requestPut", value: { key: bytesOf(key), value: bytesOf(value), lease } },

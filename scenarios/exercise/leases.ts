@@ -3,10 +3,10 @@
  */
 import { KV, Lease } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { oneOf } from "../random-values.ts";
-import type { MemberApi } from "./member-api.ts";
 import { lastingTtl } from "./records.ts";
-import { asTexts, bytesOf, type Exercise, expectEqual, prefixRange, type Story, textOf } from "./story.ts";
-import { readUntil, type Work } from "./work.ts";
+import type { MemberApi } from "./story/member-api.ts";
+import { asTexts, bytesOf, type Exercise, expectEqual, prefixRange, type Story, textOf } from "./story/story.ts";
+import { readUntil, type Work } from "./story/work.ts";
 
 /** The id of a lease, and the time that the server has granted. */
 type Granted = readonly [ID: bigint, TTL: bigint];

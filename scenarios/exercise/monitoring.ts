@@ -4,9 +4,9 @@
  */
 import { Cluster, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { someOf } from "../random-values.ts";
-import { decoded, type MemberApi } from "./member-api.ts";
-import { allKeys, type Exercise, expectEqual, revisionOf, type Story } from "./story.ts";
-import { all, type Work } from "./work.ts";
+import { decoded, type MemberApi } from "./story/member-api.ts";
+import { allKeys, type Exercise, expectEqual, revisionOf, type Story } from "./story/story.ts";
+import { all, type Work } from "./story/work.ts";
 
 const pages = ["/version", "/debug/vars"];
 const ownProbes = ["/livez", "/readyz?verbose", "/readyz/linearizable_read", "/health?serializable=true"];

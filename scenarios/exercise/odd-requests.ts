@@ -32,10 +32,10 @@ import {
 } from "./calls.ts";
 import { putOf } from "./keys.ts";
 import { grantLasting } from "./leases.ts";
-import { CallFailed } from "./outcomes.ts";
 import { agreedKeys } from "./replicated-state.ts";
-import { bytesOf, type Exercise, expectRefusal, revisionOf, type Story, unless } from "./story.ts";
-import { readAll, type Work } from "./work.ts";
+import { CallFailed } from "./story/outcomes.ts";
+import { bytesOf, type Exercise, expectRefusal, revisionOf, type Story, unless } from "./story/story.ts";
+import { readAll, type Work } from "./story/work.ts";
 
 /** Each occurs once for each of its fields. So AuthEnable and AuthDisable, which would lock the story out, never do. */
 const methods = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election]

@@ -10,14 +10,14 @@ import { hasShortTokens, logInAsRoot } from "./authentication.ts";
 import { download } from "./backups.ts";
 import { hasRecentRules } from "./calls.ts";
 import { alarm, authentication, learner, leasedKey, permission } from "./conditions.ts";
-import type { ExercisedCluster } from "./exercised-cluster.ts";
-import type { MemberApi } from "./member-api.ts";
 import { expectHealthy } from "./monitoring.ts";
-import { type EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
 import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
 import { rights } from "./rights.ts";
 import { outlastSlowTimers, slowTimerFlags } from "./slow-timers.ts";
+import type { ExercisedCluster } from "./story/exercised-cluster.ts";
+import type { MemberApi } from "./story/member-api.ts";
+import { type EarlyEnd, Mismatch, Unsettled } from "./story/outcomes.ts";
 import {
   allKeys,
   bytesOf,
@@ -30,8 +30,8 @@ import {
   retryMs,
   type Story,
   unless,
-} from "./story.ts";
-import { all, atOnce, readUntil, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { all, atOnce, readUntil, type Work } from "./story/work.ts";
 
 /** Time for the members to start and elect a leader. */
 const servesWithinMs = 15_000;

@@ -7,8 +7,8 @@ import { KV, Lease } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election, type LeaderKey } from "../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../core/wire/gen/v3lockpb/lock_pb.ts";
 import { grantLasting } from "./leases.ts";
-import type { CallOptions } from "./member-api.ts";
-import { Unsettled } from "./outcomes.ts";
+import type { CallOptions } from "./story/member-api.ts";
+import { Unsettled } from "./story/outcomes.ts";
 import {
   asTexts,
   bytesOf,
@@ -20,8 +20,8 @@ import {
   type Story,
   textOf,
   unless,
-} from "./story.ts";
-import { all, atOnce, Signal, Task, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { all, atOnce, Signal, Task, type Work } from "./story/work.ts";
 
 /** Waits for the turn of a lease, and returns the function that ends it. */
 type Acquire = (lease: bigint, options: CallOptions) => Work<() => Work<unknown>>;

@@ -4,9 +4,9 @@
  */
 import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { callsWithoutSpace, disarmAlarms } from "./administration.ts";
-import { Mismatch } from "./outcomes.ts";
-import { bytesOf, type Exercise, expectEqual, prefixRange, revisionOf, type Story, unless } from "./story.ts";
-import { all, type Work } from "./work.ts";
+import { Mismatch } from "./story/outcomes.ts";
+import { bytesOf, type Exercise, expectEqual, prefixRange, revisionOf, type Story, unless } from "./story/story.ts";
+import { all, type Work } from "./story/work.ts";
 
 /** The space that is left below the quota. */
 export const quotaMarginBytes = 2_000_000n;

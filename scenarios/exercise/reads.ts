@@ -23,8 +23,8 @@ import {
   type Story,
   unknownMethod,
   unless,
-} from "./story.ts";
-import { all, atOnce, readAll, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { all, atOnce, readAll, type Work } from "./story/work.ts";
 
 interface Base {
   readonly request: { key: Uint8Array; rangeEnd: Uint8Array; revision: bigint; keysOnly: boolean };

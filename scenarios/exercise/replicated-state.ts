@@ -11,9 +11,9 @@ import {
   Lease,
   Maintenance,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import type { MemberApi } from "./member-api.ts";
-import { Unsettled } from "./outcomes.ts";
 import { permissionsOf, rolesOf } from "./records.ts";
+import type { MemberApi } from "./story/member-api.ts";
+import { Unsettled } from "./story/outcomes.ts";
 import {
   allKeys,
   asTexts,
@@ -25,8 +25,8 @@ import {
   textOf,
   unknownMethod,
   unless,
-} from "./story.ts";
-import { all, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { all, type Work } from "./story/work.ts";
 
 /** Its lists are sorted. */
 export type ReplicatedState = ReturnType<typeof stateOf> extends Work<infer State> ? State : never;

@@ -9,9 +9,9 @@ import { oneOf, someOf } from "../random-values.ts";
 import { denied, hasShortTokens, logInAsRoot, withAuthentication } from "./authentication.ts";
 import { type Call, callsOnKeys, hasRecentRules, type Need, otherCalls, prefixesOf, textOfCall } from "./calls.ts";
 import { grantLasting } from "./leases.ts";
-import type { MemberApi } from "./member-api.ts";
-import { type EarlyEnd, Mismatch, Mismatches, Unsettled } from "./outcomes.ts";
 import { hashedPasswords } from "./records.ts";
+import type { MemberApi } from "./story/member-api.ts";
+import { type EarlyEnd, Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
 import {
   bytesOf,
   catchUp,
@@ -23,8 +23,8 @@ import {
   type Story,
   unknownMethod,
   unless,
-} from "./story.ts";
-import { all, readUntil, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { all, readUntil, type Work } from "./story/work.ts";
 
 const wrongPassword = /authentication failed|no password user/;
 

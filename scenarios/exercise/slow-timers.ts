@@ -5,8 +5,8 @@
 import { KV, Lease, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { moveLeader } from "./administration.ts";
 import { grantLasting } from "./leases.ts";
-import { bytesOf, catchUp, expectEqual, expectRefusal, revisionOf, type Story } from "./story.ts";
-import type { Work } from "./work.ts";
+import { bytesOf, catchUp, expectEqual, expectRefusal, revisionOf, type Story } from "./story/story.ts";
+import type { Work } from "./story/work.ts";
 
 const keptRevisions = 2n;
 export const slowTimerFlags = [

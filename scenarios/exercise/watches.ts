@@ -14,8 +14,8 @@ import { type Event, Event_EventType } from "../../core/wire/gen/mvccpb/kv_pb.ts
 import { oneOf } from "../random-values.ts";
 import { hasRecentRules } from "./calls.ts";
 import { anyValue, putOf } from "./keys.ts";
-import type { CallOptions } from "./member-api.ts";
-import { CallFailed, lostRevision, Mismatch, Unsettled } from "./outcomes.ts";
+import type { CallOptions } from "./story/member-api.ts";
+import { CallFailed, lostRevision, Mismatch, Unsettled } from "./story/outcomes.ts";
 import {
   bytesOf,
   catchUp,
@@ -27,8 +27,8 @@ import {
   revisionOf,
   type Story,
   textOf,
-} from "./story.ts";
-import { readUntil, type Work } from "./work.ts";
+} from "./story/story.ts";
+import { readUntil, type Work } from "./story/work.ts";
 
 type Request = MessageInitShape<typeof WatchRequestSchema>;
 

@@ -7,7 +7,7 @@ import type { Random } from "../../../core/index.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { shutdownResultOf } from "../../../scenarios/drive/faults.ts";
 import { ExerciseRun } from "../../../scenarios/exercise/exercise-run.ts";
-import type { ExercisedCluster } from "../../../scenarios/exercise/exercised-cluster.ts";
+import type { ExercisedCluster } from "../../../scenarios/exercise/story/exercised-cluster.ts";
 import type { Later } from "../../../scenarios/later.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";

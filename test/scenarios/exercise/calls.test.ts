@@ -5,9 +5,9 @@ import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../core/wire
 import { Election } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
 import { callsOnKeys, otherCalls, textOfCall } from "../../../scenarios/exercise/calls.ts";
-import type { MemberApi } from "../../../scenarios/exercise/member-api.ts";
-import type { Story } from "../../../scenarios/exercise/story.ts";
-import { waitFor } from "../../../scenarios/exercise/work.ts";
+import type { MemberApi } from "../../../scenarios/exercise/story/member-api.ts";
+import type { Story } from "../../../scenarios/exercise/story/story.ts";
+import { waitFor } from "../../../scenarios/exercise/story/work.ts";
 
 const story = { name: "story" } as Story;
 const calls = [...callsOnKeys(story, 1n), ...otherCalls(story, 1n)];

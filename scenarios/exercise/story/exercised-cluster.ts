@@ -1,8 +1,8 @@
 /*
  * What exercises need from a world: its time, a link to each member, and an operator's control of the processes.
  */
-import type { FaultResult } from "../drive/fault-effect.ts";
-import type { Later } from "../later.ts";
+import type { FaultResult } from "../../drive/fault-effect.ts";
+import type { Later } from "../../later.ts";
 import type { Source, Work } from "./work.ts";
 
 export interface ExercisedCluster {
