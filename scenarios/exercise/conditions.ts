@@ -12,6 +12,7 @@ import {
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { idOf, setAlarm } from "./administration.ts";
 import { denied, disableAuthentication, enableAuthentication, logInAsRoot } from "./authentication.ts";
+import { hasRecentRules } from "./calls.ts";
 import { grantLasting } from "./leases.ts";
 import { expectHealthy } from "./monitoring.ts";
 import type { MemberApi } from "./story/member-api.ts";
@@ -79,7 +80,7 @@ export function leasedKey(story: Story): Condition {
   };
 }
 
-/** A learner that never starts. A cluster may refuse it if it has another one, or has not been healthy for five seconds. */
+/** A learner that never starts. A cluster may refuse it if it has another one, or no voter to spare. */
 export function learner(story: Story): Condition {
   let url: string | undefined;
   let isAdded = false;
@@ -93,7 +94,8 @@ export function learner(story: Story): Condition {
       url ??= yield* story.stage.cluster.movedPeerUrl(story.anyMember().name);
       if (url === undefined) return;
       const add = story.write(Cluster.method.memberAdd, { peerURLs: [url], isLearner: true });
-      yield* unless(/unhealthy cluster|too many learner|already exists/, add);
+      const adding = unless(/too many learner|already exists/, add);
+      yield* (yield* mustAcceptMember(story)) ? adding : unless(/unhealthy cluster/, adding);
       const added = yield* story.read(listedAt);
       isAdded = added !== undefined;
       if (added !== undefined && story.chance(50))
@@ -113,6 +115,15 @@ export function learner(story: Story): Condition {
       yield* expectRefusal("members-differ", "a promotion of a learner that has never started", promotion, reason);
     },
   };
+}
+
+/** Whether the running voters would be a majority of one more. They count after five seconds with a connection. */
+function* mustAcceptMember(story: Story): Work<boolean> {
+  if (!story.stage.config.strictReconfig) return true;
+  yield* story.pause(1_000);
+  const { members } = yield* story.read((member) => member.call(Cluster.method.memberList, {}));
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  return 2 * story.stage.members().length > voters + 1 && (yield* hasRecentRules(story));
 }
 
 export function alarm(story: Story): Condition {

@@ -86,11 +86,11 @@ export const everyCall: NamedTopic = {
   isMostlyExercises: true,
   takes: { load: [0], watch: [0], job: [0], wait: [0], fault: [0], schedule: [0], exercise: [0] },
   generate: (random) => ({
-    voters: oneOf(random, [1, 3, 3]),
+    voters: oneOf(random, [1, 3, 3, 4]),
     config: {
       // Exercises wait for leases and restarts, so heartbeats would be much of their cost.
       tickMs: 60,
-      strictReconfig: withProbability(random, 20),
+      strictReconfig: withProbability(random, 50),
       ...(withProbability(random, 85) && { snapshotEntries: oneOf(random, [5, 10]), snapshotCatchUpEntries: 2 }),
     },
     load: { keys: 3, groups: [{ clients: 2, callsPerSecond: 20, sources: [anyRequests(1, random)] }] },
