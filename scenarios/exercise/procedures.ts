@@ -250,8 +250,11 @@ export function* followProcedure(name: Procedure, story: Story, cluster: Exercis
 function awaitService(story: Story, logsIn: boolean): Work {
   return story.eventually(function* () {
     for (const { session } of story.stage.members()) session.token = "";
-    if (logsIn) yield* unless(/authentication is not enabled/, logInAsRoot(story));
-    yield* all(story.stage.members().map(catchUp));
+    // A snapshot has no tokens, so a member that catches up can miss those of the first round.
+    for (let round = 0; round < (logsIn ? 2 : 1); round++) {
+      if (logsIn) yield* unless(/authentication is not enabled/, logInAsRoot(story));
+      yield* all(story.stage.members().map(catchUp));
+    }
   }, servesWithinMs);
 }
 
