@@ -47,7 +47,9 @@ export const exitTakesMsMax = 1_000;
 export function reasonOfExit(ended: EndedProcess): ExitReason {
   if (ended.isRemoved === true) return "removal";
   if (ended.hasFailpoints === true && hasFailpointPanic(ended.log)) return "failpoint";
-  const ranMs = ended.reportsBug === true ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
+  // A program may decide to stop after an error. A nil pointer or a wrong index in Go is no such decision.
+  const hasBug = ended.reportsBug === true || crashReasonIn(ended.log)?.startsWith("panic: runtime error: ");
+  const ranMs = hasBug ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
   if (ranMs <= (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs)) return "disk";
   // A server may find the damage at its start, or whenever it first reads that place. No repair ends this fault.
   if (ended.isDamaged === true && ended.reportsSuccess !== true) return "damage";

@@ -10,7 +10,7 @@ const ended: EndedProcess = {
   pauses: [],
   failedAtMs: undefined,
   isDiskRepaired: false,
-  log: ["panic: runtime error"],
+  log: ["panic: cannot commit"],
 };
 const refusedJoin = ['{"level":"fatal","msg":"discovery failed","error":"error validating peerURLs"}'];
 
@@ -28,6 +28,7 @@ test.each<[string, Partial<EndedProcess>, ExitReason]>([
   ["after a failed call and a pause", { failedAtMs: 2_000, pauses: [{ fromMs: 2_010, untilMs: 9_990 }] }, "disk"],
   ["long after a pause and a failed call", { failedAtMs: 4_000, pauses: [{ fromMs: 1_000, untilMs: 3_900 }] }, "crash"],
   ["with a violated invariant after a failed call", { failedAtMs: 9_990, reportsBug: true }, "crash"],
+  ["with a nil pointer after a failed call", { failedAtMs: 9_990, log: ["panic: runtime error: nil"] }, "crash"],
   ["after its removal", { isRemoved: true }, "removal"],
   ["at a failpoint", { hasFailpoints: true, log: ["panic: failpoint panic: {}"] }, "failpoint"],
   ["beside a failpoint", { hasFailpoints: true }, "crash"],
