@@ -17,11 +17,7 @@ export function mechanismOf(evidence: Evidence, ofStore: readonly StoreFinding[]
     return damage === undefined ? own.onset && ofRareEvent(own.onset) : ofDamage(damage);
   }
   if (check === "watch") return ofWatch(evidence);
-  if (check === "exercises" && violation.rule === "allowed-without-right") {
-    // A call that lacks its check of rights does so in each exercise, and for each caller.
-    const call = /: (.+) at N (?:by|without) /.exec(violation.place ?? "")?.[1];
-    return call && `${call} needs no right`;
-  }
+  if (check === "exercises") return ofExercise(evidence);
   // etcd refuses to start with data that differs from that of its peers.
   const refusesDamage = check === "members-stay-up" && violation.message?.includes("found data inconsistency");
   return refusesDamage ? damages[0] && ofDamage(damages[0]) : undefined;
@@ -42,6 +38,14 @@ function ofPlainCrash({ crashes }: StoreOnset): string | undefined {
   if (crash === undefined) return undefined;
   if (crash.extent === "the only member") return "wrong data after a crash of the only member";
   return `wrong data after a ${crash.powerLoss ? "power loss" : "crash"} in a cluster`;
+}
+
+/** Exercises and procedures share their steps. The same wrong answer can thus show in several, and for each caller. */
+function ofExercise({ violation: { rule, place = "" } }: Evidence): string | undefined {
+  const call = /: (.+?)(?: at N (?:by|without) .*)?$/.exec(place)?.[1];
+  if (rule === "allowed-without-right") return call && `${call} needs no right`;
+  // Many bugs make a call fail, so only the exercise tells them apart.
+  return rule === "call-fails-when-healed" ? undefined : [rule, call].filter(Boolean).join(" of ");
 }
 
 function ofWatch({ violation: { rule, missed }, circumstance }: Evidence): string | undefined {
