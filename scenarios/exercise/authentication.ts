@@ -2,6 +2,7 @@
  * Enables and disables authentication on the healed cluster.
  */
 import { Auth } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { hasRecentRules } from "./calls.ts";
 import { expectHealthy } from "./monitoring.ts";
 import { Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
 import { catchUp, earlyEndOf, retryMs, type Story, unless } from "./story/story.ts";
@@ -53,8 +54,9 @@ export function* disableAuthentication(story: Story): Work {
     yield* unless(/authentication is not enabled/, logInAsRoot(story));
     yield* story.write(Auth.method.authDisable, {});
   }, retryMs);
+  // A member demands a user until it has applied that change. From then on, it ignores the tokens that clients still send.
+  if (yield* hasRecentRules(story)) yield* story.eventually(() => all(story.stage.members().map(catchUp)), retryMs);
   for (const member of story.stage.members()) member.session.token = "";
-  // A member demands a user until it has applied that change.
   yield* story.eventually(() => all(story.stage.members().map(catchUp)), retryMs);
 }
 

@@ -90,6 +90,8 @@ const rightsOfUser: Exercise = function* (story) {
     yield* tryCalls(story, calls, chosen);
     if (stage.hasV2) yield* forbiddenInV2(story);
     const as = yield* logIn(story, name, "first");
+    const lockOut = story.anyMember().call(Auth.method.userRevokeRole, { name: "root", role: "root" });
+    yield* expectRefusal("invalid-request-accepted", "a revoke of root's own role", lockOut, /invalid auth management/);
     if (isRecent) yield* deniedOnSharedStream(story, as);
     yield* takeRightsAway(story, as);
   });

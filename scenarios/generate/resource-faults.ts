@@ -63,9 +63,12 @@ export const failingDefragments: FaultClass = {
   generate: ({ fromMs, untilMs }, context) => {
     const { random } = context;
     const target = anyMember(context);
-    const after = oneOf(random, ["defragmentStarted", "snapshotWritten", "renameStarted", "renamed", "renamed"]);
+    const copying = ["snapshotWritten", "snapshotWritten", "snapshotSynced"] as const;
+    const after = oneOf(random, ["defragmentStarted", ...copying, "renameStarted", "renamed", "renamed"]);
+    // Each write of the copy can have its own path for errors.
+    const count = after === "snapshotWritten" ? 1 + random.below(4) : 1;
     return [
-      at(fromMs).interrupt({ after, by: "failDisk", forMs: untilMs - fromMs }),
+      at(fromMs).interrupt({ after, count, by: "failDisk", forMs: untilMs - fromMs }),
       at(fromMs).defragment(target),
       ...repairAt(untilMs, target, random),
     ];

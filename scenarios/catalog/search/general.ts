@@ -103,7 +103,7 @@ export const everyCall: NamedTopic = {
 const outages: FaultClass = {
   name: "outages",
   generate: ({ fromMs, untilMs }, context) => {
-    const by = oneOf(context.random, ["kill", "terminate", "pause", "isolate", "clogLinks", "stallDisk"]);
+    const by = oneOf(context.random, ["kill", "terminate", "pause", "isolate", "clogLinks", "stallDisk", "stallDisk"]);
     const outage = { after: "logSyncStarted", by, target: anyTarget(context), forMs: untilMs - fromMs } as const;
     return [at(fromMs).interrupt(outage), at(untilMs).restart("all")];
   },
@@ -113,7 +113,7 @@ export const patientClients: NamedTopic = {
   name: "patient-clients",
   why: "A session that is kept alive must survive every fault of one member, also one that outlasts its lease.",
   isOnlyCombined: true,
-  takes: { fault: [15, 30], wait: [100], load: [0, 10], job: [0] },
+  takes: { fault: [0, 0, 15], wait: [100], load: [0, 10], job: [0] },
   share: 4,
   generate: (random) => ({
     voters: oneOf(random, [3, 3, 3, 5]),

@@ -51,6 +51,7 @@ export const gracefulStops: NamedTopic = {
 export const failingDisks: NamedTopic = {
   name: "failing-disks",
   why: "A member must never acknowledge or keep what its disk refused to store.",
+  share: 2,
   generate: (random) => ({
     voters: oneOf(random, [1, 1, 3]),
     config: { ...smallLog, segmentBytesMax: 4_096 },
