@@ -97,11 +97,22 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
 }
 
 function storyOf(
-  { history = [], plan, lastStep }: CheckedHistory,
+  { history = [], plan, lastStep, checks }: CheckedHistory,
   violation: Violation,
   origin: Origin,
 ): readonly StoryStep[] {
-  const steps = storyOfHistory(history, violation, plan !== undefined && "faults" in plan ? plan.faults : [], origin);
+  const recorded = storyOfHistory(
+    history,
+    violation,
+    plan !== undefined && "faults" in plan ? plan.faults : [],
+    origin,
+  );
+  // The request of an exercise may also be the reason for a crash.
+  const { endedAtMs = Number.NEGATIVE_INFINITY } = violation;
+  const ofExercise =
+    checks.flatMap(({ violations }) => violations).find(({ steps }) => steps !== undefined)?.steps ?? [];
+  const unrecorded = violation.steps ?? ofExercise.filter(({ atMs }) => atMs <= endedAtMs);
+  const steps = [...recorded, ...unrecorded].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
   return lastStep === undefined ? steps : [...steps, lastStep];
 }
 

@@ -3,6 +3,7 @@
  * the stored data, and did not tell a crash of all members from that of one. Such a directory excuses the violation that
  * it can have recorded, and what the history proves to be the same damage.
  */
+import { failedFunctionOf } from "../../scenarios/drive/member-log.ts";
 import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
 import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/findings/circumstances.ts";
 import { type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";
@@ -17,12 +18,21 @@ export type EarlierRecord = { readonly plan: AnyPlan } & (
 
 export function excuses(record: EarlierRecord, finding: Finding): boolean {
   if (!hasCrashOf(record.plan, finding)) return false;
-  const recorded = finding.recordedAs?.flatMap(({ check, onset }) => recordedEvidenceOf(check, onset)) ?? [finding];
+  const recorded = finding.recordedAs?.flatMap(({ check, onset }) => recordedEvidenceOf(check, onset)) ?? [
+    withInnermostPlace(finding),
+  ];
   if (record.version === 2) return recorded.some((evidence) => causeTextOf(evidence) === record.cause);
   // The name lacks the check of a wrong store, and the place of a crash or an exercise. It can be that of another bug.
   const { rule, place } = finding.violation;
   if (rule === "lost-write" || place !== undefined) return false;
   return recorded.some((evidence) => fileNameOf(causeOfVersion1(evidence)) === record.name);
+}
+
+/** Version 2 named the innermost function of a crash, even if that only raised a recovered panic again. */
+function withInnermostPlace(evidence: Evidence): Evidence {
+  const { check, violation } = evidence;
+  const place = check === "members-stay-up" && violation.place && failedFunctionOf(violation.stack ?? "");
+  return place ? { ...evidence, violation: { ...violation, place } } : evidence;
 }
 
 /** The recorded plan tells whether "one of several members" meant one or all. */

@@ -44,6 +44,15 @@ export interface Violation extends BrokenRule {
   readonly isLate?: true;
   /** For the first violation of linearizability, unless the search for it reaches its limit. */
   readonly order?: LongestOrder;
+  /** For an exercise: the steps that led to it. */
+  readonly steps?: readonly UnrecordedStep[];
+}
+
+/** A call or a fault that the history lacks. */
+export interface UnrecordedStep {
+  readonly atMs: number;
+  readonly kind: "call" | "fault";
+  readonly text: string;
 }
 
 export interface Losses {

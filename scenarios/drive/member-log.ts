@@ -96,7 +96,10 @@ export function crashViolation(
   const message = words ?? "its log is empty";
   const text = `${member} ended by itself at ${Math.round(endedAtMs)} ms (${how}); ${words === undefined ? "" : "last log message: "}${message}`;
   const stack = stackFrom(fromCrashReason(log));
-  const place = message.includes("runtime error: ") ? failedFunctionOf(stack ?? "") : undefined;
+  // A program may recover from a panic, and raise another. The first one stands last in the stack.
+  const place = message.includes("runtime error: ")
+    ? failedFunctionOf(stack?.split("\npanic(").at(-1) ?? "")
+    : undefined;
   return {
     rule: "members-stay-up",
     text,
@@ -111,7 +114,7 @@ export function crashViolation(
 }
 
 /** Go's runtime errors have the same text wherever they occur, so only the first function of the program tells them apart. */
-const failedFunctionOf = (stack: string): string | undefined =>
+export const failedFunctionOf = (stack: string): string | undefined =>
   /^(?!runtime[./]|panic\()(?:\S*\/)?(\w+\.[^\s/]+)\([^()]*\)$/m.exec(stack)?.[1];
 
 const stackLinesMax = 60;

@@ -40,6 +40,7 @@ export function* withAuthentication(story: Story, work: () => Work): Work {
     yield* work();
     yield* expectHealthy(story);
   } catch (error) {
+    story.stage.journal.close();
     const isWrongAnswer = error instanceof Mismatch || error instanceof Mismatches;
     // Report a wrong answer even if the clean-up fails, because the next attempt may not repeat that answer.
     const later = yield* earlyEndOf(disableAuthentication(story));

@@ -50,15 +50,15 @@ export const txnOf = (value: MessageInitShape<typeof TxnRequestSchema>): Operati
 export const places = {
   "": (operation: Operation) => operation,
   transactional: (operation: Operation) => txnOf({ success: [operation] }),
-  skipped: (operation: Operation) => txnOf({ failure: [operation] }),
+  unreached: (operation: Operation) => txnOf({ failure: [operation] }),
   nested: (operation: Operation) => txnOf({ success: [txnOf({ failure: [operation] })] }),
 };
 type Place = keyof typeof places;
-export const placeNames = ["", "transactional", "skipped", "nested"] as const satisfies readonly Place[];
+export const placeNames = ["", "transactional", "unreached", "nested"] as const satisfies readonly Place[];
 
 /** For example "a nested put". */
 export const textOfCall = ({ name, place }: Pick<Call, "name" | "place">): string =>
-  place ? name.replace(/^an? /, `a ${place} `) : name;
+  place ? name.replace(/^an? /, `${place === "unreached" ? "an" : "a"} ${place} `) : name;
 
 export const sending =
   <In extends DescMessage, Out extends DescMessage>(method: Method<In, Out>, init: MessageInitShape<In>): Send =>
@@ -200,11 +200,13 @@ export function otherCalls(story: Story, lease: bigint): Call[] {
   ];
 }
 
-/** Whether all members follow the rules of etcd 3.7. */
+/** Whether all members follow the rules of etcd 3.7. If not, the exercise is listed as not tested. */
 export function* hasRecentRules(story: Story): Work<boolean> {
   for (const member of story.stage.members()) {
     const { version } = yield* story.read(() => member.call(Maintenance.method.status, {}));
-    if (/^3\.[0-6]\./.test(version)) return false;
+    if (!/^3\.[0-6]\./.test(version)) continue;
+    story.stage.skip(`some of its rules apply only from etcd 3.7 on, and a member runs ${version}`);
+    return false;
   }
   return true;
 }

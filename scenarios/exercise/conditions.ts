@@ -16,11 +16,13 @@ import { hasRecentRules } from "./calls.ts";
 import { grantLasting } from "./leases.ts";
 import { expectHealthy } from "./monitoring.ts";
 import type { MemberApi } from "./story/member-api.ts";
+import { Mismatch } from "./story/outcomes.ts";
 import { bytesOf, type Condition, catchUp, expectEqual, expectRefusal, type Story, unless } from "./story/story.ts";
 import type { Work } from "./story/work.ts";
 
 function* expectSuccess(rule: string, what: string, call: Work<unknown>, succeeds: boolean): Work {
-  expectEqual(rule, `whether ${what} succeeds`, (yield* call) !== undefined, succeeds);
+  if (((yield* call) !== undefined) === succeeds) return;
+  throw new Mismatch(rule, succeeds ? `${what} was refused` : `${what} was accepted, but must be refused`);
 }
 
 export const authentication = (story: Story): Condition => ({
@@ -98,6 +100,7 @@ export function learner(story: Story): Condition {
       yield* (yield* mustAcceptMember(story)) ? adding : unless(/unhealthy cluster/, adding);
       const added = yield* story.read(listedAt);
       isAdded = added !== undefined;
+      if (!isAdded) story.stage.skip("it ran without a new learner, which the cluster has refused");
       if (added !== undefined && story.chance(50))
         yield* story.write(Cluster.method.memberUpdate, { ID: added.ID, peerURLs: [url] });
     },
@@ -117,9 +120,10 @@ export function learner(story: Story): Condition {
   };
 }
 
-/** Whether the running voters would be a majority of one more. They count after five seconds with a connection. */
+/** Whether the running voters would be a majority of one more. */
 function* mustAcceptMember(story: Story): Work<boolean> {
   if (!story.stage.config.strictReconfig) return true;
+  // A voter counts only after five seconds with a connection. The pause saves attempts until then.
   yield* story.pause(1_000);
   const { members } = yield* story.read((member) => member.call(Cluster.method.memberList, {}));
   const voters = members.filter(({ isLearner }) => !isLearner).length;

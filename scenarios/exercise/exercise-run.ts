@@ -9,6 +9,7 @@
 import { defaultMemberConfig, type Random } from "../../core/index.ts";
 import { Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type CheckResult, resultOf, type Violation, withoutValues } from "../check/verdict.ts";
+import type { Untested } from "../findings/untested.ts";
 import { type ExerciseName, exercises, type PlannedExercises } from "../plan/exercises.ts";
 import type { Plan } from "../plan/plan.ts";
 import { enablesV2 } from "../plan/plan-shape.ts";
@@ -28,6 +29,7 @@ import { records } from "./records.ts";
 import { agreedState } from "./replicated-state.ts";
 import { rights } from "./rights.ts";
 import type { ExercisedCluster } from "./story/exercised-cluster.ts";
+import { Journal, withJournal } from "./story/journal.ts";
 import { type ApiOptions, MemberApi, type MemberSession, sessionOf } from "./story/member-api.ts";
 import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
 import { type Exercise, type Fact, type Stage, Story, sleep, unless } from "./story/story.ts";
@@ -37,7 +39,7 @@ import { watches } from "./watches.ts";
 
 /** A member makes some calls itself, for example to end a lease or to wait for a lock. Those need rights too. */
 const asRoot: Exercise = function* (story) {
-  if (hasShortTokens(story)) return;
+  if (hasShortTokens(story)) return story.stage.skip("the tokens of this plan expire too soon");
   yield* withAuthentication(story, function* () {
     const chosen = someOf(story.random, [records, watches, administration, leases, queues, oddRequests], 2);
     for (const [number, exercise] of chosen.entries())
@@ -66,13 +68,12 @@ const inTurn: readonly ExerciseName[] = ["administration", "rights", "oddRequest
 const attemptsMax = 3;
 /** The newest facts are the most likely to be lost. */
 const factsVerifiedMax = 24;
-const callsShownMax = 6;
 const disturbanceGapMs = 600;
 /** A call may take this long, or a quarter of the time that the plan allows for progress if that is longer. */
 const answerMsMin = 5_000;
 
 /** What all stories of one phase share. */
-type Phase = Omit<Stage, "members">;
+type Phase = Omit<Stage, "members" | "journal" | "skip">;
 
 export interface ExerciseOptions extends Pick<ApiOptions, "onRequest"> {
   readonly plan: Pick<Plan, "members" | "clients" | "phases"> & { readonly exercises: PlannedExercises };
@@ -83,6 +84,7 @@ export interface ExerciseOptions extends Pick<ApiOptions, "onRequest"> {
 }
 
 export class ExerciseRun {
+  readonly untested: Untested[] = [];
   readonly #options: ExerciseOptions;
   readonly #sessions: readonly MemberSession[];
   readonly #facts: Fact[] = [];
@@ -152,7 +154,7 @@ export class ExerciseRun {
     else if (beforeProcedures !== undefined) yield* beforeProcedures;
     const hasUsers = plan.clients.some(({ user }) => user !== undefined);
     for (const name of procedures) {
-      yield* this.#mustSucceed(name, (story) => followProcedure(name, story, cluster, hasUsers), phase, 1);
+      yield* this.#mustSucceed(name, (story) => followProcedure(name, story, hasUsers), phase, 1);
       const followUp = followUps[name];
       if (followUp !== undefined) yield* this.#mustSucceed(name, followUp, phase);
     }
@@ -236,14 +238,14 @@ export class ExerciseRun {
     const choices = this.#numbered(`${name}/`);
     const running = phase.cluster.running().length;
     for (let attempt = 1; this.#violations.length === 0; attempt++) {
-      const calls: string[] = [];
-      const unsettled = yield* this.#attempt(name, exercise, phase, { choices, calls });
+      const journal = new Journal(phase.cluster.nowMs);
+      const unsettled = yield* this.#attempt(name, exercise, phase, { choices, journal });
       if (unsettled === undefined || phase.signal.isAborted) return;
       // After the crash of a member, the report needs the calls of this attempt.
       if (attempt < attempts && phase.cluster.running().length >= running) continue;
       // A slow story can lose its revision to an automatic compaction in every attempt.
       if (phase.config.autoCompactionPeriodMs > 0 && unsettled.rule === lostRevision) return;
-      this.#report(name, unsettled, calls, `${unsettled.rule}-when-healed`);
+      this.#report(name, unsettled, journal, `${unsettled.rule}-when-healed`);
     }
   }
 
@@ -251,26 +253,30 @@ export class ExerciseRun {
    * Tells one story. Returns why it could not finish, unless that is a violation.
    *
    * @param options.choices the name of its random stream; absent: a new one
-   * @param options.calls receives its calls
    */
   *#attempt(
     name: string,
     exercise: Exercise,
     phase: Phase,
-    { choices, calls = [] }: { readonly choices?: string; readonly calls?: string[] } = {},
+    {
+      choices,
+      journal = new Journal(phase.cluster.nowMs),
+    }: { readonly choices?: string; readonly journal?: Journal } = {},
   ): Work<Unsettled | undefined> {
     const storyName = `${this.#numbered(name)}-${this.#suffix}`;
     const random = this.#options.random.fork(choices ?? storyName);
-    const onCall = (call: string) => void calls.push(`${call} (${(phase.cluster.nowMs() / 1_000).toFixed(3)} s)`);
+    const stage: Stage = {
+      ...{ ...phase, journal, cluster: withJournal(phase.cluster, journal) },
+      members: this.#membersOf(random, { areVoters: true, journal }),
+      skip: (reason) => void this.untested.push({ kind: "test", name, reason }),
+    };
     try {
-      yield* exercise(
-        new Story({ ...phase, members: this.#membersOf(random, { areVoters: true, onCall }) }, storyName, random),
-      );
+      yield* exercise(new Story(stage, storyName, random));
       this.#finished += 1;
     } catch (error) {
       if (error instanceof Unsettled) return error;
       if (!(error instanceof Mismatch || error instanceof Mismatches)) throw error;
-      for (const mismatch of error instanceof Mismatches ? error.all : [error]) this.#report(name, mismatch, calls);
+      for (const mismatch of error instanceof Mismatches ? error.all : [error]) this.#report(name, mismatch, journal);
     }
     return undefined;
   }
@@ -284,7 +290,7 @@ export class ExerciseRun {
   /** Returns a function that lists the members that run, either the voters or the learners. */
   #membersOf(
     random: Random,
-    { areVoters, ...observer }: Pick<ApiOptions, "onCall"> & { readonly areVoters: boolean },
+    { areVoters, ...observer }: Pick<ApiOptions, "journal"> & { readonly areVoters: boolean },
   ): Stage["members"] {
     const { cluster, plan, onRequest } = this.#options;
     const answerMs = Math.max(answerMsMin, plan.phases.progressBoundMs / 4);
@@ -306,10 +312,8 @@ export class ExerciseRun {
     }
   }
 
-  #report(name: string, end: EarlyEnd, calls: readonly string[], rule = end.rule): void {
+  #report(name: string, end: EarlyEnd, { steps }: Journal, rule = end.rule): void {
     const place = end.call === undefined ? name : `${name}: ${withoutValues(end.call)}`;
-    const last = calls.slice(-callsShownMax).join(", ") || "none";
-    const text = `${name}: ${end.message}. The history does not show the calls of exercises. The last ones: ${last}`;
-    this.#violations.push({ rule, text, place, calls: [], watches: [] });
+    this.#violations.push({ rule, text: `${name}: ${end.message}`, place, steps, calls: [], watches: [] });
   }
 }

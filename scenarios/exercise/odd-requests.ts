@@ -84,7 +84,7 @@ function* sendAny(story: Story, method: DescMethod, values: Values): Work {
   const count = method.methodKind === "bidi_streaming" ? story.upTo(8) : 1;
   const requests = Array.from({ length: count }, () => anyMessage(story, method.input, values, 0));
   const mayWait = method.methodKind !== "unary" || method === Lock.method.lock || method === Election.method.campaign;
-  const options = { isGrpc: true, ...(mayWait && { timeoutMs: story.upTo(64) }), showsRequests: true };
+  const options = { isGrpc: true, ...(mayWait && { timeoutMs: story.upTo(64) }) };
   const running = story.stage.members().length;
   yield* unless(mayWait ? /^/ : anyRefusal, readAll(story.anyMember().stream(method, requests, options)));
   if (story.stage.members().length < running) throw new CallFailed(method.name, "a member has ended");
@@ -142,7 +142,7 @@ function* invalidRequests(story: Story, text: string, lease: bigint): Work {
     ["a delete without a key", "emptyKey", { request: { case: "requestDeleteRange", value: {} } }],
     ["a compare without a key", "emptyKey", txnOf({ compare: [{}] })],
     ["a second put of a key", "duplicateKey", txnOf({ success: [put, places.transactional(put)] })],
-    ["a put of a deleted key", "duplicateKey", txnOf({ success: [places.skipped(remove), put] })],
+    ["a put of a deleted key", "duplicateKey", txnOf({ success: [places.unreached(remove), put] })],
     ["a list of too many operations", "tooManyOperations", txnOf({ failure: many })],
     [
       "a range in an unknown order",

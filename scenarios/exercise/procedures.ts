@@ -8,13 +8,12 @@ import { type Procedure, procedures } from "../plan/exercises.ts";
 import { compaction, idOf, moveLeader } from "./administration.ts";
 import { hasShortTokens, logInAsRoot } from "./authentication.ts";
 import { download } from "./backups.ts";
-import { hasRecentRules } from "./calls.ts";
 import { alarm, authentication, learner, leasedKey, permission } from "./conditions.ts";
 import { expectHealthy } from "./monitoring.ts";
 import { defragmentAll, exceedQuota, quotaMarginBytes } from "./quota.ts";
 import { agreedState, parts } from "./replicated-state.ts";
 import { rights } from "./rights.ts";
-import { outlastSlowTimers, slowTimerFlags } from "./slow-timers.ts";
+import { outlastSlowTimers, slowTimerFlags, timeSkipperOf } from "./slow-timers.ts";
 import type { ExercisedCluster } from "./story/exercised-cluster.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import { type EarlyEnd, Mismatch, Unsettled } from "./story/outcomes.ts";
@@ -24,6 +23,7 @@ import {
   type Condition,
   catchUp,
   type Exercise,
+  earlyEndOf,
   expectEqual,
   expectRefusal,
   plainOf,
@@ -80,7 +80,7 @@ const stepsOf: { readonly [Name in Procedure]: Steps } = {
     yield* restartAfter("kill", [`--quota-backend-bytes=${quota}`, "--backend-batch-interval=10ms"])(story, cluster);
   },
   waitMinutes: function* (story, cluster) {
-    if (cluster.skipTime !== undefined && (yield* hasRecentRules(story))) yield* withSlowTimers(story, cluster);
+    if (yield* timeSkipperOf(story)) yield* withSlowTimers(story, cluster);
   },
   restore: function* (story, cluster) {
     const { name } = story.anyMember();
@@ -122,9 +122,10 @@ export const followUps: { readonly [Name in Procedure]?: Exercise } = {
   setQuota: exceedQuota,
   *waitMinutes(story) {
     const { cluster } = story.stage;
-    if (cluster.skipTime === undefined || !(yield* hasRecentRules(story))) return;
+    const skipTime = yield* timeSkipperOf(story);
+    if (skipTime === undefined) return;
     yield* outlastSlowTimers(story, {
-      skipTime: cluster.skipTime,
+      skipTime,
       *restart() {
         yield* withSlowTimers(story, cluster);
         yield* awaitService(story, false);
@@ -211,7 +212,8 @@ const makesNewCluster = (name: Procedure): boolean => name === "restore" || name
  *
  * @param hasUsers authentication is enabled already, with certificates
  */
-export function* followProcedure(name: Procedure, story: Story, cluster: ExercisedCluster, hasUsers: boolean): Work {
+export function* followProcedure(name: Procedure, story: Story, hasUsers: boolean): Work {
+  const { cluster } = story.stage;
   const logsIn = !hasUsers && !hasShortTokens(story) && story.chance(50);
   const possible = [
     ...[leasedKey, compaction],
@@ -233,8 +235,15 @@ export function* followProcedure(name: Procedure, story: Story, cluster: Exercis
       }
     }
     const mayMiss = turned.length > 0 && plainRestarts.includes(name) && story.stage.members().length > 2;
-    yield* mayMiss && story.chance(75) ? missedByOne(story, change(), serve) : change();
-    for (const condition of turned) yield* verify(condition, isOn);
+    const isMissed = mayMiss && story.chance(75);
+    yield* isMissed ? missedByOne(story, change(), serve) : change();
+    for (const condition of turned) {
+      const end = yield* earlyEndOf(verify(condition, isOn));
+      // The procedure itself is not the reason, so these get other causes.
+      const when = isMissed ? "after a change that one member has missed" : "just after a change";
+      if (end !== undefined)
+        throw end instanceof Mismatch ? new Mismatch(end.rule, `${when}: ${end.message}`, when) : end;
+    }
   }
   yield* turn(conditions, true);
   yield* compareAround(name, story, cluster, serve);

@@ -30,7 +30,8 @@ export function* defragmentAll(story: Story): Work<bigint> {
 
 export const exceedQuota: Exercise = function* (story) {
   // A learner refuses a defragmentation, so it would raise the alarm again and again.
-  if (story.stage.cluster.running().length > story.stage.members().length) return;
+  if (story.stage.cluster.running().length > story.stage.members().length)
+    return story.stage.skip("the cluster has a learner");
   const prefix = "x/quota/";
   const value = bytesOf("q".repeat(valueBytes));
   const put = (number: number) => story.anyMember().call(KV.method.put, { key: bytesOf(prefix + number), value });

@@ -10,6 +10,7 @@ import { denied, hasShortTokens, logInAsRoot, withAuthentication } from "./authe
 import { type Call, callsOnKeys, hasRecentRules, type Need, otherCalls, prefixesOf, textOfCall } from "./calls.ts";
 import { grantLasting } from "./leases.ts";
 import { hashedPasswords } from "./records.ts";
+import { Journal } from "./story/journal.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import { type EarlyEnd, Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
 import {
@@ -123,33 +124,46 @@ function* logIn(story: Story, name: string, password: string): Work<Login> {
 /** Reports each call that was wrongly allowed, so that an excused one hides no other. */
 function* tryCalls(story: Story, calls: readonly Call[], chosen: readonly Caller[]): Work {
   const failures: EarlyEnd[] = [];
-  const allowed = new Map<Call, Mismatch>();
+  const allowed: Mismatch[] = [];
   for (const caller of chosen) {
     const as = caller.has.length === 0 ? { token: "" } : yield* logIn(story, caller.user, "first");
     const member = story.anyMember();
     yield* catchUp(member);
-    const ends = yield* all(calls.map((call) => earlyEndOf(tryCall(story, call, { ...caller, ...as }, member))));
+    const ends = yield* all(calls.map((call) => tryCall(story, call, { ...caller, ...as }, member)));
+    const told: Call[] = [];
     for (const [position, call] of calls.entries()) {
       const end = ends[position];
-      if (end instanceof Mismatch && ![...allowed.keys()].some((it) => explains(it, call))) allowed.set(call, end);
-      else if (end !== undefined) failures.push(end);
+      if (end === undefined || told.some((it) => explains(it, call))) continue;
+      if (end instanceof Mismatch) told.push(call);
+      (end instanceof Mismatch ? allowed : failures).push(end);
     }
   }
-  if (allowed.size > 0) throw new Mismatches([...allowed.values()]);
+  if (allowed.length > 0) throw new Mismatches(allowed);
   if (failures.length > 0) throw failures[0];
 }
 
-/** A member that does not even check a plain put in some place checks nothing there. */
+/** For one caller: the same call in a simpler place explains a later one, and so does a plain put in the same place. */
 const explains = (earlier: Call, later: Call): boolean =>
   earlier.name === later.name || (earlier.name === "a put" && earlier.place !== "" && earlier.place === later.place);
 
-function* tryCall({ stage }: Story, call: Call, { has, how, token }: Caller & Login, member: MemberApi): Work {
+/** Only a call that goes wrong becomes a step of the story. */
+function* tryCall(
+  { stage }: Story,
+  call: Call,
+  { has, how, token }: Caller & Login,
+  member: MemberApi,
+): Work<EarlyEnd | undefined> {
   const lacking = call.needs.filter((need) => need !== "space" && !has.includes(need));
   // A certificate counts as a login, although it names no user.
-  if (lacking.includes("login") && stage.cluster.hasCertificates) return;
-  const [what, sent] = [`${textOfCall(call)} at ${member.name} ${how}`, call.send(member, { token })];
-  if (lacking.length > 0) yield* expectRefusal("allowed-without-right", what, sent, denied);
-  else if (!call.isHarmful) yield* unless(unknownMethod, sent);
+  if (lacking.includes("login") && stage.cluster.hasCertificates) return undefined;
+  if (lacking.length === 0 && call.isHarmful) return undefined;
+  const journal = new Journal(stage.cluster.nowMs);
+  const [what, sent] = [`${textOfCall(call)} at ${member.name} ${how}`, call.send(member, { token, journal })];
+  const end = yield* earlyEndOf(
+    lacking.length > 0 ? expectRefusal("allowed-without-right", what, sent, denied) : unless(unknownMethod, sent),
+  );
+  if (end !== undefined) stage.journal.append(journal);
+  return end;
 }
 
 /** The refusal of one watch must leave the other watches of its stream alone. */

@@ -4,6 +4,7 @@
  */
 import { KV, Lease, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { moveLeader } from "./administration.ts";
+import { hasRecentRules } from "./calls.ts";
 import { grantLasting } from "./leases.ts";
 import { bytesOf, catchUp, expectEqual, expectRefusal, revisionOf, type Story } from "./story/story.ts";
 import type { Work } from "./story/work.ts";
@@ -27,6 +28,13 @@ interface Controls {
   restart(): Work;
 }
 
+/** Undefined if the world or the release cannot reach these jobs. */
+export function* timeSkipperOf(story: Story): Work<Controls["skipTime"] | undefined> {
+  const { skipTime } = story.stage.cluster;
+  if (skipTime === undefined) story.stage.skip("only the simulator can skip minutes");
+  return (yield* hasRecentRules(story)) ? skipTime : undefined;
+}
+
 export function* outlastSlowTimers(story: Story, { skipTime, restart }: Controls): Work {
   const key = bytesOf(`x/${story.name}/old`);
   const ID = yield* story.read(() => grantLasting(story));
@@ -41,10 +49,14 @@ export function* outlastSlowTimers(story: Story, { skipTime, restart }: Controls
     const put = () => story.read((member) => member.call(KV.method.put, { key }));
     const old = revisionOf(yield* put());
     for (let count = 0n; count <= keptRevisions; count++) yield* put();
+    story.stage.journal.add("fault", `all clocks skip ${periodMs / 1_000} s`);
     skipTime(periodMs);
     yield* story.pause(workMs);
     // A new leader begins the periods again.
-    if ((yield* status()).raftTerm !== raftTerm) continue;
+    if ((yield* status()).raftTerm !== raftTerm) {
+      story.stage.skip("an election has interrupted one of its periods");
+      continue;
+    }
     yield* story.eventually(() => {
       const read = story.anyMember().call(KV.method.range, { key, revision: old });
       return expectRefusal("retention-ignored", "a read of a revision before the retention", read, /compacted/);

@@ -45,7 +45,9 @@ function ofExercise({ violation: { rule, place = "" } }: Evidence): string | und
   const call = /: (.+?)(?: at N (?:by|without) .*)?$/.exec(place)?.[1];
   if (rule === "allowed-without-right") return call && `${call} needs no right`;
   // Many bugs make a call fail, so only the exercise tells them apart.
-  return rule === "call-fails-when-healed" ? undefined : [rule, call].filter(Boolean).join(" of ");
+  if (rule === "call-fails-when-healed") return undefined;
+  // An invalid request stands in a random place of a transaction.
+  return call === undefined ? rule : `${rule}: ${call.replace(/^an? (?:transactional|unreached|nested) /, "a ")}`;
 }
 
 function ofWatch({ violation: { rule, missed }, circumstance }: Evidence): string | undefined {

@@ -32,11 +32,9 @@ export const budgetText = ({ ms, runs }: Budget): string =>
  * The cost of a run on a Go server, from counts that are the same on every machine. On etcd, a unit is about a millisecond
  * of CPU time.
  */
-export function effortOf({
-  history,
-  operations,
-  events = 0,
-}: Pick<RunResult, "history" | "operations" | "events">): number {
+export function effortOf({ checks, history, operations, events = 0 }: Omit<RunResult, "plan">): number {
+  // The history lacks the calls and restarts of exercises.
+  if (checks.some(({ name }) => name === "exercises")) return 100 + events / 10;
   const starts = history.filter((it) => it.type === "life" && it.event === "started").length;
   const members = history.find((it) => it.type === "meta")?.members.length ?? 1;
   return 50 * starts + members * operations + events / 50;

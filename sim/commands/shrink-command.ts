@@ -106,6 +106,9 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     `${partsBefore} parts before, ${partsAfter} after ${tries} tries; still ${failure}`,
     ...linesOfRun(told, isRepeated ? path : undefined),
     `  plan     ${file}`,
+    ...(isDirectory && !isRepeated
+      ? [`  the page in ${path} stays, because it shows another run; the replay of this plan writes its own`]
+      : []),
   ];
   process.stderr.write(`${lines.join("\n")}\n`);
   return isInterrupted ? exitCodes.interrupted : exitCodes.passed;

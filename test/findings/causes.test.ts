@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { causesOf, linesOfCause } from "../../reports/explain/campaign/causes.ts";
+import { excuses } from "../../reports/files/earlier-causes.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
@@ -345,6 +346,15 @@ test("crashes that differ only in numbers and paths have the same cause, in ever
     message: "an index grows",
   });
   expect(causeOf({ checks: [asserted] })).toBe("invariants: assertion: an index grows");
+});
+
+test("a recovered panic has the place of its origin, and its cause of version 2 still excuses it", () => {
+  const frames = ["zap.Panic(0x1)", "panic({0x1, 0x2})", "mvcc.put(0x1)"];
+  const log = ["panic: runtime error: nil [recovered]", "", "goroutine 7 [running]:", ...frames, ""];
+  const findings = findingsIn([], violated("members-stay-up", crashViolation("n1", { how: "", endedAtMs: 0 }, log)));
+  const causeAt = (place: string) => `members-stay-up: panic: runtime error: nil [recovered] at ${place}`;
+  const record = { version: 2, cause: causeAt("zap.Panic"), plan: quietPlan([]) } as const;
+  expect(findings.map((it) => [it.cause, excuses(record, it)])).toEqual([[causeAt("mvcc.put"), true]]);
 });
 
 test("two nil pointers in different functions of a Go program have different causes", () => {

@@ -117,7 +117,7 @@ test("leases are checked, except on an etcd whose members may have unequal elect
 
 test("no run with automatic compactions checks watches, because its history lacks those compactions", () => {
   const plans = Array.from({ length: 600 }, (_, seed) => combine(randomOf(seed), frugal));
-  const compacting = plans.filter(({ cluster }) => cluster?.config?.autoCompactionPeriodMs !== undefined);
+  const compacting = plans.filter(({ cluster }) => "autoCompactionPeriodMs" in (cluster?.config ?? {}));
   expect(compacting).not.toEqual([]);
   expect(compacting.filter(({ checks }) => checks?.includes("watch"))).toEqual([]);
 });

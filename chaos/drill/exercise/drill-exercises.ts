@@ -19,7 +19,7 @@ import { promiseOf, workOf } from "./promises.ts";
 
 type Processes = NonNullable<OpenTarget["processes"]>;
 
-export interface DrillExercises {
+export interface DrillExercises extends Pick<ExerciseRun, "untested"> {
   /** See {@link ExerciseRun.endFaults}. */
   endFaults(): void;
   /** See {@link ExerciseRun.finish}. */
@@ -67,6 +67,7 @@ export function beginExercises(plan: Plan, target: OpenTarget, options: Options)
   if (signal.aborted) run.interrupt();
   run.begin();
   return {
+    untested: run.untested,
     endFaults: run.endFaults,
     finish: () => promiseOf(run.finish()),
     async close() {

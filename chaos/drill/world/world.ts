@@ -335,7 +335,12 @@ class DrillRun {
       ...(this.#options.network === "netns" ? { network: this.#options.network } : {}),
       plan: this.#plan,
       history,
-      ...verdictOfRun({ checks, history, plan: this.#plan, untested: outcome.untested ?? [] }),
+      ...verdictOfRun({
+        checks,
+        history,
+        plan: this.#plan,
+        untested: [...(outcome.untested ?? []), ...(this.#exercises?.untested ?? [])],
+      }),
       ...(tooBusy !== undefined && checks.some(({ verdict }) => verdict === "unknown") && { tooBusy }),
       situations,
       wallMs: Math.round(performance.now() - this.#beganMs),

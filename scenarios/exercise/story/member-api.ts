@@ -21,6 +21,7 @@ import {
 import { gatewayPaths } from "../../../core/wire/gateway-paths.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
 import type { ExercisedCluster, MemberLink, Piece, Protocol } from "./exercised-cluster.ts";
+import { fieldsText, type Journal } from "./journal.ts";
 import { CallFailed, Mismatch } from "./outcomes.ts";
 import { readAll, type Signal, type Source, start, type Work, waitFor } from "./work.ts";
 
@@ -36,8 +37,8 @@ export interface CallOptions {
   /** Never through the gateway. */
   readonly isGrpc?: boolean;
   readonly requireLeader?: boolean;
-  /** A report needs the fields of the requests. */
-  readonly showsRequests?: boolean;
+  /** Gets the call, in place of the journal of the API. */
+  readonly journal?: Journal;
 }
 
 export interface HttpOptions extends CallOptions {
@@ -51,8 +52,7 @@ export interface ApiOptions {
   /** Time limit of a call that names none. */
   readonly answerMs: number;
   readonly random: Random;
-  /** Learns a short text for each call. */
-  readonly onCall?: (call: string) => void;
+  readonly journal?: Journal;
   /** Learns each request: its gRPC path or HTTP route, and its message. */
   readonly onRequest?: ((route: string, message?: Message) => void) | undefined;
 }
@@ -113,8 +113,8 @@ export class MemberApi {
     for (const message of messages) this.#options.onRequest?.(pathOf(method), message);
     let route = options.isGrpc === true ? undefined : this.#routeOf(method);
     const what = `${method.name} at ${this.name}${route === undefined ? "" : ` through ${route}`}`;
-    const shown = options.showsRequests ? messages.map((message) => toJsonString(method.input, message)) : [];
-    this.#options.onCall?.([what, ...shown].join(" "));
+    const { journal = this.#options.journal } = options;
+    const noteFailure = journal?.add("call", `${what}: ${fieldsText(inits.length === 1 ? inits[0] : inits)}`);
     const overGrpc = () => this.#overGrpc(method, messages, options);
     let responses = route === undefined ? overGrpc() : this.#overJson(method, route, messages, options);
     return {
@@ -126,6 +126,7 @@ export class MemberApi {
           [route, responses] = [undefined, overGrpc()];
           return yield* responses.next();
         } catch (error) {
+          noteFailure?.(messageOf(error));
           throw failureOf(what, error);
         }
       },
@@ -136,7 +137,7 @@ export class MemberApi {
   /** @throws CallFailed if there is no complete response */
   *http(verb: string, path: string, options: HttpOptions = {}): Work<Piece> {
     const what = `${verb} ${path} at ${this.name}`;
-    this.#options.onCall?.(what);
+    this.#options.journal?.add("call", what);
     try {
       return yield* wholeOf(this.#send(verb, path, options, ["http2"]));
     } catch (error) {

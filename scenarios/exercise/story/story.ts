@@ -10,6 +10,7 @@ import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
 import { compareText } from "../../history/operations.ts";
 import { anyMagnitude, someOf, withProbability } from "../../random-values.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
+import type { Journal } from "./journal.ts";
 import type { CallOptions, MemberApi, Method } from "./member-api.ts";
 import { CallFailed, EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
 import { type Signal, type Work, waitFor } from "./work.ts";
@@ -47,6 +48,9 @@ export interface Stage {
   /** May start a background task at a member, such as a defragmentation. */
   readonly disturb: () => void;
   readonly keep: (fact: Fact) => void;
+  readonly journal: Journal;
+  /** Lists the exercise as not tested, because the story leaves out a part of it. */
+  readonly skip: (reason: string) => void;
 }
 
 export type Exercise = (story: Story) => Work<unknown>;

@@ -300,10 +300,10 @@ const textOf = ({ kind, place }: Holding): string => `${nouns[kind]} ${place}`;
 function violationOf({ node, holding, counts: [calm, first, ...later] }: Suspect): Violation {
   const { kind, place, count, goroutines } = holding;
   const growth = `${calm} in the calm cluster, ${first} after the plan, and ${later.join(", ")} and ${count} after each repetition of it`;
-  const unit = kind === "memory" ? ` (KiB beyond ${copiesMax} times the bytes that it has read)` : "";
+  const unit = kind === "memory" ? `. The figures are KiB, less ${copiesMax} times the bytes that it has read` : "";
   return {
     rule: `${kind}-leak`,
-    text: `${node.name} gathers ${textOf(holding)}${unit}: ${growth}. They stay for a day after the last client has disconnected`,
+    text: `${node.name} gathers ${textOf(holding)}: ${growth}. They stay for a day after the last client has disconnected${unit}`,
     calls: [],
     watches: [],
     member: node.name,

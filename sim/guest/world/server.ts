@@ -27,6 +27,7 @@ export interface BesideLoad {
   /** The history is complete. It may stop and start the nodes. */
   end(cluster: EndOfLoad, done: () => void): void;
   check(): CheckResult;
+  readonly untested: readonly Untested[];
 }
 
 interface EndOfLoad {

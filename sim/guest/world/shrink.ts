@@ -201,7 +201,7 @@ class GuestShrinking {
 
   /** A failure that needs a snapshot needs as many writes as the settings say. */
   *#hastenSnapshots(): Attempts<Plan> {
-    if (!this.#hasSnapshot) return;
+    if (!this.#hasSnapshot || callsOf(this.#smallest.plan.clients).length <= this.#probes.size) return;
     const plans = [2, 6].map((entries) => withSnapshotsAfter(this.#smallest.plan, entries));
     if (yield* this.#smallest.offer(...plans)) yield* this.#dropEnd();
   }
@@ -241,8 +241,11 @@ class GuestShrinking {
     const unused = partsOf(plan, failure).filter(
       ({ id, family, role, atMs }) => family === "call" && !this.#probes.has(id) && (role === "unused" || atMs > endMs),
     );
-    // The later exercises follow the history, so they can only fail themselves, or end a member.
-    const needsLater = this.#check === "exercises" || (this.#check === "members-stay-up" && endMs > safetyMs);
+    // The later exercises follow the history, so they can only fail themselves, leak, or end a member.
+    const needsLater =
+      this.#check === "exercises" ||
+      this.#check === leaksCheck ||
+      (this.#check === "members-stay-up" && endMs > safetyMs);
     const early = keepingExercises(plan, (_, list) => list === "during" || needsLater);
     const used = withoutParts(early, new Set(unused.map(({ id }) => id)));
     return used && withoutSpan(used, { fromMs: Math.min(safetyMs, endMs + 200), toMs: safetyMs });

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { promiseOf } from "../../../chaos/drill/exercise/promises.ts";
 import { Auth } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { withAuthentication } from "../../../scenarios/exercise/authentication.ts";
+import { Journal } from "../../../scenarios/exercise/story/journal.ts";
 import { CallFailed, Mismatch, Mismatches, Unsettled } from "../../../scenarios/exercise/story/outcomes.ts";
 import type { Story } from "../../../scenarios/exercise/story/story.ts";
 import { atOnce, waitFor } from "../../../scenarios/exercise/story/work.ts";
@@ -11,7 +12,7 @@ const failure = new CallFailed("AuthDisable", "etcdserver: no leader");
 
 /** A cluster that cannot disable authentication. */
 const story = {
-  stage: { members: () => [] },
+  stage: { members: () => [], journal: new Journal(() => 0) },
   eventually: (attempt: () => unknown) => attempt(),
   write: (method: unknown) => (method === Auth.method.authDisable ? failing(failure) : atOnce()),
 } as unknown as Story;

@@ -65,6 +65,7 @@ export function beginExercises(
   run.begin();
   return {
     check: () => run.check,
+    untested: run.untested,
     end: ({ isHealthy, beforeRestarts = (next) => next() }, done) =>
       start(end(isHealthy, waitFor(beforeRestarts)), done, (error) => {
         throw error;

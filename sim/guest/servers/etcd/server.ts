@@ -75,7 +75,7 @@ export class EtcdServer implements Server {
   }
 
   get untested(): readonly Untested[] {
-    return untestedExercises(this.#stage.plan);
+    return [...untestedExercises(this.#stage.plan), ...(this.#exercises?.untested ?? [])];
   }
 
   /** In a plan with users, a caller without a name is root. */
