@@ -7,6 +7,8 @@ import type { Scenario } from "../plan/scenario.ts";
 
 /** What a seed combines. It is far cheaper than the plan. */
 export interface Outline {
+  /** True: its topic aims at a situation that further calls and faults often prevent. */
+  readonly isTuned?: boolean;
   /** The topic of the load, that of the faults, and then the features. The plan has those that fit in `features`. */
   readonly names: readonly string[];
   /** The topic for which the run counts, and its runs in each round of a search. */

@@ -4,6 +4,7 @@
  *
  * It first chooses the main topic that is most behind its share of the runs. Topics and features whose runs reached rare
  * situations get a larger share. Among the outlines of that topic, it prefers pairs of features that have not met yet.
+ * That favours crowded runs, so every second run of a tuned topic has the fewest features instead.
  */
 import type { Random } from "../../core/index.ts";
 import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
@@ -51,7 +52,10 @@ export class PlanSearch {
     });
     const best = bestOf(candidates, ({ score }) => score);
     const ofTopic = candidates.filter(({ outline }) => outline.turn.name === best.outline.turn.name);
-    const { seed, outline } = bestOf(ofTopic, (each) => each.score * (1 + this.#newPairsOf(each.outline)));
+    const isPlain = best.outline.isTuned === true && (this.#ofTopic.get(best.outline.turn.name) ?? 0) % 2 === 0;
+    const { seed, outline } = bestOf(ofTopic, (each) =>
+      isPlain ? -each.outline.names.length : each.score * (1 + this.#newPairsOf(each.outline)),
+    );
     const plan = generatePlan(scenario, { seed, random: randomOf(seed), world: profile });
     countUp(this.#ofTopic, outline.turn.name);
     for (const pair of pairsOf(outline.names)) this.#pairs.add(pair);

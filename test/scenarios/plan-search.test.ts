@@ -122,6 +122,15 @@ test("no run with automatic compactions checks watches, because its history lack
   expect(compacting.filter(({ checks }) => checks?.includes("watch"))).toEqual([]);
 });
 
+test("the first run of a tuned topic has fewer features than its second", () => {
+  const plans = searched(200, { profile: idle });
+  const sizes = ["watch-edges", "slow-watchers", "crashes-in-sync", "many-snapshots"].map((name) =>
+    plans.filter(has(`load-of/${name}`)).filter(has(`faults-of/${name}`)).map(({ features = [] }) => features.length),
+  );
+  const totalOf = (run: number): number => sizes.reduce((sum, ofTopic) => sum + (ofTopic[run] ?? 0), 0);
+  expect(2 * totalOf(0)).toBeLessThan(totalOf(1));
+});
+
 test("the order of the topics depends on the first seed", () => {
   const orders = [1, 100_000].map((firstSeed) => searched(12, { firstSeed }).map(({ features }) => features?.[0]));
   expect(orders[0]).not.toEqual(orders[1]);

@@ -95,7 +95,7 @@ export const combined: GuidedScenario = {
   variant: combine,
   outlineOf(variant, profile) {
     const recipe = recipeOf(variant, profile);
-    return { names: namesOf(recipe), turn: turnOf(recipe, profile.pace) };
+    return { names: namesOf(recipe), turn: turnOf(recipe, profile.pace), isTuned: isTuned(recipe) };
   },
   settleMs: 100,
   awaitsRestarts: true,

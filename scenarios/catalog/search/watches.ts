@@ -54,6 +54,7 @@ export const watchEdges: NamedTopic = {
 export const slowWatchers: NamedTopic = {
   name: "slow-watchers",
   why: "A watcher that reads slowly or not at all must get every event, or be told that they are compacted.",
+  share: 2,
   generate: (random, pace) => {
     const bytesMax = valueBytes(random, pace, [30_000, 70_000, 150_000]);
     return {
