@@ -2,7 +2,7 @@
  * Search topics that aim at no part of a server. They take what they do from the tables of options, jobs and faults.
  */
 import { slowDisksThroughout } from "../../generate/load-faults.ts";
-import type { FaultClass } from "../../generate/sequence.ts";
+import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
 import { anyTarget } from "../../generate/swarm.ts";
 import { anyRequests } from "../../generate/workload/any-request.ts";
 import { anyCaller, sessionGroup } from "../../generate/workload/callers.ts";
@@ -115,13 +115,21 @@ export const patientClients: NamedTopic = {
   isOnlyCombined: true,
   takes: { fault: [0, 0, 15], wait: [100], load: [0, 10], job: [0] },
   share: 4,
-  generate: (random) => ({
-    voters: oneOf(random, [3, 3, 3, 5]),
-    load: {
-      keys: 3,
-      groups: [sessionGroup(random), { clients: 2, callsPerSecond: 6, sources: [anyRequests(1, random)] }],
-    },
-    classes: times(3, () => outages),
-    durationMs: 6_000,
-  }),
+  generate: (random, pace) => {
+    // Where time is cheap, most outages outlast a lease by themselves. Elsewhere only those with a long wait do.
+    const longestMs = Math.max(1_000, pace.waitsMsMax >> 3);
+    return {
+      voters: oneOf(random, [3, 3, 3, 5]),
+      config: longestMs > 1_000 ? { tickMs: 60 } : {},
+      load: {
+        keys: 3,
+        groups: [sessionGroup(random), { clients: 2, callsPerSecond: 6, sources: [anyRequests(1, random)] }],
+      },
+      faults: inSuccession([outages], {
+        quietMs: { min: longestMs >> 2, max: longestMs >> 1 },
+        lengthMs: { min: longestMs >> 1, max: longestMs },
+      }),
+      durationMs: 4 * longestMs,
+    };
+  },
 };
