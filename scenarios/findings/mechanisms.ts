@@ -43,11 +43,14 @@ function ofPlainCrash({ crashes }: StoreOnset): string | undefined {
 /** Exercises and procedures share their steps. The same wrong answer can thus show in several, and for each caller. */
 function ofExercise({ violation: { rule, place = "" } }: Evidence): string | undefined {
   const call = /: (.+?)(?: at N (?:by|without) .*)?$/.exec(place)?.[1];
-  if (rule === "allowed-without-right") return call && `${call} needs no right`;
-  // Many bugs make a call fail, so only the exercise tells them apart.
-  if (rule === "call-fails-when-healed") return undefined;
+  // A member that does not look into inner transactions lets every operation pass there.
+  if (rule === "allowed-without-right")
+    return call && `${call.replace(/^a nested .*/, "a nested call")} needs no right`;
   // An invalid request stands in a random place of a transaction.
-  return call === undefined ? rule : `${rule}: ${call.replace(/^an? (?:transactional|unreached|nested) /, "a ")}`;
+  if (rule === "invalid-request-accepted")
+    return `${call?.replace(/^an? (?:transactional|unreached|nested) /, "a ")} is accepted`;
+  // Many bugs make a call fail, so only the exercise tells them apart.
+  return rule === "call-fails-when-healed" ? undefined : rule;
 }
 
 function ofWatch({ violation: { rule, missed }, circumstance }: Evidence): string | undefined {

@@ -357,6 +357,16 @@ test("a recovered panic has the place of its origin, and its cause of version 2 
   expect(findings.map((it) => [it.cause, excuses(record, it)])).toEqual([[causeAt("mvcc.put"), true]]);
 });
 
+test.each([
+  ["allowed-without-right", "rights: a nested put at N by a reader", "signTokens: a nested range at N by a writer", 1],
+  ["allowed-without-right", "rights: a nested put at N by a reader", "rights: a put at N without a token", 2],
+  ["invalid-request-accepted", "asRoot: a put without a key", "oddRequests: an unreached put without a key", 1],
+  ["members-differ", "crash: just after a change", "restart", 1],
+])("%s at %s and at %s have %i mechanisms", (rule, first, second, count) => {
+  const findings = findingsIn([], violated("exercises", { rule, place: first }, { rule, place: second }));
+  expect([findings.length, new Set(findings.map(({ mechanism }) => mechanism)).size]).toEqual([2, count]);
+});
+
 test("two nil pointers in different functions of a Go program have different causes", () => {
   const causeIn = (frame: string) => {
     const log = [

@@ -125,7 +125,10 @@ test("no run with automatic compactions checks watches, because its history lack
 test("the first run of a tuned topic has fewer features than its second", () => {
   const plans = searched(200, { profile: idle });
   const sizes = ["watch-edges", "slow-watchers", "crashes-in-sync", "many-snapshots"].map((name) =>
-    plans.filter(has(`load-of/${name}`)).filter(has(`faults-of/${name}`)).map(({ features = [] }) => features.length),
+    plans
+      .filter(has(`load-of/${name}`))
+      .filter(has(`faults-of/${name}`))
+      .map(({ features = [] }) => features.length),
   );
   const totalOf = (run: number): number => sizes.reduce((sum, ofTopic) => sum + (ofTopic[run] ?? 0), 0);
   expect(2 * totalOf(0)).toBeLessThan(totalOf(1));
