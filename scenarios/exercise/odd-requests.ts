@@ -35,7 +35,7 @@ import { grantLasting } from "./leases.ts";
 import { agreedKeys } from "./replicated-state.ts";
 import { CallFailed } from "./story/outcomes.ts";
 import { bytesOf, type Exercise, expectRefusal, revisionOf, type Story, unless } from "./story/story.ts";
-import { readAll, type Work } from "./story/work.ts";
+import { readUntil, type Work } from "./story/work.ts";
 
 /** Each occurs once for each of its fields. So AuthEnable and AuthDisable, which would lock the story out, never do. */
 const methods = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election]
@@ -86,7 +86,11 @@ function* sendAny(story: Story, method: DescMethod, values: Values): Work {
   const mayWait = method.methodKind !== "unary" || method === Lock.method.lock || method === Election.method.campaign;
   const options = { isGrpc: true, ...(mayWait && { timeoutMs: story.upTo(64) }) };
   const running = story.stage.members().length;
-  yield* unless(mayWait ? /^/ : anyRefusal, readAll(story.anyMember().stream(method, requests, options)));
+  const responses = story.anyMember().stream(method, requests, options);
+  yield* unless(
+    mayWait ? /^/ : anyRefusal,
+    readUntil(responses, () => method.methodKind === "unary"),
+  );
   if (story.stage.members().length < running) throw new CallFailed(method.name, "a member has ended");
   if (method !== Maintenance.method.alarm) return;
   const { alarms } = yield* story.write(Maintenance.method.alarm, { action: Action.GET });

@@ -13,7 +13,8 @@ interface Entry extends UnrecordedStep {
 
 /** These change nothing, so they matter only at the end of a story. */
 const routine = /^(?:Range|Status|Authenticate|AuthStatus|HashKV|GET|\w+List|\w+Get|LeaseLeases|LeaseTimeToLive) /;
-const changesMax = 16;
+const changesMax = 12;
+const faultsMax = 8;
 const lastMax = 3;
 
 export class Journal {
@@ -43,14 +44,15 @@ export class Journal {
     this.#isClosed = true;
   }
 
-  /** The last changes, and the last steps of any kind. Of calls that differ only in their member, it has the first. */
+  /** The last changes and faults, and the last steps of any kind. Of calls that differ only in their member, it has the first. */
   get steps(): UnrecordedStep[] {
-    const firsts = new Map<string | Entry, Entry>();
-    for (const entry of this.#entries.filter(({ text }) => !routine.test(text))) {
-      const key = entry.kind === "call" ? entry.text.replace(/ at [^:]*/, "") : entry;
+    const firsts = new Map<string, Entry>();
+    for (const entry of this.#entries.filter(({ kind, text }) => kind === "call" && !routine.test(text))) {
+      const key = entry.text.replace(/ at [^:]*/, "");
       if (!firsts.has(key)) firsts.set(key, entry);
     }
-    const shown = new Set([...[...firsts.values()].slice(-changesMax), ...this.#entries.slice(-lastMax)]);
+    const faults = this.#entries.filter(({ kind }) => kind === "fault").slice(-faultsMax);
+    const shown = new Set([...faults, ...[...firsts.values()].slice(-changesMax), ...this.#entries.slice(-lastMax)]);
     return this.#entries
       .filter((entry) => shown.has(entry))
       .map(({ failure, ...step }) => (failure === undefined ? step : { ...step, text: `${step.text} → ${failure}` }));
