@@ -4,7 +4,7 @@
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
 import { defragmentAtStart } from "../../drive/member-settings.ts";
-import { crashesAtCalls, lastingStalls, rareStalls, stalls } from "../../generate/host-faults.ts";
+import { crashesAtCalls, lastingStalls, stalls } from "../../generate/host-faults.ts";
 import { classesOfRows } from "../../generate/row-faults.ts";
 import type { Topic } from "../../generate/topic.ts";
 import { mayCheckpoint } from "../../generate/topics.ts";
@@ -158,7 +158,6 @@ const faults: Features = Object.fromEntries(
 const schedules: Features = Object.fromEntries(
   Object.entries({
     lastingStalls: { editFaults: (planned, context) => [...lastingStalls(context), ...planned] },
-    rareStalls: { editFaults: (planned, context) => [...rareStalls(context), ...planned] },
     denseStalls: { classes: times(2, () => stalls) },
     crashesAtCalls: { classes: [crashesAtCalls] },
   } satisfies Record<string, Topic>).map(([name, topic]): [string, Feature] => [
