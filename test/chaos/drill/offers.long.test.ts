@@ -38,12 +38,9 @@ type Reasons = readonly (readonly [names: RegExp, reason: string])[];
 /** Calls and fields that the load and the exercises do not send. */
 const otherCalls: Reasons = [
   [/Cluster\/Member(Add|Remove|Promote|Reconfigure)\b/, "the membership faults send them, over gRPC"],
-  [/Watch\/Watch (progress_request|create_request\.progress_notify)$/, "the watchers of the history send them"],
-  [/RangeStream (sort_\w+|m(in|ax)_\w+)$/, "a member refuses them"],
 ];
 
 const otherRoutes: Reasons = [
-  [/^\/v3\/cluster\/member\/(add|remove|promote)$/, "the membership faults use gRPC"],
   [/^\/v3\/?$/, "they are the prefix of the gateway's routes"],
   [/^\/(members|raft|faultline\/founders)$/, "they are on the peer port, where the other members use them"],
   [/^\/(debug\/pprof|v2\/stats\/leader)$/, "no check knows their right answers"],
