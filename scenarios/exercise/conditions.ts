@@ -120,7 +120,7 @@ export function learner(story: Story): Condition {
   };
 }
 
-/** Whether the running voters would be a majority of one more. */
+/** Whether the running voters would still be a majority if the cluster had one more voter. */
 function* mustAcceptMember(story: Story): Work<boolean> {
   if (!story.stage.config.strictReconfig) return true;
   // A voter counts only after five seconds with a connection. The pause saves attempts until then.

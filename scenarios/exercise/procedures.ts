@@ -239,7 +239,7 @@ export function* followProcedure(name: Procedure, story: Story, hasUsers: boolea
     yield* isMissed ? missedByOne(story, change(), serve) : change();
     for (const condition of turned) {
       const end = yield* earlyEndOf(verify(condition, isOn));
-      // The procedure itself is not the reason, so these get other causes.
+      // The cause names the moment, to tell this failure from one that the procedure has caused.
       const when = isMissed ? "after a change that one member has missed" : "just after a change";
       if (end !== undefined)
         throw end instanceof Mismatch ? new Mismatch(end.rule, `${when}: ${end.message}`, when) : end;

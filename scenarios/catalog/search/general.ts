@@ -116,7 +116,7 @@ export const patientClients: NamedTopic = {
   takes: { fault: [0, 0, 15], wait: [100], load: [0, 10], job: [0] },
   share: 4,
   generate: (random, pace) => {
-    // Where time is cheap, most outages outlast a lease by themselves. Elsewhere only those with a long wait do.
+    // On a simulated etcd, most outages outlast a lease. In the other worlds, they need a long wait for that.
     const longestMs = Math.max(1_000, pace.waitsMsMax >> 3);
     return {
       voters: oneOf(random, [3, 3, 3, 5]),
