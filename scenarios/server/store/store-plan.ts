@@ -4,26 +4,16 @@
  * plan stays as it is.
  */
 
-import { defaultMemberConfig, type Random } from "../../../core/index.ts";
+import type { Random } from "../../../core/index.ts";
 import { memberNames } from "../../generate/generate-plan.ts";
-import { isOfList } from "../../history/history.ts";
-import { firstDifference } from "../../model/first-difference.ts";
 import { type Fault, type FaultName, isRepair } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../../plan/moments.ts";
-import {
-  hasLists,
-  type Plan,
-  type PlannedCall,
-  type PlannedClient,
-  type PlannedOperation,
-  withoutLists,
-} from "../../plan/plan.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { type Pace, profiles } from "../../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
-import { listOperationOf } from "./list-plan.ts";
+import { loadOnStore } from "./fit-load.ts";
 import type { StoreFault } from "./store.ts";
-import { callsPerSecond, compareAndSet, storeLoad } from "./store-load.ts";
 import { canHave, recoveryMsOf, survives } from "./store-scenario.ts";
 import { fileSteps } from "./store-topics.ts";
 
@@ -63,32 +53,18 @@ export function planOnStore(
       problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or is in the store's exceptFaults`,
     };
   }
-  if (!store.has.includes("append") && hasLists(plan)) return { problem: withoutLists };
+  const load = loadOnStore(plan, store, randomOf, pace);
+  if ("problem" in load) return load;
   const { format, version, scenario, seed, link, syncMs, phases, features, builds, schedule } = plan;
   const { safetyMs, awaitsRestarts } = phases;
-  const { promises } = store;
-  const checks = [
-    ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
-    ...(store.has.includes("read") && !promises.includes("linearizable-reads") ? ["serializable"] : []),
-    ...(promises.includes("durable") ? ["durable"] : []),
-    ...(store.has.includes("append") ? ["lists"] : []),
-    "progress",
-  ];
+  const checks = [...load.checks, "progress"];
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     ...(features && { features }),
     ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
-    clients: clientsOf(plan, store, randomOf, pace).map((client) => ({
-      ...client,
-      home: client.home % names.length,
-      calls: client.calls.flatMap((call) =>
-        [listOperationOf(call, plan, store) ?? operationOn(call, store, safetyMs)]
-          .flat()
-          .map((operation) => ({ ...call, operation })),
-      ),
-    })),
+    clients: load.clients,
     phases: {
       safetyMs,
       progressBoundMs: recoveryMsOf(store),
@@ -134,58 +110,4 @@ function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
     ...("file" in fault && { file: "any" as const }),
   };
   return [{ ...fault, ...changes }];
-}
-
-/** Keeps a load that has only the calls of stores, and replaces every other. */
-function clientsOf(plan: Plan, store: StoreFacts, randomOf: RandomOf, pace: Pace): readonly PlannedClient[] {
-  const isPlain = ({ user, calls }: PlannedClient) =>
-    user === undefined && calls.every(({ operation }) => isStoreCall(operation));
-  if (plan.clients.every(isPlain)) return plan.clients;
-  const { safetyMs } = plan.phases;
-  return storeLoad(callsPerSecond)({
-    ...{
-      world: "real",
-      pace,
-      members: memberNames(store.nodes),
-      spares: [],
-      config: defaultMemberConfig,
-      link: plan.link,
-    },
-    ...{ safetyMs, callsUntilMs: safetyMs + recoveryMsOf(store), random: randomOf(`${plan.seed}/store-load`) },
-  }).clients;
-}
-
-function isStoreCall(operation: PlannedOperation): boolean {
-  if (isOfList(operation)) return true;
-  const hasOnly = (...fields: string[]) =>
-    Object.keys(operation).every((field) => ["op", "key", ...fields].includes(field));
-  if (operation.op === "range") return hasOnly("serializable");
-  if (operation.op === "put") return hasOnly("value", "prevKv");
-  const put = operation.op === "txn" ? operation.success[0] : undefined;
-  const equals = (expected: "absent" | "last-seen") =>
-    put?.op === "put" && firstDifference(operation, compareAndSet(put.key, expected, put.value)) === undefined;
-  return equals("absent") || equals("last-seen");
-}
-
-/** A write that the store lacks becomes the other one. A read that may be stale is marked as serializable. */
-function operationOn(
-  { operation, id, atMs }: PlannedCall,
-  { has, promises }: StoreFacts,
-  safetyMs: number,
-): PlannedOperation[] {
-  if (operation.op === "range") {
-    const read = { op: "range", key: operation.key } as const;
-    return has.includes("read")
-      ? [promises.includes("linearizable-reads") ? read : { ...read, serializable: true }]
-      : [];
-  }
-  if (operation.op === "txn") return has.includes("compareAndSet") ? [operation] : [...operation.success];
-  if (operation.op !== "put") return [];
-  const { key, value } = operation;
-  // Only the creation of a new key is certain to prove progress.
-  return [
-    has.includes("write")
-      ? { op: "put", key, value }
-      : compareAndSet(atMs < safetyMs ? key : `w${id}`, "absent", value),
-  ];
 }
