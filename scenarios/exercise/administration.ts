@@ -10,6 +10,7 @@ import {
   KV,
   Maintenance,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, atOnce, type Work } from "../drive/work.ts";
 import { someOf } from "../random-values.ts";
 import { callsOnKeys, hasRecentRules, textOfCall } from "./calls.ts";
 import type { MemberApi } from "./story/member-api.ts";
@@ -26,7 +27,6 @@ import {
   type Story,
   unless,
 } from "./story/story.ts";
-import { all, atOnce, type Work } from "./story/work.ts";
 
 export const administration: Exercise = function* (story) {
   for (const task of [alarms, moveLeader, changePeerUrls, compact, downgrade]) if (story.chance(70)) yield* task(story);

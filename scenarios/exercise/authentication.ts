@@ -2,11 +2,11 @@
  * Enables and disables authentication on the healed cluster.
  */
 import { Auth } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../drive/work.ts";
 import { hasRecentRules } from "./calls.ts";
 import { expectHealthy } from "./monitoring.ts";
 import { Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
 import { catchUp, earlyEndOf, retryMs, type Story, unless } from "./story/story.ts";
-import { all, type Work } from "./story/work.ts";
 
 /** With TLS, a call without a token has the name of its certificate, which is no user. */
 export const denied =

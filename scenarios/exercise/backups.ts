@@ -7,9 +7,9 @@ import { BboltFile } from "../../core/wire/bbolt/reader.ts";
 import { KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { KeyValueSchema } from "../../core/wire/gen/mvccpb/kv_pb.ts";
 import { joined } from "../../core/wire/http2/buffers.ts";
+import type { Work } from "../drive/work.ts";
 import { decoded, type MemberApi } from "./story/member-api.ts";
 import { allKeys, catchUp, type Exercise, expectEqual, type PlainKeyValue, plainOf } from "./story/story.ts";
-import type { Work } from "./story/work.ts";
 
 const hashBytes = 32;
 /** Larger downloads would hold up the load, which shares this thread. */

@@ -16,10 +16,10 @@ import {
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election } from "../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../core/wire/gen/v3lockpb/lock_pb.ts";
+import type { Work } from "../drive/work.ts";
 import type { CallOptions, MemberApi, Method } from "./story/member-api.ts";
 import { CallFailed } from "./story/outcomes.ts";
 import { bytesOf, type Story, unless } from "./story/story.ts";
-import type { Work } from "./story/work.ts";
 
 export type Operation = MessageInitShape<typeof RequestOpSchema>;
 export type Send = (member: MemberApi, options?: CallOptions) => Work<unknown>;

@@ -10,6 +10,7 @@ import {
   KV,
   Lease,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { Work } from "../drive/work.ts";
 import { idOf, setAlarm } from "./administration.ts";
 import { denied, disableAuthentication, enableAuthentication, logInAsRoot } from "./authentication.ts";
 import { hasRecentRules } from "./calls.ts";
@@ -18,7 +19,6 @@ import { expectHealthy } from "./monitoring.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import { Mismatch } from "./story/outcomes.ts";
 import { bytesOf, type Condition, catchUp, expectEqual, expectRefusal, type Story, unless } from "./story/story.ts";
-import type { Work } from "./story/work.ts";
 
 function* expectSuccess(rule: string, what: string, call: Work<unknown>, succeeds: boolean): Work {
   if (((yield* call) !== undefined) === succeeds) return;

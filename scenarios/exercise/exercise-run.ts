@@ -9,6 +9,7 @@
 import { defaultMemberConfig, type Random } from "../../core/index.ts";
 import { Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type CheckResult, resultOf, type Violation, withoutValues } from "../check/verdict.ts";
+import { all, Signal, Task, type Work } from "../drive/work.ts";
 import type { Untested } from "../findings/untested.ts";
 import { type ExerciseName, exercises, type PlannedExercises } from "../plan/exercises.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -33,7 +34,6 @@ import { Journal, withJournal } from "./story/journal.ts";
 import { type ApiOptions, MemberApi, type MemberSession, sessionOf } from "./story/member-api.ts";
 import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
 import { type Exercise, type Fact, type Stage, Story, sleep, unless } from "./story/story.ts";
-import { all, Signal, Task, type Work } from "./story/work.ts";
 import { v2 } from "./v2.ts";
 import { watches } from "./watches.ts";
 

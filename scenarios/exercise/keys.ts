@@ -3,6 +3,7 @@
  * member must refuse without any effect.
  */
 import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../drive/work.ts";
 import { oneOf } from "../random-values.ts";
 import type { Operation } from "./calls.ts";
 import type { MemberApi } from "./story/member-api.ts";
@@ -18,7 +19,6 @@ import {
   revisionOf,
   type Story,
 } from "./story/story.ts";
-import { all, type Work } from "./story/work.ts";
 
 export const putOf = (key: string, value: string, lease = 0n): Operation => ({
   request: { case: "requestPut", value: { key: bytesOf(key), value: bytesOf(value), lease } },

@@ -3,10 +3,10 @@
  * cluster they must agree with the store, and show that the calls which were cancelled have left nothing behind.
  */
 import { Cluster, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../drive/work.ts";
 import { someOf } from "../random-values.ts";
 import { decoded, type MemberApi } from "./story/member-api.ts";
 import { allKeys, type Exercise, expectEqual, revisionOf, type Story } from "./story/story.ts";
-import { all, type Work } from "./story/work.ts";
 
 const pages = ["/version", "/debug/vars"];
 const ownProbes = ["/livez", "/readyz?verbose", "/readyz/linearizable_read", "/health?serializable=true"];

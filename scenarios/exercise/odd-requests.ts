@@ -15,6 +15,7 @@ import {
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election } from "../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../core/wire/gen/v3lockpb/lock_pb.ts";
+import { readUntil, type Work } from "../drive/work.ts";
 import { oneOf, someOf } from "../random-values.ts";
 import { idOf } from "./administration.ts";
 import {
@@ -35,7 +36,6 @@ import { grantLasting } from "./leases.ts";
 import { agreedKeys } from "./replicated-state.ts";
 import { CallFailed } from "./story/outcomes.ts";
 import { bytesOf, type Exercise, expectRefusal, revisionOf, type Story, unless } from "./story/story.ts";
-import { readUntil, type Work } from "./story/work.ts";
 
 /** Each occurs once for each of its fields. So AuthEnable and AuthDisable, which would lock the story out, never do. */
 const methods = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election]

@@ -4,6 +4,7 @@
  */
 
 import { Cluster, KV, Maintenance, Watch } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, atOnce, readUntil, type Work } from "../drive/work.ts";
 import { type Procedure, procedures } from "../plan/exercises.ts";
 import { compaction, idOf, moveLeader } from "./administration.ts";
 import { hasShortTokens, logInAsRoot } from "./authentication.ts";
@@ -31,7 +32,6 @@ import {
   type Story,
   unless,
 } from "./story/story.ts";
-import { all, atOnce, readUntil, type Work } from "./story/work.ts";
 
 /** Time for the members to start and elect a leader. */
 const servesWithinMs = 15_000;

@@ -6,6 +6,7 @@
 import { KV, Lease } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election, type LeaderKey } from "../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../core/wire/gen/v3lockpb/lock_pb.ts";
+import { all, atOnce, Signal, Task, type Work } from "../drive/work.ts";
 import { grantLasting } from "./leases.ts";
 import type { CallOptions } from "./story/member-api.ts";
 import { Unsettled } from "./story/outcomes.ts";
@@ -21,7 +22,6 @@ import {
   textOf,
   unless,
 } from "./story/story.ts";
-import { all, atOnce, Signal, Task, type Work } from "./story/work.ts";
 
 /** Waits for the turn of a lease, and returns the function that ends it. */
 type Acquire = (lease: bigint, options: CallOptions) => Work<() => Work<unknown>>;

@@ -3,10 +3,10 @@
  * disarm.
  */
 import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../drive/work.ts";
 import { callsWithoutSpace, disarmAlarms } from "./administration.ts";
 import { Mismatch } from "./story/outcomes.ts";
 import { bytesOf, type Exercise, expectEqual, prefixRange, revisionOf, type Story, unless } from "./story/story.ts";
-import { all, type Work } from "./story/work.ts";
 
 /** The space that is left below the quota. */
 export const quotaMarginBytes = 2_000_000n;

@@ -9,6 +9,7 @@ import {
   type RangeResponse,
   RangeRequest_SortTarget as Target,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, atOnce, readAll, type Work } from "../drive/work.ts";
 import { oneOf, someOf } from "../random-values.ts";
 import { fill } from "./keys.ts";
 import {
@@ -24,7 +25,6 @@ import {
   unknownMethod,
   unless,
 } from "./story/story.ts";
-import { all, atOnce, readAll, type Work } from "./story/work.ts";
 
 interface Base {
   readonly request: { key: Uint8Array; rangeEnd: Uint8Array; revision: bigint; keysOnly: boolean };

@@ -11,6 +11,7 @@ import {
   Lease,
   Maintenance,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../drive/work.ts";
 import { permissionsOf, rolesOf } from "./records.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import { Unsettled } from "./story/outcomes.ts";
@@ -26,7 +27,6 @@ import {
   unknownMethod,
   unless,
 } from "./story/story.ts";
-import { all, type Work } from "./story/work.ts";
 
 /** Its lists are sorted. */
 export type ReplicatedState = ReturnType<typeof stateOf> extends Work<infer State> ? State : never;

@@ -5,6 +5,7 @@
 import { base64Encode } from "../../core/wire/any-message.ts";
 import { Permission_Type } from "../../core/wire/gen/authpb/auth_pb.ts";
 import { Auth, KV, Watch } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, readUntil, type Work } from "../drive/work.ts";
 import { oneOf, someOf } from "../random-values.ts";
 import { denied, hasShortTokens, logInAsRoot, withAuthentication } from "./authentication.ts";
 import { type Call, callsOnKeys, hasRecentRules, type Need, otherCalls, prefixesOf, textOfCall } from "./calls.ts";
@@ -25,7 +26,6 @@ import {
   unknownMethod,
   unless,
 } from "./story/story.ts";
-import { all, readUntil, type Work } from "./story/work.ts";
 
 const wrongPassword = /authentication failed|no password user/;
 

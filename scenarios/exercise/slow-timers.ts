@@ -3,11 +3,11 @@
  * long, so the clocks skip the time.
  */
 import { KV, Lease, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { Work } from "../drive/work.ts";
 import { moveLeader } from "./administration.ts";
 import { hasRecentRules } from "./calls.ts";
 import { grantLasting } from "./leases.ts";
 import { bytesOf, catchUp, expectEqual, expectRefusal, revisionOf, type Story } from "./story/story.ts";
-import type { Work } from "./story/work.ts";
 
 const keptRevisions = 2n;
 export const slowTimerFlags = [

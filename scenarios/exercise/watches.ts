@@ -11,6 +11,7 @@ import {
   type WatchResponse,
 } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { type Event, Event_EventType } from "../../core/wire/gen/mvccpb/kv_pb.ts";
+import { readUntil, type Work } from "../drive/work.ts";
 import { oneOf } from "../random-values.ts";
 import { hasRecentRules } from "./calls.ts";
 import { anyValue, putOf } from "./keys.ts";
@@ -28,7 +29,6 @@ import {
   type Story,
   textOf,
 } from "./story/story.ts";
-import { readUntil, type Work } from "./story/work.ts";
 
 type Request = MessageInitShape<typeof WatchRequestSchema>;
 

@@ -1,8 +1,9 @@
 /*
  * The connections of the exercises to a real member: a gRPC library and Node's HTTP clients.
  */
+
+import type { Source } from "../../../scenarios/drive/work.ts";
 import type { GrpcRequest, MemberLink } from "../../../scenarios/exercise/story/exercised-cluster.ts";
-import type { Source } from "../../../scenarios/exercise/story/work.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";

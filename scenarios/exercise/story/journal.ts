@@ -3,8 +3,8 @@
  */
 import { textOfBytes } from "../../../core/index.ts";
 import type { UnrecordedStep } from "../../check/verdict.ts";
+import type { Work } from "../../drive/work.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
-import type { Work } from "./work.ts";
 
 interface Entry extends UnrecordedStep {
   /** The reason for which the call has failed. */

@@ -19,11 +19,11 @@ import {
   toJsonString,
 } from "../../../core/wire/any-message.ts";
 import { gatewayPaths } from "../../../core/wire/gateway-paths.ts";
+import { readAll, type Signal, type Source, start, type Work, waitFor } from "../../drive/work.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
 import type { ExercisedCluster, MemberLink, Piece, Protocol } from "./exercised-cluster.ts";
 import { fieldsText, type Journal } from "./journal.ts";
 import { CallFailed, Mismatch } from "./outcomes.ts";
-import { readAll, type Signal, type Source, start, type Work, waitFor } from "./work.ts";
 
 export type Method<In extends DescMessage, Out extends DescMessage> = DescMethod & { input: In; output: Out };
 

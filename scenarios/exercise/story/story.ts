@@ -7,13 +7,13 @@ import { bytesOfText, type MemberConfig, type Random, textOfBytes } from "../../
 import type { DescMessage, MessageInitShape, MessageShape } from "../../../core/wire/any-message.ts";
 import { KV, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { type Signal, type Work, waitFor } from "../../drive/work.ts";
 import { compareText } from "../../history/operations.ts";
 import { anyMagnitude, someOf, withProbability } from "../../random-values.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { Journal } from "./journal.ts";
 import type { CallOptions, MemberApi, Method } from "./member-api.ts";
 import { CallFailed, EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
-import { type Signal, type Work, waitFor } from "./work.ts";
 
 /** Verifies at one member what a finished story has left. It must hold for the rest of the run. */
 export type Fact = (member: MemberApi) => Work;

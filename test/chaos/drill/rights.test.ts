@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { promiseOf } from "../../../chaos/drill/exercise/promises.ts";
 import { Auth } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { atOnce, waitFor } from "../../../scenarios/drive/work.ts";
 import { withAuthentication } from "../../../scenarios/exercise/authentication.ts";
 import { Journal } from "../../../scenarios/exercise/story/journal.ts";
 import { CallFailed, Mismatch, Mismatches, Unsettled } from "../../../scenarios/exercise/story/outcomes.ts";
 import type { Story } from "../../../scenarios/exercise/story/story.ts";
-import { atOnce, waitFor } from "../../../scenarios/exercise/story/work.ts";
 
 const failing = (error: Error) => waitFor((_done, fail) => fail(error));
 const failure = new CallFailed("AuthDisable", "etcdserver: no leader");

@@ -4,10 +4,10 @@ import { promiseOf } from "../../../chaos/drill/exercise/promises.ts";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { Election } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
+import { waitFor } from "../../../scenarios/drive/work.ts";
 import { callsOnKeys, otherCalls, textOfCall } from "../../../scenarios/exercise/calls.ts";
 import type { MemberApi } from "../../../scenarios/exercise/story/member-api.ts";
 import type { Story } from "../../../scenarios/exercise/story/story.ts";
-import { waitFor } from "../../../scenarios/exercise/story/work.ts";
 
 const story = { name: "story" } as Story;
 const calls = [...callsOnKeys(story, 1n), ...otherCalls(story, 1n)];
