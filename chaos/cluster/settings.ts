@@ -2,8 +2,8 @@
  * Asks a binary which flags it has for the settings of a planned member.
  */
 
-import { askForSettings, type MemberSettings, showsKnownFlag } from "../../scenarios/drive/member-settings.ts";
 import type { PlannedMember } from "../../scenarios/plan/plan.ts";
+import { askForSettings, type MemberSettings, showsKnownFlag } from "../../scenarios/server/etcd/member-settings.ts";
 import { askVersion, type MemberProgram } from "./member-program.ts";
 
 /** The flags for the settings and the further flags of a planned member, and what its program lacks. */

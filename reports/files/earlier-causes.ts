@@ -3,7 +3,8 @@
  * the stored data, and did not tell a crash of all members from that of one. Such a directory excuses the violation that
  * it can have recorded, and what the history proves to be the same damage.
  */
-import { failedFunctionOf } from "../../scenarios/drive/member-log.ts";
+
+import { failedFunctionOf } from "../../scenarios/drive/crash-log.ts";
 import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
 import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/findings/circumstances.ts";
 import { type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";

@@ -5,6 +5,7 @@
 import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
+import { crashReasonIn } from "./crash-log.ts";
 import { damage } from "./disk-damage.ts";
 import { type FaultResult, phaseEnded, skipped, terminateWithinMs } from "./fault-effect.ts";
 import { type FaultLog, skippedFault } from "./fault-log.ts";
@@ -19,7 +20,6 @@ import {
 } from "./fault-targets.ts";
 import { Interrupts, type InterruptWorld, type Occasion } from "./interrupts.ts";
 import { type Link, linksBetween, type Machines, type Operator, type Shutdown } from "./machines.ts";
-import { crashReasonIn } from "./member-log.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
 import { after, inOrder, type Soon, when } from "./soon.ts";
 

@@ -2,8 +2,9 @@
  * The one rule for a process that ends without a kill, in every world with real programs. Each excuse names one
  * mechanism, and ends with its fault. Every other end is a crash.
  */
+
+import { crashReasonIn } from "./crash-log.ts";
 import { prematureJoin } from "./join-rules.ts";
-import { crashReasonIn } from "./member-log.ts";
 
 export interface Pause {
   readonly fromMs: number;

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { causeAnchor } from "../../reports/page/cause-sections.ts";
 import { pageOf } from "../../reports/page/page.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../scenarios/drive/member-log.ts";
+import { crashViolation } from "../../scenarios/drive/crash-log.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { syntheticRun } from "./synthetic.ts";
 

@@ -7,7 +7,7 @@ import { Agent, type IncomingMessage, request } from "node:http";
 import { connect } from "node:http2";
 import { Agent as SecureAgent } from "node:https";
 import type { Readable } from "node:stream";
-import type { HttpRequest, Piece } from "../../../scenarios/exercise/story/exercised-cluster.ts";
+import type { HttpRequest, Piece } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 
 type Request = HttpRequest & { readonly signal: AbortSignal };

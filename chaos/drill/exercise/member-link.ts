@@ -3,7 +3,7 @@
  */
 
 import type { Source } from "../../../scenarios/drive/work.ts";
-import type { GrpcRequest, MemberLink } from "../../../scenarios/exercise/story/exercised-cluster.ts";
+import type { GrpcRequest, MemberLink } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";

@@ -10,10 +10,10 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { MemberId, Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
+import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/crash-log.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
 import type { Shutdown } from "../../../scenarios/drive/machines.ts";
-import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/member-log.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
 import {
   type EndedProcess,

@@ -7,8 +7,9 @@
 import { readFileSync, statSync } from "node:fs";
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import { Assertions } from "../../../scenarios/drive/assertions.ts";
-import { alarmingLines, logMessageOf, noSpaceLine, rolesIn, stackFrom } from "../../../scenarios/drive/member-log.ts";
+import { logMessageOf, noSpaceLine, stackFrom } from "../../../scenarios/drive/crash-log.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
+import { alarmingLines, rolesIn } from "../../../scenarios/server/etcd/member-log.ts";
 import { tailOf } from "../../cluster/process/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;

@@ -12,7 +12,7 @@ import {
   unknownResult,
   type Violation,
 } from "../../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../../scenarios/drive/member-log.ts";
+import { crashViolation } from "../../../scenarios/drive/crash-log.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";

@@ -3,7 +3,6 @@
  * Each is a small topic. A new row takes part in the search without further code.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import { defragmentAtStart } from "../../drive/member-settings.ts";
 import { crashesAtCalls, lastingStalls, stalls } from "../../generate/host-faults.ts";
 import { classesOfRows } from "../../generate/row-faults.ts";
 import type { Topic } from "../../generate/topic.ts";
@@ -24,6 +23,7 @@ import { exerciseNames, exercises } from "../../plan/exercises.ts";
 import { faultTable } from "../../plan/faults.ts";
 import type { Pace } from "../../plan/profile.ts";
 import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import { defragmentAtStart } from "../../server/etcd/member-settings.ts";
 import { jobs } from "./jobs.ts";
 import { type Feature, times } from "./search-scenario.ts";
 

@@ -4,7 +4,7 @@
  * timeouts, and grow again in each repetition of the plan. Only a run with a surplus pays for that proof.
  */
 import { type CheckResult, resultOf, untestedResult, type Violation } from "../../../scenarios/check/verdict.ts";
-import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
+import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";

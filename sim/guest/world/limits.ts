@@ -1,7 +1,7 @@
 /*
  * Tells a process that has met a limit of the simulation from one that has crashed.
  */
-import { crashReasonIn } from "../../../scenarios/drive/member-log.ts";
+import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
 import { heapBytesMax, mappingBytes } from "../host/instance.ts";
 import type { Exit } from "./stage.ts";
 

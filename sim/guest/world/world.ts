@@ -7,7 +7,7 @@ import { type CheckResult, resultOf, type Violation } from "../../../scenarios/c
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import { Assertions } from "../../../scenarios/drive/assertions.ts";
-import { crashReasonIn, crashViolation } from "../../../scenarios/drive/member-log.ts";
+import { crashReasonIn, crashViolation } from "../../../scenarios/drive/crash-log.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";

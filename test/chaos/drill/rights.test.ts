@@ -2,10 +2,10 @@ import { expect, test } from "vitest";
 import { promiseOf } from "../../../chaos/drill/exercise/promises.ts";
 import { Auth } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { atOnce, waitFor } from "../../../scenarios/drive/work.ts";
-import { withAuthentication } from "../../../scenarios/exercise/authentication.ts";
-import { Journal } from "../../../scenarios/exercise/story/journal.ts";
-import { CallFailed, Mismatch, Mismatches, Unsettled } from "../../../scenarios/exercise/story/outcomes.ts";
-import type { Story } from "../../../scenarios/exercise/story/story.ts";
+import { withAuthentication } from "../../../scenarios/server/etcd/exercise/authentication.ts";
+import { Journal } from "../../../scenarios/server/etcd/exercise/story/journal.ts";
+import { CallFailed, Mismatch, Mismatches, Unsettled } from "../../../scenarios/server/etcd/exercise/story/outcomes.ts";
+import type { Story } from "../../../scenarios/server/etcd/exercise/story/story.ts";
 
 const failing = (error: Error) => waitFor((_done, fail) => fail(error));
 const failure = new CallFailed("AuthDisable", "etcdserver: no leader");

@@ -5,9 +5,9 @@ import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../core/wire
 import { Election } from "../../../core/wire/gen/v3electionpb/election_pb.ts";
 import { Lock } from "../../../core/wire/gen/v3lockpb/lock_pb.ts";
 import { waitFor } from "../../../scenarios/drive/work.ts";
-import { callsOnKeys, otherCalls, textOfCall } from "../../../scenarios/exercise/calls.ts";
-import type { MemberApi } from "../../../scenarios/exercise/story/member-api.ts";
-import type { Story } from "../../../scenarios/exercise/story/story.ts";
+import { callsOnKeys, otherCalls, textOfCall } from "../../../scenarios/server/etcd/exercise/calls.ts";
+import type { MemberApi } from "../../../scenarios/server/etcd/exercise/story/member-api.ts";
+import type { Story } from "../../../scenarios/server/etcd/exercise/story/story.ts";
 
 const story = { name: "story" } as Story;
 const calls = [...callsOnKeys(story, 1n), ...otherCalls(story, 1n)];

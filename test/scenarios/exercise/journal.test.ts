@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { violationOf } from "../../../reports/explain/explanation.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
-import { places } from "../../../scenarios/exercise/calls.ts";
-import { putOf } from "../../../scenarios/exercise/keys.ts";
-import { fieldsText, Journal } from "../../../scenarios/exercise/story/journal.ts";
+import { places } from "../../../scenarios/server/etcd/exercise/calls.ts";
+import { putOf } from "../../../scenarios/server/etcd/exercise/keys.ts";
+import { fieldsText, Journal } from "../../../scenarios/server/etcd/exercise/story/journal.ts";
 
 function failedStory(): Journal {
   let nowMs = 0;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { all, Signal, start, Task, type Work, waitFor } from "../../../scenarios/drive/work.ts";
-import { expectEqual } from "../../../scenarios/exercise/story/story.ts";
+import { expectEqual } from "../../../scenarios/server/etcd/exercise/story/story.ts";
 
 /** Work that ends when the test says so. */
 function* ending<Result>(signal: Signal, result: () => Result): Work<Result> {

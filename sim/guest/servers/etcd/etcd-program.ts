@@ -2,8 +2,12 @@
  * Loads the builds of etcd that a plan names. A thread loads each of them once.
  */
 import { readFileSync } from "node:fs";
-import { askForSettings, type MemberSettings, showsKnownFlag } from "../../../../scenarios/drive/member-settings.ts";
 import type { PlannedBuild, PlannedMember } from "../../../../scenarios/plan/plan.ts";
+import {
+  askForSettings,
+  type MemberSettings,
+  showsKnownFlag,
+} from "../../../../scenarios/server/etcd/member-settings.ts";
 import { cachedPathOf } from "../../compile/cache.ts";
 import { optimizeLate, Program } from "../../host/program.ts";
 

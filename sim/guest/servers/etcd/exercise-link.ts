@@ -4,13 +4,13 @@
 import { StringDecoder } from "node:string_decoder";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
 import { type Source, type Work, waitFor } from "../../../../scenarios/drive/work.ts";
+import type { Later } from "../../../../scenarios/later.ts";
 import type {
   GrpcRequest,
   HttpRequest,
   MemberLink,
   Piece,
-} from "../../../../scenarios/exercise/story/exercised-cluster.ts";
-import type { Later } from "../../../../scenarios/later.ts";
+} from "../../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 
 export function linkOf(name: string, options: GrpcClientOptions): MemberLink {
   const client = new GrpcClient(options);

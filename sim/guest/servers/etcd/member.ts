@@ -2,9 +2,10 @@
  * A node that runs etcd: its flags, and what its log tells about it.
  */
 import { type MemberId, memberIdOf } from "../../../../core/index.ts";
-import { logMessageOf, logMomentNames, momentFinder, rolesIn } from "../../../../scenarios/drive/member-log.ts";
-import type { MemberSettings } from "../../../../scenarios/drive/member-settings.ts";
+import { logMessageOf } from "../../../../scenarios/drive/crash-log.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
+import { logMomentNames, momentFinder, rolesIn } from "../../../../scenarios/server/etcd/member-log.ts";
+import type { MemberSettings } from "../../../../scenarios/server/etcd/member-settings.ts";
 import { ipText } from "../../host/network.ts";
 import type { GuestProcess } from "../../host/process.ts";
 import { GuestNode, type Launch } from "../../world/node.ts";

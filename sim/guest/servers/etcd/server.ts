@@ -2,9 +2,10 @@
  * Describes stock etcd to the world: its members, its clients, and the errors in its logs that a member survives.
  */
 import { type CheckResult, resultOf, type Violation } from "../../../../scenarios/check/verdict.ts";
+import { shortened } from "../../../../scenarios/drive/crash-log.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
-import { alarmingLines, shortened } from "../../../../scenarios/drive/member-log.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { alarmingLines } from "../../../../scenarios/server/etcd/member-log.ts";
 import { ipText } from "../../host/network.ts";
 import type { GuestNode } from "../../world/node.ts";
 import type { BesideLoad, MakeFault, Server, ServerKind } from "../../world/server.ts";

@@ -3,10 +3,10 @@
  * cancelled call must leave no key behind, because that key would block all later clients. A waiter whose lease has ended
  * must not get a lock.
  */
-import { KV, Lease } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { Election, type LeaderKey } from "../../core/wire/gen/v3electionpb/election_pb.ts";
-import { Lock } from "../../core/wire/gen/v3lockpb/lock_pb.ts";
-import { all, atOnce, Signal, Task, type Work } from "../drive/work.ts";
+import { KV, Lease } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { Election, type LeaderKey } from "../../../../core/wire/gen/v3electionpb/election_pb.ts";
+import { Lock } from "../../../../core/wire/gen/v3lockpb/lock_pb.ts";
+import { all, atOnce, Signal, Task, type Work } from "../../../drive/work.ts";
 import { grantLasting } from "./leases.ts";
 import type { CallOptions } from "./story/member-api.ts";
 import { Unsettled } from "./story/outcomes.ts";

@@ -1,68 +1,9 @@
 /*
- * Recognises events in the log of a member: moments, roles, alarming lines and the reason of a crash. etcd 3.4 to 3.7
- * and Faultline's member use the same messages. A line is JSON with a level, or plain text of Go or Node.
+ * Finds the reason of a crash in the log of any server. A line is JSON with a level, or plain text.
  */
 
 import type { Violation } from "../check/verdict.ts";
-import type { Belief } from "../history/trace.ts";
-import type { LogMoment } from "../plan/moments.ts";
 import { isRecord } from "../shape.ts";
-
-/**
- * Alternatives are the messages of different releases. etcd 3.6 and 3.7 log the compaction of their log only at the
- * level debug, directly after the snapshot.
- */
-const momentMessages: { readonly [Moment in LogMoment]: RegExp } = {
-  voteRequested: /became candidate at term/,
-  leaderElected: /became leader at term/,
-  logCompacted: /"(compacted Raft logs|saved snapshot(?: to disk)?)"/,
-  snapshotChunkSent: /"sending database snapshot"/,
-  snapshotChunkReceived: /"receiving database snapshot"/,
-  snapshotInstalled: /"applied snapshot"/,
-  membersChanged: /"(?:added|removed|promote) member"/,
-  compactionStarted: /"(compact tree index|starting scheduled compaction)"/,
-  compactionFinished: /"finished scheduled compaction"/,
-};
-
-export const logMomentNames = Object.keys(momentMessages) as readonly LogMoment[];
-
-/** Returns a function that takes the lines of one member in order, and tells which of them show the moment. */
-export function momentFinder(moment: LogMoment): (line: string) => boolean {
-  let previous: string | undefined;
-  return (line) => {
-    const match = momentMessages[moment].exec(line);
-    if (match === null) return false;
-    // A release that logs both alternatives has still only one such moment.
-    const isEcho = previous !== undefined && match[1] !== previous;
-    previous = isEcho ? undefined : match[1];
-    return !isEcho;
-  };
-}
-
-const roleLine = /\b([0-9a-f]+) became (follower|pre-candidate|candidate|leader) at term (\d+)(?=\D)/g;
-const loggedRoles: { readonly [word: string]: Belief["role"] } = {
-  follower: "follower",
-  "pre-candidate": "preCandidate",
-  candidate: "candidate",
-  leader: "leader",
-};
-
-/** The changes of role that the Raft library has logged, in order. */
-export const rolesIn = (text: string): { readonly memberId: bigint; readonly belief: Belief }[] =>
-  [...text.matchAll(roleLine)].flatMap(([, id, word = "", term]) => {
-    const role = loggedRoles[word];
-    return role === undefined ? [] : [{ memberId: BigInt(`0x${id}`), belief: { role, term: Number(term) } }];
-  });
-
-/** A panic that ends the process is found by the check members-stay-up. */
-export const alarmingLines = [
-  { rule: "survived-panic", pattern: /^.*(?:"msg":"unexpected error"|http2?: panic serving).*$/m },
-  {
-    rule: "peer-frame-rejected",
-    pattern:
-      /^.*"msg":"(?:closed connection from a peer"(?!.*permanently removed)|failed to unmarshal Raft message).*$/m,
-  },
-] as const;
 
 export const noSpaceLine = /no space left on device|disk quota exceeded|disk is full/i;
 

@@ -2,8 +2,8 @@
  * Exceeds the quota of the backend, and follows etcd's steps for getting the space back: delete, compact, defragment,
  * disarm.
  */
-import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, type Work } from "../drive/work.ts";
+import { AlarmRequest_AlarmAction, KV, Maintenance } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../../../drive/work.ts";
 import { callsWithoutSpace, disarmAlarms } from "./administration.ts";
 import { Mismatch } from "./story/outcomes.ts";
 import { bytesOf, type Exercise, expectEqual, prefixRange, revisionOf, type Story, unless } from "./story/story.ts";

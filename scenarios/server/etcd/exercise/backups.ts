@@ -2,12 +2,12 @@
  * Downloads snapshots while the store changes, and abandons some. A complete one must be a valid bbolt file with its
  * hash, and hold the keys of one revision that includes every write acknowledged before.
  */
-import { fromBinary } from "../../core/wire/any-message.ts";
-import { BboltFile } from "../../core/wire/bbolt/reader.ts";
-import { KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { KeyValueSchema } from "../../core/wire/gen/mvccpb/kv_pb.ts";
-import { joined } from "../../core/wire/http2/buffers.ts";
-import type { Work } from "../drive/work.ts";
+import { fromBinary } from "../../../../core/wire/any-message.ts";
+import { BboltFile } from "../../../../core/wire/bbolt/reader.ts";
+import { KV, Maintenance } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { KeyValueSchema } from "../../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { joined } from "../../../../core/wire/http2/buffers.ts";
+import type { Work } from "../../../drive/work.ts";
 import { decoded, type MemberApi } from "./story/member-api.ts";
 import { allKeys, catchUp, type Exercise, expectEqual, type PlainKeyValue, plainOf } from "./story/story.ts";
 

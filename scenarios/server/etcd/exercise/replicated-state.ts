@@ -10,8 +10,8 @@ import {
   KV,
   Lease,
   Maintenance,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, type Work } from "../drive/work.ts";
+} from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../../../drive/work.ts";
 import { permissionsOf, rolesOf } from "./records.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import { Unsettled } from "./story/outcomes.ts";

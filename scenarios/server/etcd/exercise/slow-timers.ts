@@ -2,8 +2,8 @@
  * The jobs that etcd runs every five minutes: checkpoints of leases, and the compaction by revisions. No run lasts that
  * long, so the clocks skip the time.
  */
-import { KV, Lease, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import type { Work } from "../drive/work.ts";
+import { KV, Lease, Maintenance } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { Work } from "../../../drive/work.ts";
 import { moveLeader } from "./administration.ts";
 import { hasRecentRules } from "./calls.ts";
 import { grantLasting } from "./leases.ts";

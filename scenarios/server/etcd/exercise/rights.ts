@@ -2,11 +2,11 @@
  * Crosses the table of calls with each kind of caller. Every interface of every member must allow exactly the calls for
  * which the caller has the rights, and each way of taking them away must take effect at once.
  */
-import { base64Encode } from "../../core/wire/any-message.ts";
-import { Permission_Type } from "../../core/wire/gen/authpb/auth_pb.ts";
-import { Auth, KV, Watch } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, readUntil, type Work } from "../drive/work.ts";
-import { oneOf, someOf } from "../random-values.ts";
+import { base64Encode } from "../../../../core/wire/any-message.ts";
+import { Permission_Type } from "../../../../core/wire/gen/authpb/auth_pb.ts";
+import { Auth, KV, Watch } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, readUntil, type Work } from "../../../drive/work.ts";
+import { oneOf, someOf } from "../../../random-values.ts";
 import { denied, hasShortTokens, logInAsRoot, withAuthentication } from "./authentication.ts";
 import { type Call, callsOnKeys, hasRecentRules, type Need, otherCalls, prefixesOf, textOfCall } from "./calls.ts";
 import { grantLasting } from "./leases.ts";

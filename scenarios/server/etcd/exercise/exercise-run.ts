@@ -6,15 +6,15 @@
  * attempts make the same random choices. Otherwise a retry would avoid the member, the route or the size that fails.
  */
 
-import { defaultMemberConfig, type Random } from "../../core/index.ts";
-import { Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { type CheckResult, resultOf, type Violation, withoutValues } from "../check/verdict.ts";
-import { all, Signal, Task, type Work } from "../drive/work.ts";
-import type { Untested } from "../findings/untested.ts";
-import { type ExerciseName, exercises, type PlannedExercises } from "../plan/exercises.ts";
-import type { Plan } from "../plan/plan.ts";
-import { enablesV2 } from "../plan/plan-shape.ts";
-import { someOf, withProbability } from "../random-values.ts";
+import { defaultMemberConfig, type Random } from "../../../../core/index.ts";
+import { Maintenance } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { type CheckResult, resultOf, type Violation, withoutValues } from "../../../check/verdict.ts";
+import { all, Signal, Task, type Work } from "../../../drive/work.ts";
+import type { Untested } from "../../../findings/untested.ts";
+import { type ExerciseName, exercises, type PlannedExercises } from "../../../plan/exercises.ts";
+import type { Plan } from "../../../plan/plan.ts";
+import { enablesV2 } from "../../../plan/plan-shape.ts";
+import { someOf, withProbability } from "../../../random-values.ts";
 import { administration, disarmAlarms } from "./administration.ts";
 import { hasShortTokens, withAuthentication } from "./authentication.ts";
 import { backups, download } from "./backups.ts";

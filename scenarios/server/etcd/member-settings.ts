@@ -2,9 +2,9 @@
  * Turns the settings of a planned member into the flags that its program accepts. Releases of etcd spell the same
  * setting in different ways, and their help texts omit some flags, so the world asks the program for each spelling.
  */
-import type { MemberConfig } from "../../core/index.ts";
-import type { FlagEvent } from "../history/history.ts";
-import type { PlannedMember } from "../plan/plan.ts";
+import type { MemberConfig } from "../../../core/index.ts";
+import type { FlagEvent } from "../../history/history.ts";
+import type { PlannedMember } from "../../plan/plan.ts";
 
 export interface MemberSettings {
   readonly flags: readonly string[];

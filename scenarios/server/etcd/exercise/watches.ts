@@ -2,17 +2,17 @@
  * Many watches on one stream, with ids of the client and of the member, with filters, previous values and fragments. Each
  * must get exactly its part of what a single plain watch at another member gets.
  */
-import type { MessageInitShape } from "../../core/wire/any-message.ts";
+import type { MessageInitShape } from "../../../../core/wire/any-message.ts";
 import {
   WatchCreateRequest_FilterType as Filter,
   KV,
   Watch,
   type WatchRequestSchema,
   type WatchResponse,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { type Event, Event_EventType } from "../../core/wire/gen/mvccpb/kv_pb.ts";
-import { readUntil, type Work } from "../drive/work.ts";
-import { oneOf } from "../random-values.ts";
+} from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { type Event, Event_EventType } from "../../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { readUntil, type Work } from "../../../drive/work.ts";
+import { oneOf } from "../../../random-values.ts";
 import { hasRecentRules } from "./calls.ts";
 import { anyValue, putOf } from "./keys.ts";
 import type { CallOptions } from "./story/member-api.ts";

@@ -2,9 +2,9 @@
  * Writes that the load does not make: keys and values of any bytes and lengths, deletes of many keys, and requests that a
  * member must refuse without any effect.
  */
-import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, type Work } from "../drive/work.ts";
-import { oneOf } from "../random-values.ts";
+import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../../../drive/work.ts";
+import { oneOf } from "../../../random-values.ts";
 import type { Operation } from "./calls.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import {

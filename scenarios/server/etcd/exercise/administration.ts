@@ -9,9 +9,9 @@ import {
   DowngradeRequest_DowngradeAction as Downgrade,
   KV,
   Maintenance,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, atOnce, type Work } from "../drive/work.ts";
-import { someOf } from "../random-values.ts";
+} from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, atOnce, type Work } from "../../../drive/work.ts";
+import { someOf } from "../../../random-values.ts";
 import { callsOnKeys, hasRecentRules, textOfCall } from "./calls.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import {

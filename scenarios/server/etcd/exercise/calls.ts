@@ -2,7 +2,7 @@
  * A valid request for each call of the API, with the rights and the space that it needs. Exercises cross this table with
  * callers and alarms. Each operation on keys occurs in each place that accepts it.
  */
-import type { DescMessage, MessageInitShape } from "../../core/wire/any-message.ts";
+import type { DescMessage, MessageInitShape } from "../../../../core/wire/any-message.ts";
 import {
   AlarmRequest_AlarmAction as Action,
   Auth,
@@ -13,10 +13,10 @@ import {
   type RequestOpSchema,
   type TxnRequestSchema,
   Watch,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { Election } from "../../core/wire/gen/v3electionpb/election_pb.ts";
-import { Lock } from "../../core/wire/gen/v3lockpb/lock_pb.ts";
-import type { Work } from "../drive/work.ts";
+} from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { Election } from "../../../../core/wire/gen/v3electionpb/election_pb.ts";
+import { Lock } from "../../../../core/wire/gen/v3lockpb/lock_pb.ts";
+import type { Work } from "../../../drive/work.ts";
 import type { CallOptions, MemberApi, Method } from "./story/member-api.ts";
 import { CallFailed } from "./story/outcomes.ts";
 import { bytesOf, type Story, unless } from "./story/story.ts";

@@ -3,13 +3,13 @@
  * acknowledged, so it knows exactly what each member must answer. If a call fails, the story ends.
  */
 
-import { bytesOfText, type MemberConfig, type Random, textOfBytes } from "../../../core/index.ts";
-import type { DescMessage, MessageInitShape, MessageShape } from "../../../core/wire/any-message.ts";
-import { KV, type ResponseHeader } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import type { KeyValue } from "../../../core/wire/gen/mvccpb/kv_pb.ts";
-import { type Signal, type Work, waitFor } from "../../drive/work.ts";
-import { compareText } from "../../history/operations.ts";
-import { anyMagnitude, someOf, withProbability } from "../../random-values.ts";
+import { bytesOfText, type MemberConfig, type Random, textOfBytes } from "../../../../../core/index.ts";
+import type { DescMessage, MessageInitShape, MessageShape } from "../../../../../core/wire/any-message.ts";
+import { KV, type ResponseHeader } from "../../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { KeyValue } from "../../../../../core/wire/gen/mvccpb/kv_pb.ts";
+import { type Signal, type Work, waitFor } from "../../../../drive/work.ts";
+import { compareText } from "../../../../history/operations.ts";
+import { anyMagnitude, someOf, withProbability } from "../../../../random-values.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { Journal } from "./journal.ts";
 import type { CallOptions, MemberApi, Method } from "./member-api.ts";

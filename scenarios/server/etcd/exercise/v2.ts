@@ -2,7 +2,7 @@
  * API v2: files and directories, conditions, in-order keys, watches from an index, and expiry.
  */
 
-import { all, type Work } from "../drive/work.ts";
+import { all, type Work } from "../../../drive/work.ts";
 import { decoded, type MemberApi } from "./story/member-api.ts";
 import { CallFailed } from "./story/outcomes.ts";
 import { asTexts, type Exercise, expectEqual, type Story } from "./story/story.ts";

@@ -2,9 +2,9 @@
  * Probes, metrics, the status and the other pages of a member. Under faults they must only be well formed. On the healed
  * cluster they must agree with the store, and show that the calls which were cancelled have left nothing behind.
  */
-import { Cluster, KV, Maintenance } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, type Work } from "../drive/work.ts";
-import { someOf } from "../random-values.ts";
+import { Cluster, KV, Maintenance } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../../../drive/work.ts";
+import { someOf } from "../../../random-values.ts";
 import { decoded, type MemberApi } from "./story/member-api.ts";
 import { allKeys, type Exercise, expectEqual, revisionOf, type Story } from "./story/story.ts";
 

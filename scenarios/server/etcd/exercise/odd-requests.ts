@@ -2,8 +2,8 @@
  * Requests that no usual client sends. Some come from the descriptors of the API: each field is absent, or has a value at
  * a border. A member may refuse them, but must answer, stay up, and agree with the others. The rest must be refused.
  */
-import { refusals } from "../../core/index.ts";
-import { type DescField, type DescMessage, type DescMethod, ScalarType } from "../../core/wire/any-message.ts";
+import { refusals } from "../../../../core/index.ts";
+import { type DescField, type DescMessage, type DescMethod, ScalarType } from "../../../../core/wire/any-message.ts";
 import {
   AlarmRequest_AlarmAction as Action,
   Auth,
@@ -12,11 +12,11 @@ import {
   Lease,
   Maintenance,
   Watch,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { Election } from "../../core/wire/gen/v3electionpb/election_pb.ts";
-import { Lock } from "../../core/wire/gen/v3lockpb/lock_pb.ts";
-import { readUntil, type Work } from "../drive/work.ts";
-import { oneOf, someOf } from "../random-values.ts";
+} from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { Election } from "../../../../core/wire/gen/v3electionpb/election_pb.ts";
+import { Lock } from "../../../../core/wire/gen/v3lockpb/lock_pb.ts";
+import { readUntil, type Work } from "../../../drive/work.ts";
+import { oneOf, someOf } from "../../../random-values.ts";
 import { idOf } from "./administration.ts";
 import {
   hasRecentRules,

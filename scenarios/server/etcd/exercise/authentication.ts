@@ -1,8 +1,8 @@
 /*
  * Enables and disables authentication on the healed cluster.
  */
-import { Auth } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, type Work } from "../drive/work.ts";
+import { Auth } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, type Work } from "../../../drive/work.ts";
 import { hasRecentRules } from "./calls.ts";
 import { expectHealthy } from "./monitoring.ts";
 import { Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";

@@ -2,11 +2,11 @@
  * Users, roles and leases: the replicated state that is not in keys. Every kind of change must reach every member, and
  * survive the crashes, snapshots and defragmentations that follow it.
  */
-import { base64Encode } from "../../core/wire/any-message.ts";
-import { Permission_Type as Right } from "../../core/wire/gen/authpb/auth_pb.ts";
-import { Auth, Lease } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import type { Work } from "../drive/work.ts";
-import { oneOf, someOf } from "../random-values.ts";
+import { base64Encode } from "../../../../core/wire/any-message.ts";
+import { Permission_Type as Right } from "../../../../core/wire/gen/authpb/auth_pb.ts";
+import { Auth, Lease } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { Work } from "../../../drive/work.ts";
+import { oneOf, someOf } from "../../../random-values.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import { asTexts, bytesOf, catchUp, type Exercise, expectEqual, type Story, textOf, unless } from "./story/story.ts";
 

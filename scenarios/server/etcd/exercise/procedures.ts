@@ -3,9 +3,9 @@
  * state must be the same afterwards. A member that had a part of it only in memory shows that here.
  */
 
-import { Cluster, KV, Maintenance, Watch } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, atOnce, readUntil, type Work } from "../drive/work.ts";
-import { type Procedure, procedures } from "../plan/exercises.ts";
+import { Cluster, KV, Maintenance, Watch } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, atOnce, readUntil, type Work } from "../../../drive/work.ts";
+import { type Procedure, procedures } from "../../../plan/exercises.ts";
 import { compaction, idOf, moveLeader } from "./administration.ts";
 import { hasShortTokens, logInAsRoot } from "./authentication.ts";
 import { download } from "./backups.ts";

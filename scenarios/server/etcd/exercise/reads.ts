@@ -8,9 +8,9 @@ import {
   RangeRequest_SortOrder as Order,
   type RangeResponse,
   RangeRequest_SortTarget as Target,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { all, atOnce, readAll, type Work } from "../drive/work.ts";
-import { oneOf, someOf } from "../random-values.ts";
+} from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { all, atOnce, readAll, type Work } from "../../../drive/work.ts";
+import { oneOf, someOf } from "../../../random-values.ts";
 import { fill } from "./keys.ts";
 import {
   allKeys,

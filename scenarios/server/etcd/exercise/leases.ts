@@ -1,9 +1,9 @@
 /*
  * Leases whose keys move between them, which share one keep-alive stream, and which are revoked or expire.
  */
-import { KV, Lease } from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import { readUntil, type Work } from "../drive/work.ts";
-import { oneOf } from "../random-values.ts";
+import { KV, Lease } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import { readUntil, type Work } from "../../../drive/work.ts";
+import { oneOf } from "../../../random-values.ts";
 import { lastingTtl } from "./records.ts";
 import type { MemberApi } from "./story/member-api.ts";
 import { asTexts, bytesOf, type Exercise, expectEqual, prefixRange, type Story, textOf } from "./story/story.ts";

@@ -1,9 +1,9 @@
 /*
  * The calls and faults of one story. The history lacks them, so a violation takes its steps from here.
  */
-import { textOfBytes } from "../../../core/index.ts";
-import type { UnrecordedStep } from "../../check/verdict.ts";
-import type { Work } from "../../drive/work.ts";
+import { textOfBytes } from "../../../../../core/index.ts";
+import type { UnrecordedStep } from "../../../../check/verdict.ts";
+import type { Work } from "../../../../drive/work.ts";
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 
 interface Entry extends UnrecordedStep {

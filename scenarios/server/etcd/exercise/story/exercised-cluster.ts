@@ -1,9 +1,9 @@
 /*
  * What exercises need from a world: its time, a link to each member, and an operator's control of the processes.
  */
-import type { FaultResult } from "../../drive/fault-effect.ts";
-import type { Source, Work } from "../../drive/work.ts";
-import type { Later } from "../../later.ts";
+import type { FaultResult } from "../../../../drive/fault-effect.ts";
+import type { Source, Work } from "../../../../drive/work.ts";
+import type { Later } from "../../../../later.ts";
 
 export interface ExercisedCluster {
   readonly nowMs: () => number;

@@ -2,15 +2,15 @@
  * The conditions under which a procedure runs: one for each part of the replicated state. A member must act on each of
  * them, whether it has learned it from the log, from a snapshot, or from its own disk.
  */
-import { Permission_Type } from "../../core/wire/gen/authpb/auth_pb.ts";
+import { Permission_Type } from "../../../../core/wire/gen/authpb/auth_pb.ts";
 import {
   AlarmRequest_AlarmAction as Action,
   Auth,
   Cluster,
   KV,
   Lease,
-} from "../../core/wire/gen/etcdserverpb/rpc_pb.ts";
-import type { Work } from "../drive/work.ts";
+} from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { Work } from "../../../drive/work.ts";
 import { idOf, setAlarm } from "./administration.ts";
 import { denied, disableAuthentication, enableAuthentication, logInAsRoot } from "./authentication.ts";
 import { hasRecentRules } from "./calls.ts";

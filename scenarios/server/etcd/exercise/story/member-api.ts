@@ -3,8 +3,8 @@
  * routes. A call that fails throws, so an exercise reads as a list of steps.
  */
 
-import { type Random, refusals } from "../../../core/index.ts";
-import { messageOf } from "../../../core/text.ts";
+import { type Random, refusals } from "../../../../../core/index.ts";
+import { messageOf } from "../../../../../core/text.ts";
 import {
   create,
   type DescMessage,
@@ -17,10 +17,10 @@ import {
   type MessageShape,
   toBinary,
   toJsonString,
-} from "../../../core/wire/any-message.ts";
-import { gatewayPaths } from "../../../core/wire/gateway-paths.ts";
-import { readAll, type Signal, type Source, start, type Work, waitFor } from "../../drive/work.ts";
-import { oneOf, someOf, withProbability } from "../../random-values.ts";
+} from "../../../../../core/wire/any-message.ts";
+import { gatewayPaths } from "../../../../../core/wire/gateway-paths.ts";
+import { readAll, type Signal, type Source, start, type Work, waitFor } from "../../../../drive/work.ts";
+import { oneOf, someOf, withProbability } from "../../../../random-values.ts";
 import type { ExercisedCluster, MemberLink, Piece, Protocol } from "./exercised-cluster.ts";
 import { fieldsText, type Journal } from "./journal.ts";
 import { CallFailed, Mismatch } from "./outcomes.ts";
