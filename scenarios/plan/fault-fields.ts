@@ -90,7 +90,7 @@ export const fileCalls = {
 export const bytesPerSecond: Shape<number> = (value, place) =>
   value === 0 ? undefined : wholeNumber({ min: 10_000, max: 10_000_000_000 })(value, place);
 
-/** Each function of a Go program has a number in each kind of goroutine: see `sim/guest/host/stalls.ts`. */
+/** Each function of a Go program has a number in each kind of goroutine: see `sim/guest/machine/stalls.ts`. */
 export const lastSite = 4_096 ** 2;
 export const site = wholeNumber({ min: 1, max: lastSite });
 

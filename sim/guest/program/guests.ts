@@ -11,12 +11,12 @@ import { GoTests, type TestEvent } from "../../../scenarios/program/go/go-tests.
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import type { BuiltPackage } from "../compile/build-package.ts";
-import { Clock } from "../host/clock.ts";
-import { Disk } from "../host/disk.ts";
-import { isTrap } from "../host/host-errors.ts";
-import { Network } from "../host/network.ts";
-import { Stalls } from "../host/stalls.ts";
-import { nsPerUs, Timeline } from "../host/timeline.ts";
+import { Clock } from "../machine/clock.ts";
+import { Disk } from "../machine/disk.ts";
+import { Network } from "../machine/network.ts";
+import { Stalls } from "../machine/stalls.ts";
+import { nsPerUs, Timeline } from "../machine/timeline.ts";
+import { isTrap } from "../wasm/host-errors.ts";
 import { portOf } from "./endpoint.ts";
 import { GuestInstance, type InstanceOptions } from "./guest-instance.ts";
 import { HostFiles } from "./host-files.ts";

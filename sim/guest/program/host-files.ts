@@ -19,7 +19,7 @@ import {
   type Place,
   type TreeNode,
 } from "../../../scenarios/disk/file-tree.ts";
-import type { Underlay } from "../host/disk.ts";
+import type { Underlay } from "../machine/disk.ts";
 
 /** Their content changes from one moment to the next, or describes another network. */
 const hidden = ["/proc", "/sys", "/dev", "/etc/resolv.conf", "/etc/nsswitch.conf"];

@@ -4,10 +4,10 @@
  */
 import { pathOf } from "../../../scenarios/disk/file-tree.ts";
 import { type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
-import type { Descriptor } from "../host/descriptors.ts";
-import { GuestSocket } from "../host/guest-socket.ts";
-import type { GuestProcess } from "../host/process.ts";
-import { Socket } from "../host/socket.ts";
+import type { Descriptor } from "../machine/descriptors.ts";
+import { GuestSocket } from "../machine/guest-socket.ts";
+import { Socket } from "../machine/socket.ts";
+import type { GuestProcess } from "../wasm/process.ts";
 import type { GuestNode } from "./node.ts";
 
 export interface Holding {

@@ -2,7 +2,7 @@
  * Tells a process that has met a limit of the simulation from one that has crashed.
  */
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
-import { heapBytesMax, mappingBytes } from "../host/instance.ts";
+import { heapBytesMax, mappingBytes } from "../wasm/instance.ts";
 import type { Exit } from "./stage.ts";
 
 const stackLinesMax = 40;

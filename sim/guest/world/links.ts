@@ -2,8 +2,8 @@
  * The faults of the links between members. Only datagrams are repeated and reordered.
  */
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
-import type { Blockage, Link, LinkSettings } from "../host/network.ts";
-import { nsPerMs, nsPerUs } from "../host/timeline.ts";
+import type { Blockage, Link, LinkSettings } from "../machine/network.ts";
+import { nsPerMs, nsPerUs } from "../machine/timeline.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 

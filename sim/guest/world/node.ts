@@ -7,11 +7,11 @@ import { type ExitReason, ProcessTimes, reasonOfExit } from "../../../scenarios/
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/program/go/stacks.ts";
-import { Clock } from "../host/clock.ts";
-import { Disk } from "../host/disk.ts";
-import type { Machine } from "../host/guest.ts";
-import { type GuestProcess, type ProcessOptions, sigterm } from "../host/process.ts";
-import { Stalls } from "../host/stalls.ts";
+import { Clock } from "../machine/clock.ts";
+import { Disk } from "../machine/disk.ts";
+import { Stalls } from "../machine/stalls.ts";
+import type { Machine } from "../wasm/guest.ts";
+import { type GuestProcess, type ProcessOptions, sigterm } from "../wasm/process.ts";
 import { nodeFilesOf } from "./node-files.ts";
 import type { Exit, Stage } from "./stage.ts";
 

@@ -10,8 +10,8 @@ import type { ExitReason } from "../../../scenarios/drive/process-exit.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { Network } from "../host/network.ts";
-import type { Timeline } from "../host/timeline.ts";
+import type { Network } from "../machine/network.ts";
+import type { Timeline } from "../machine/timeline.ts";
 
 export interface Stage {
   readonly plan: Plan;

@@ -2,8 +2,8 @@
  * Makes the fault `stall`, and names each place at which a goroutine sleeps by its Go function, file and line.
  */
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import { placeOf } from "../host/stalls.ts";
-import { nsPerMs } from "../host/timeline.ts";
+import { placeOf } from "../machine/stalls.ts";
+import { nsPerMs } from "../machine/timeline.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 

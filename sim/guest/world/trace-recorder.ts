@@ -3,7 +3,7 @@
  * listens, so the run stays the same.
  */
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
-import type { Tap } from "../host/network.ts";
+import type { Tap } from "../machine/network.ts";
 
 /** Finds the messages in the writes of one connection. `end` counts the bytes of its direction up to the last one. */
 export type Decoder = (writes: { readonly [Name in "request" | "response"]: readonly Uint8Array[] }) => Iterable<{

@@ -9,7 +9,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/program/calls/transport.ts";
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { nsPerUs } from "../../guest/host/timeline.ts";
+import { nsPerUs } from "../../guest/machine/timeline.ts";
 import { type EtcdServer, etcd } from "../../guest/servers/etcd/server.ts";
 import { resultOfWorld } from "../../guest/world/result.ts";
 import { advance } from "../../guest/world/watchdog.ts";

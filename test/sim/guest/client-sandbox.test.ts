@@ -9,9 +9,9 @@ import { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { expect, test } from "vitest";
-import { byteSocketOf } from "../../../sim/guest/host/byte-socket.ts";
-import { Network } from "../../../sim/guest/host/network.ts";
-import { Timeline } from "../../../sim/guest/host/timeline.ts";
+import { byteSocketOf } from "../../../sim/guest/machine/byte-socket.ts";
+import { Network } from "../../../sim/guest/machine/network.ts";
+import { Timeline } from "../../../sim/guest/machine/timeline.ts";
 import { ClientSandbox } from "../../../sim/guest/servers/store/client-sandbox.ts";
 import { SimRandom } from "../../../sim/random.ts";
 

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { Assertions } from "../../../scenarios/drive/assertions.ts";
 import { buildCommand } from "../../../sim/guest/compile/build-command.ts";
 import { cachedPathOf } from "../../../sim/guest/compile/cache.ts";
-import { loneMachine, Program } from "../../../sim/guest/host/program.ts";
+import { loneMachine, Program } from "../../../sim/guest/wasm/program.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
 export const observer = { signal: new AbortController().signal, onNote: () => {}, onProgress: () => {} };

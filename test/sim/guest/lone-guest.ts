@@ -2,10 +2,10 @@
  * Runs a Go package on a machine without a world around it.
  */
 import { type BuiltPackage, buildPackage } from "../../../sim/guest/compile/build-package.ts";
-import type { Machine } from "../../../sim/guest/host/guest.ts";
-import type { MissingCall } from "../../../sim/guest/host/missing-call.ts";
-import type { GuestProcess } from "../../../sim/guest/host/process.ts";
+import type { MissingCall } from "../../../sim/guest/machine/missing-call.ts";
 import { invocationOf, programOf } from "../../../sim/guest/program/go-program.ts";
+import type { Machine } from "../../../sim/guest/wasm/guest.ts";
+import type { GuestProcess } from "../../../sim/guest/wasm/process.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
 export const compiled = (folder: string): Promise<BuiltPackage> =>

@@ -4,12 +4,12 @@
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
-import { Clock } from "../../../sim/guest/host/clock.ts";
-import type { Machine } from "../../../sim/guest/host/guest.ts";
-import { describeMissing } from "../../../sim/guest/host/missing-call.ts";
-import { Network } from "../../../sim/guest/host/network.ts";
-import { sigterm } from "../../../sim/guest/host/process.ts";
-import { loneMachine } from "../../../sim/guest/host/program.ts";
+import { Clock } from "../../../sim/guest/machine/clock.ts";
+import { describeMissing } from "../../../sim/guest/machine/missing-call.ts";
+import { Network } from "../../../sim/guest/machine/network.ts";
+import type { Machine } from "../../../sim/guest/wasm/guest.ts";
+import { sigterm } from "../../../sim/guest/wasm/process.ts";
+import { loneMachine } from "../../../sim/guest/wasm/program.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 import { compiled, LoneGuest } from "./lone-guest.ts";

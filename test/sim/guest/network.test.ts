@@ -2,10 +2,10 @@
  * TCP between simulated machines.
  */
 import { expect, test } from "vitest";
-import { errno } from "../../../sim/guest/host/errno.ts";
-import { Network } from "../../../sim/guest/host/network.ts";
-import { keepAliveMs, type Socket } from "../../../sim/guest/host/socket.ts";
-import { nsPerMs, Timeline } from "../../../sim/guest/host/timeline.ts";
+import { errno } from "../../../sim/guest/machine/errno.ts";
+import { Network } from "../../../sim/guest/machine/network.ts";
+import { keepAliveMs, type Socket } from "../../../sim/guest/machine/socket.ts";
+import { nsPerMs, Timeline } from "../../../sim/guest/machine/timeline.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
 const settings = { minDelayNs: nsPerMs, maxDelayNs: 20 * nsPerMs, lossPpm: 100_000, bytesPerSecond: 0 };

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
 import { goRelease } from "../../../sim/guest/compile/toolchain.ts";
-import { loneMachine } from "../../../sim/guest/host/program.ts";
+import { loneMachine } from "../../../sim/guest/wasm/program.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 import { compiled, LoneGuest } from "./lone-guest.ts";

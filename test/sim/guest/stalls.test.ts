@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Stall, Stalls } from "../../../sim/guest/host/stalls.ts";
+import { type Stall, Stalls } from "../../../sim/guest/machine/stalls.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
 function stalling(how: Partial<Stall>): Stalls {

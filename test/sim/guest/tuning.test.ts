@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { tuned } from "../../../sim/guest/host/tuning.ts";
-import { wasm } from "../../../sim/guest/host/wasm.ts";
+import { tuned } from "../../../sim/guest/wasm/tuning.ts";
+import { wasm } from "../../../sim/guest/wasm/wasm.ts";
 
 const [block, loop, end] = [[0x02, 0x40], [0x03, 0x40], 0x0b] as const;
 const sized = (bytes: readonly number[]): number[] => [(bytes.length & 0x7f) | 0x80, bytes.length >> 7, ...bytes];

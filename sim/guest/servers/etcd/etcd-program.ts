@@ -9,7 +9,7 @@ import {
   showsKnownFlag,
 } from "../../../../scenarios/server/etcd/member-settings.ts";
 import { cachedPathOf } from "../../compile/cache.ts";
-import { optimizeLate, Program } from "../../host/program.ts";
+import { optimizeLate, Program } from "../../wasm/program.ts";
 
 /** etcd starts on WebAssembly only with the first variable. The other two make Go collect garbage less often. */
 const environment = ["ETCD_UNSUPPORTED_ARCH=wasm", "GOGC=400", "GOMEMLIMIT=200MiB"];

@@ -11,7 +11,7 @@ import type { ExerciseName } from "../../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { ExerciseRun } from "../../../../scenarios/server/etcd/exercise/exercise-run.ts";
 import type { ExercisedCluster } from "../../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
-import { ipText } from "../../host/network.ts";
+import { ipText } from "../../machine/network.ts";
 import type { BesideLoad, MakeFault } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { peerPort } from "./addresses.ts";

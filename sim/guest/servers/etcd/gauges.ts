@@ -1,8 +1,8 @@
 /*
  * Reads the gauges of a member that are at most 1 without clients. They reveal leaks that are too small to show in its heap.
  */
-import { byteSocketOf } from "../../host/byte-socket.ts";
-import type { Machine } from "../../host/guest.ts";
+import { byteSocketOf } from "../../machine/byte-socket.ts";
+import type { Machine } from "../../wasm/guest.ts";
 import { clientPort } from "./addresses.ts";
 
 const gauges = [

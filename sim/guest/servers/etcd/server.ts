@@ -6,7 +6,7 @@ import { shortened } from "../../../../scenarios/drive/crash-log.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { alarmingLines } from "../../../../scenarios/server/etcd/member-log.ts";
-import { ipText } from "../../host/network.ts";
+import { ipText } from "../../machine/network.ts";
 import type { GuestNode } from "../../world/node.ts";
 import type { BesideLoad, MakeFault, Server, ServerKind } from "../../world/server.ts";
 import type { Exit, Stage } from "../../world/stage.ts";

@@ -14,7 +14,7 @@ import { replace } from "../../../sandbox/replace.ts";
 import { ThreadPool } from "../../../sandbox/thread-pool.ts";
 import { catchUncaught } from "../../../sandbox/uncaught.ts";
 import { VirtualTime } from "../../../sandbox/virtual-time.ts";
-import type { Timeline } from "../../host/timeline.ts";
+import type { Timeline } from "../../machine/timeline.ts";
 import { virtualFetch } from "./client-fetch.ts";
 import { type ClientMachine, ClientSockets } from "./client-sockets.ts";
 

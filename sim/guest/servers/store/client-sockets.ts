@@ -5,10 +5,10 @@
 import { isIPv4, Socket as NodeSocket } from "node:net";
 import type { ByteSocket } from "../../../../scenarios/drive/connection.ts";
 import { replace } from "../../../sandbox/replace.ts";
-import { byteSocketOf } from "../../host/byte-socket.ts";
-import { errno } from "../../host/errno.ts";
-import { ipText, type Network } from "../../host/network.ts";
-import type { Socket } from "../../host/socket.ts";
+import { byteSocketOf } from "../../machine/byte-socket.ts";
+import { errno } from "../../machine/errno.ts";
+import { ipText, type Network } from "../../machine/network.ts";
+import type { Socket } from "../../machine/socket.ts";
 
 export interface ClientMachine {
   readonly network: Network;

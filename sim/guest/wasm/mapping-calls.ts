@@ -3,8 +3,8 @@
  * Source: mmap(2), mremap(2), msync(2), and the overlays of `syscall`.
  */
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
+import { errno } from "../machine/errno.ts";
 import type { DiskCalls } from "./disk-calls.ts";
-import { errno } from "./errno.ts";
 import type { Guest } from "./guest.ts";
 import { mappedBytesMax, mappingBytes } from "./instance.ts";
 import type { Mapping, MappingRequest } from "./mappings.ts";

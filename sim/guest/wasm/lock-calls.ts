@@ -1,10 +1,10 @@
 /*
  * The calls of a guest for locks on files. None waits: Go's side repeats a call that may block.
  */
-import { type OpenFile, sizeOf } from "./descriptors.ts";
-import { errno } from "./errno.ts";
+import { type OpenFile, sizeOf } from "../machine/descriptors.ts";
+import { errno } from "../machine/errno.ts";
+import type { Lock } from "../machine/locks.ts";
 import type { Guest } from "./guest.ts";
-import type { Lock } from "./locks.ts";
 import type { HostCalls } from "./wasm.ts";
 
 const flockFlags = { shared: 1, exclusive: 2, withoutWaiting: 4, unlock: 8 } as const;

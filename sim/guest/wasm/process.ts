@@ -6,9 +6,11 @@
 import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { framesIn } from "../../../scenarios/program/go/stacks.ts";
+import { type Descriptor, Descriptors } from "../machine/descriptors.ts";
+import { errno } from "../machine/errno.ts";
+import type { MissingCall } from "../machine/missing-call.ts";
+import { nsPerUs } from "../machine/timeline.ts";
 import { bsdCalls } from "./bsd-calls.ts";
-import { type Descriptor, Descriptors } from "./descriptors.ts";
-import { errno } from "./errno.ts";
 import { FileCalls } from "./file-calls.ts";
 import type { Guest, Machine } from "./guest.ts";
 import { Heap, type HeapVariables } from "./heap.ts";
@@ -16,10 +18,8 @@ import { failedCall, isTrap } from "./host-errors.ts";
 import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
 import type { Memory } from "./memory.ts";
-import type { MissingCall } from "./missing-call.ts";
 import { SocketCalls } from "./socket-calls.ts";
 import { countedSite, SpinWatch } from "./spin-watch.ts";
-import { nsPerUs } from "./timeline.ts";
 import type { HostCalls, Imports } from "./wasm.ts";
 
 export interface ProcessOptions {

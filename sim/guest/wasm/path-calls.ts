@@ -4,14 +4,14 @@
  */
 import type { Random } from "../../../core/index.ts";
 import { nodeAt, type Place, pathOf, type TreeNode } from "../../../scenarios/disk/file-tree.ts";
-import type { OpenFile } from "./descriptors.ts";
-import { streamOf } from "./devices.ts";
-import type { Change, Disk } from "./disk.ts";
+import type { OpenFile } from "../machine/descriptors.ts";
+import { streamOf } from "../machine/devices.ts";
+import type { Change, Disk } from "../machine/disk.ts";
+import { errno } from "../machine/errno.ts";
+import { type Found, lookUp, may } from "../machine/lookup.ts";
 import type { DiskCalls } from "./disk-calls.ts";
-import { errno } from "./errno.ts";
 import { writeStatus } from "./file-status.ts";
 import type { Guest } from "./guest.ts";
-import { type Found, lookUp, may } from "./lookup.ts";
 import type { HostCalls } from "./wasm.ts";
 
 const openFlags = { create: 1, directory: 2, exclusive: 4, truncate: 8 } as const;

@@ -4,10 +4,10 @@
  */
 import type { Random } from "../../../core/index.ts";
 import { type FileNode, pathOf } from "../../../scenarios/disk/file-tree.ts";
-import { type Descriptor, type OpenFile, rootDescriptor, sizeOf } from "./descriptors.ts";
-import type { Disk } from "./disk.ts";
+import { type Descriptor, type OpenFile, rootDescriptor, sizeOf } from "../machine/descriptors.ts";
+import type { Disk } from "../machine/disk.ts";
+import { errno } from "../machine/errno.ts";
 import { DiskCalls, firstTicket } from "./disk-calls.ts";
-import { errno } from "./errno.ts";
 import { fileTypes, writeStatus } from "./file-status.ts";
 import type { Guest } from "./guest.ts";
 import { lockCalls } from "./lock-calls.ts";

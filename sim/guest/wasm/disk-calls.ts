@@ -3,10 +3,10 @@
  * for the result later. So only one goroutine waits. See `simAwait` in `overlay/std/syscall`.
  */
 import { pathOf, type TreeNode } from "../../../scenarios/disk/file-tree.ts";
-import type { Change, DiskCall } from "./disk.ts";
-import { errno } from "./errno.ts";
+import type { Change, DiskCall } from "../machine/disk.ts";
+import { errno } from "../machine/errno.ts";
+import { nsPerMs } from "../machine/timeline.ts";
 import type { Guest } from "./guest.ts";
-import { nsPerMs } from "./timeline.ts";
 
 export const firstTicket = 1 << 16;
 /** A guest whose call is held or delayed asks again after a time in this range. */

@@ -4,7 +4,7 @@
  *
  * Layout: constants, variables and the heap up to 512 MiB, then the mappings of files. Untouched pages cost nothing.
  */
-import { errno } from "./errno.ts";
+import { errno } from "../machine/errno.ts";
 import { lackOfMemory } from "./host-errors.ts";
 import { Memory } from "./memory.ts";
 import { type HostCalls, type Imports, type WasmModule, wasm } from "./wasm.ts";

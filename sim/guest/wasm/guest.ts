@@ -1,13 +1,13 @@
 /*
  * What the calls of a guest to its host work on.
  */
-import type { Clock } from "./clock.ts";
-import type { Descriptors } from "./descriptors.ts";
-import type { Disk } from "./disk.ts";
+import type { Clock } from "../machine/clock.ts";
+import type { Descriptors } from "../machine/descriptors.ts";
+import type { Disk } from "../machine/disk.ts";
+import type { Network } from "../machine/network.ts";
+import type { Stalls } from "../machine/stalls.ts";
+import type { Timeline } from "../machine/timeline.ts";
 import type { Memory } from "./memory.ts";
-import type { Network } from "./network.ts";
-import type { Stalls } from "./stalls.ts";
-import type { Timeline } from "./timeline.ts";
 
 /** The parts of a machine, which outlive its processes. */
 export interface Machine {

@@ -3,9 +3,9 @@
  * packages reads.
  */
 import type { TreeNode } from "../../../scenarios/disk/file-tree.ts";
-import { sizeOf } from "./descriptors.ts";
+import { sizeOf } from "../machine/descriptors.ts";
+import { nsPerMs } from "../machine/timeline.ts";
 import type { Memory } from "./memory.ts";
-import { nsPerMs } from "./timeline.ts";
 
 /** The number of each type in WASI, and its bits in a mode of Linux. */
 export const fileTypes = {

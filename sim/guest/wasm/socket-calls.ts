@@ -2,10 +2,10 @@
  * The poller of a guest, and the few calls with which etcd opens connections. Users' programs have `bsd-calls.ts`.
  * See `overlay/std/net` and `overlay/std/runtime/netpoll_wasip1.go`.
  */
-import { errno } from "./errno.ts";
+import { errno } from "../machine/errno.ts";
+import { GuestSocket } from "../machine/guest-socket.ts";
+import { Socket, writable } from "../machine/socket.ts";
 import type { Guest } from "./guest.ts";
-import { GuestSocket } from "./guest-socket.ts";
-import { Socket, writable } from "./socket.ts";
 import type { HostCalls } from "./wasm.ts";
 
 const shutDownWriting = 2;

@@ -11,10 +11,10 @@ import {
   pathOf,
   type TreeError,
 } from "../../../scenarios/disk/file-tree.ts";
+import { Mappings } from "../wasm/mappings.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
-import { Mappings } from "./mappings.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
 
 export interface DiskOptions {
