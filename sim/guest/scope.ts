@@ -9,8 +9,8 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import { reachedIn } from "../../scenarios/search/reached.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
+import type { GuestProcess } from "./machine/process.ts";
 import { subjectOf } from "./subject-of.ts";
-import type { GuestProcess } from "./wasm/process.ts";
 import { blockedText } from "./world/goroutines.ts";
 import { leaksCheck } from "./world/leaks.ts";
 import { checkRepetition, Effects } from "./world/repetition.ts";
@@ -118,5 +118,6 @@ async function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf, on
 
 function stacksOfProcess(process: GuestProcess | undefined): readonly string[] {
   if (process === undefined) return ["it is down"];
+  if (process.stacks === undefined) return ["the simulator cannot read the stacks of this program"];
   return process.isRunning ? ["it was interrupted at the stack above"] : process.stacks();
 }

@@ -10,8 +10,8 @@ import {
   type Place,
   pathOf,
   type TreeError,
+  type TreeNode,
 } from "../../../scenarios/disk/file-tree.ts";
-import { Mappings } from "../wasm/mappings.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
@@ -50,10 +50,20 @@ export interface Underlay {
   beforeListing(directory: DirectoryNode): void;
 }
 
+/** Copies of files in the memory of processes. The disk reports each use of a file, so that both stay equal. */
+export interface MappedFiles {
+  /** Passes the stores into that range to `Disk.store`, before the range is read or changed. */
+  beforeUse(file: FileNode, start: number, end: number): void;
+  beforeSync(file: FileNode): void;
+  afterWrite(file: FileNode, offset: number, bytes: Uint8Array): void;
+  afterResize(file: FileNode): void;
+}
+
 export class Disk {
   readonly tree: FileTree;
   readonly locks = new Locks();
-  readonly mappings = new Mappings((file, offset, bytes) => this.#store(file, offset, bytes));
+  /** The kind of guest that runs on the machine sets this. */
+  mappings: MappedFiles | undefined;
   underlay: Underlay | undefined;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
@@ -83,30 +93,38 @@ export class Disk {
 
   /** Returns the number of bytes. Like `write` and `resize`, it keeps the file and its mappings equal. */
   read(file: FileNode, offset: number, target: Uint8Array): number {
-    this.mappings.beforeUse(file, offset, offset + target.length);
+    this.mappings?.beforeUse(file, offset, offset + target.length);
     return file.content.readInto(target, offset);
   }
 
   write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
-    this.mappings.beforeUse(file, offset, offset + bytes.length);
+    this.mappings?.beforeUse(file, offset, offset + bytes.length);
     const error = this.tree.write(file, offset, bytes);
-    if (error === undefined) this.mappings.afterWrite(file, offset, bytes);
+    if (error === undefined) this.mappings?.afterWrite(file, offset, bytes);
     return error;
   }
 
   resize(file: FileNode, sizeBytes: number): TreeError | undefined {
-    this.mappings.beforeUse(file, sizeBytes, file.content.size);
+    this.mappings?.beforeUse(file, sizeBytes, file.content.size);
     const error = this.tree.resize(file, sizeBytes);
-    this.mappings.afterResize(file);
+    this.mappings?.afterResize(file);
     return error;
   }
 
   /** A store into a mapping is no call, so no fault delays or refuses it. It needs no space either. */
-  #store(file: FileNode, offset: number, bytes: Uint8Array): void {
+  store(file: FileNode, offset: number, bytes: Uint8Array): void {
     const { timeline, faults, name } = this.#options;
     timeline.note(`store ${name} ${pathOf(file)} at ${offset}`, bytes);
     faults.noteChange(name);
     this.tree.write(file, offset, bytes);
+  }
+
+  /** The change that makes durable what the node has now, also from its mappings. */
+  syncOf(node: TreeNode): Change {
+    if (node.type === "file") this.mappings?.beforeSync(node);
+    const end = this.tree.beginSync(node);
+    const call = node.type === "file" ? "sync" : "directorySync";
+    return { call, path: pathOf(node), apply: () => void end(), fail: () => end("failed") };
   }
 
   begin(change: Change): DiskCall {

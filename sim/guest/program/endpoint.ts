@@ -12,9 +12,9 @@ import {
   type Transport,
 } from "../../../scenarios/program/calls/transport.ts";
 import { byteSocketOf } from "../machine/byte-socket.ts";
+import type { Machine } from "../machine/machine.ts";
 import type { Listener } from "../machine/network.ts";
 import { readable, type Socket } from "../machine/socket.ts";
-import type { Machine } from "../wasm/guest.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 
 /** n1 has etcd's usual port, and the others follow the habit of local clusters. */

@@ -12,12 +12,13 @@ import type { GoroutineStall } from "../../../scenarios/program/faults.ts";
 import { endOfProgram } from "../../../scenarios/program/program-failure.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import type { BuiltPackage } from "../compile/build-package.ts";
+import type { Machine } from "../machine/machine.ts";
 import { describeMissing, type MissingCall } from "../machine/missing-call.ts";
+import { sigterm } from "../machine/process.ts";
 import { placeOf } from "../machine/stalls.ts";
-import type { Machine } from "../wasm/guest.ts";
 import { heapBytesMax } from "../wasm/instance.ts";
 import type { Invocation } from "../wasm/invocation.ts";
-import { type GuestProcess, sigterm } from "../wasm/process.ts";
+import type { WasmProcess } from "../wasm/process.ts";
 import { busyStepsMax } from "../wasm/spin-watch.ts";
 import { Endpoint } from "./endpoint.ts";
 import { invocationOf, programOf, type Variables } from "./go-program.ts";
@@ -64,7 +65,7 @@ export class GuestInstance implements TargetProcess {
   readonly #onTest: Invocation["onTest"];
   readonly #onAssertion: Surroundings["onAssertion"];
   readonly #endpoints: readonly Endpoint[];
-  #process: GuestProcess | undefined;
+  #process: WasmProcess | undefined;
   #isEnding = false;
   #lacksMemory = false;
 

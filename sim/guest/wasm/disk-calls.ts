@@ -2,7 +2,6 @@
  * Begins the calls of one process that change its disk. For a call that takes time, the guest gets a ticket, and asks
  * for the result later. So only one goroutine waits. See `simAwait` in `overlay/std/syscall`.
  */
-import { pathOf, type TreeNode } from "../../../scenarios/disk/file-tree.ts";
 import type { Change, DiskCall } from "../machine/disk.ts";
 import { errno } from "../machine/errno.ts";
 import { nsPerMs } from "../machine/timeline.ts";
@@ -39,14 +38,5 @@ export class DiskCalls {
     }
     this.#tickets.delete(ticket);
     return -(call?.result ?? errno.EINVAL);
-  }
-
-  /** The change that makes durable what the node has now, also from its mappings. */
-  syncOf(node: TreeNode): Change {
-    const { tree, mappings } = this.#guest.machine.disk;
-    if (node.type === "file") mappings.beforeSync(node);
-    const end = tree.beginSync(node);
-    const call = node.type === "file" ? "sync" : "directorySync";
-    return { call, path: pathOf(node), apply: () => void end(), fail: () => end("failed") };
   }
 }

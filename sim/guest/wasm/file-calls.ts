@@ -12,6 +12,7 @@ import { fileTypes, writeStatus } from "./file-status.ts";
 import type { Guest } from "./guest.ts";
 import { lockCalls } from "./lock-calls.ts";
 import { lackOfRoom, mappingCalls } from "./mapping-calls.ts";
+import { mappingsOf } from "./mappings.ts";
 import { PathCalls } from "./path-calls.ts";
 import type { HostCalls } from "./wasm.ts";
 
@@ -63,7 +64,7 @@ export class FileCalls {
           open.position = position;
           return memory.set64(at, position);
         }),
-      fd_sync: (fd: number) => this.#withFile(fd, ({ node }) => this.#calls.begin(this.#calls.syncOf(node))),
+      fd_sync: (fd: number) => this.#withFile(fd, ({ node }) => this.#calls.begin(this.#disk.syncOf(node))),
       fd_filestat_set_size: (fd: number, size: bigint) =>
         this.#withFile(fd, ({ node, isWritable }) =>
           node.type === "file" && isWritable ? this.#resize(node, Number(size), () => Number(size)) : errno.EINVAL,
@@ -140,7 +141,7 @@ export class FileCalls {
       if (error === undefined) open.position = offset + bytes.length;
       return error;
     };
-    const next = open.isSynchronous ? () => this.#calls.syncOf(node) : undefined;
+    const next = open.isSynchronous ? () => this.#disk.syncOf(node) : undefined;
     const result = this.#calls.begin({ call: "write", path: pathOf(node), apply, next });
     // The guest goes on while the call waits, and may move the bytes.
     if (result >= firstTicket) bytes = Uint8Array.from(view);
@@ -165,7 +166,7 @@ export class FileCalls {
 
   #refusalOfEnd(file: FileNode, end: number): number {
     if (!isOffset(end)) return errno.EFBIG;
-    return this.#disk.mappings.fits(file, end) ? 0 : lackOfRoom(this.#guest);
+    return mappingsOf(this.#disk).fits(file, end) ? 0 : lackOfRoom(this.#guest);
   }
 }
 

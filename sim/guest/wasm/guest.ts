@@ -1,24 +1,9 @@
 /*
  * What the calls of a guest to its host work on.
  */
-import type { Clock } from "../machine/clock.ts";
 import type { Descriptors } from "../machine/descriptors.ts";
-import type { Disk } from "../machine/disk.ts";
-import type { Network } from "../machine/network.ts";
-import type { Stalls } from "../machine/stalls.ts";
-import type { Timeline } from "../machine/timeline.ts";
+import type { Machine } from "../machine/machine.ts";
 import type { Memory } from "./memory.ts";
-
-/** The parts of a machine, which outlive its processes. */
-export interface Machine {
-  readonly name: string;
-  readonly ip: number;
-  readonly timeline: Timeline;
-  readonly network: Network;
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly stalls: Stalls;
-}
 
 export interface Guest {
   readonly machine: Machine;

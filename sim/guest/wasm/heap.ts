@@ -5,6 +5,7 @@
  * A module names its functions, but not its variables. Their addresses are constants in the functions that use them.
  * The order of those constants and all offsets are those of the pinned release of Go.
  */
+import type { GuestHeap } from "../machine/process.ts";
 import type { Memory } from "./memory.ts";
 
 /** The addresses of the runtime's variables. */
@@ -28,7 +29,7 @@ const status = { runnable: 1, waiting: 4 } as const;
 /** The helper does nothing if the time of the last collection is 0. The end of a collection replaces this value. */
 const longAgoNs = 1;
 
-export class Heap {
+export class Heap implements GuestHeap {
   readonly #memory: Memory;
   readonly #at: HeapVariables;
   readonly #wake: () => void;
@@ -39,18 +40,16 @@ export class Heap {
     this.#wake = wake;
   }
 
-  /** Includes garbage. */
   get allocatedBytes(): number {
     return this.#get(this.#at.gcController + offsets.gcController.heapLive);
   }
 
-  /** The result of the last collection. Undefined: none has ended since `collect`, as with GOGC=off. */
+  /** No collection ends with GOGC=off. */
   get liveBytes(): number | undefined {
     const { lastGc, gcController } = this.#at;
     return this.#get(lastGc) > longAgoNs ? this.#get(gcController + offsets.gcController.heapMarked) : undefined;
   }
 
-  /** The process must be suspended. The collection changes its schedule. */
   collect(): void {
     const [memory, { lastGc, forcegcperiod, forcegc, runq }] = [this.#memory, this.#at];
     const helper = this.#get(forcegc + offsets.forcegc.g);

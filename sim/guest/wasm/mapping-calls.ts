@@ -7,7 +7,7 @@ import { errno } from "../machine/errno.ts";
 import type { DiskCalls } from "./disk-calls.ts";
 import type { Guest } from "./guest.ts";
 import { mappedBytesMax, mappingBytes } from "./instance.ts";
-import type { Mapping, MappingRequest } from "./mappings.ts";
+import { type Mapping, type MappingRequest, mappingsOf } from "./mappings.ts";
 import type { HostCalls } from "./wasm.ts";
 
 const protections = { read: 1, write: 2 } as const;
@@ -19,7 +19,7 @@ type Slice = [addressAt: number, lengthAt: number];
 
 export function mappingCalls(guest: Guest, calls: DiskCalls): HostCalls {
   const { memory } = guest;
-  const { mappings } = guest.machine.disk;
+  const mappings = mappingsOf(guest.machine.disk);
   const numberAt = (at: number): number => Number(memory.all.readBigInt64LE(at));
   const answer = (made: Mapping | number, [addressAt, lengthAt]: Slice): number =>
     typeof made === "number"
@@ -47,7 +47,7 @@ export function mappingCalls(guest: Guest, calls: DiskCalls): HostCalls {
       const mapping = mappings.find(memory, at);
       if (at % pageBytes !== 0) return errno.EINVAL;
       if (mapping === undefined) return errno.ENOMEM;
-      return waits && mapping.kind !== "private" ? calls.begin(calls.syncOf(mapping.file)) : 0;
+      return waits && mapping.kind !== "private" ? calls.begin(guest.machine.disk.syncOf(mapping.file)) : 0;
     },
   };
 }
@@ -74,7 +74,7 @@ function requestOf(guest: Guest, { fd, offset, length, protection, flags }: MapC
 }
 
 function add(guest: Guest, request: MappingRequest, preferredAt?: number): Mapping | number {
-  const { mappings } = guest.machine.disk;
+  const mappings = mappingsOf(guest.machine.disk);
   if (mappings.joinsProcesses(request)) return guest.lack("a writable mapping that two processes share");
   if (request.kind === "private" && request.length > mappingBytes) return guest.lack(largeMapping);
   const mapping = mappings.add(request, preferredAt);
@@ -90,7 +90,7 @@ function remap(guest: Guest, old: Mapping, length: number, mayMove: boolean): Ma
   if (length > mappingBytes) return guest.lack(largeMapping);
   if (length > old.sizeBytes && !mayMove) return errno.ENOMEM;
   const kept = kind === "private" ? Uint8Array.from(memory.bytes(at, Math.min(length, old.sizeBytes))) : [];
-  guest.machine.disk.mappings.remove(memory, at);
+  mappingsOf(guest.machine.disk).remove(memory, at);
   const mapping = add(guest, { memory, file, offset, kind, length }, at);
   if (typeof mapping !== "number") memory.all.set(kept, mapping.at);
   return mapping;

@@ -9,6 +9,7 @@
  */
 import type { FileNode } from "../../../scenarios/disk/file-tree.ts";
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
+import type { Disk, MappedFiles } from "../machine/disk.ts";
 import { heapBytesMax, mappedBytesMax, mappingBytes } from "./instance.ts";
 import type { Memory } from "./memory.ts";
 
@@ -35,21 +36,25 @@ interface Tracked extends Mapping {
   skippedFrom: number;
 }
 
-/** Makes a store an unsynced write of its file. */
-type OnStore = (file: FileNode, offset: number, bytes: Uint8Array) => void;
-
 const lookAheadBytes = 256 << 10;
 /** The page size that `syscall.Getpagesize` reports. */
 const alignmentBytes = 65_536;
 const zeros = new Uint8Array(pageBytes);
 const roundUp = (count: number, unit: number): number => Math.ceil(count / unit) * unit;
 
-export class Mappings {
-  readonly #onStore: OnStore;
+/** The mappings that WebAssembly processes have of the files of this disk. */
+export function mappingsOf(disk: Disk): Mappings {
+  const mappings = disk.mappings instanceof Mappings ? disk.mappings : new Mappings(disk);
+  disk.mappings = mappings;
+  return mappings;
+}
+
+class Mappings implements MappedFiles {
+  readonly #disk: Disk;
   #all: readonly Tracked[] = [];
 
-  constructor(onStore: OnStore) {
-    this.#onStore = onStore;
+  constructor(disk: Disk) {
+    this.#disk = disk;
   }
 
   /** The mapping that contains this address. */
@@ -96,7 +101,6 @@ export class Mappings {
     return this.#of(file).every(({ offset, length, sizeBytes }) => length <= sizeBytes || end <= offset + sizeBytes);
   }
 
-  /** Call this before that range of the file is read or changed. */
   beforeUse(file: FileNode, start: number, end: number): void {
     for (const mapping of this.#of(file)) {
       if (mapping.kind === "shared") this.#collect(mapping, start - mapping.offset, end - mapping.offset);
@@ -147,7 +151,7 @@ export class Mappings {
       const known = file.content.pageAt(offset + start) ?? zeros;
       if (memory.all.compare(known, 0, length, at + start, at + start + length) === 0) continue;
       const bytes = memory.bytes(at + start, length);
-      this.#onStore(file, offset + start, bytes);
+      this.#disk.store(file, offset + start, bytes);
       this.afterWrite(file, offset + start, bytes);
       if (start >= mapping.skippedFrom) file.content.writeBack(offset + start);
     }

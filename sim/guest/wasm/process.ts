@@ -4,27 +4,27 @@
  */
 
 import type { Random } from "../../../core/index.ts";
-import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { framesIn } from "../../../scenarios/program/go/stacks.ts";
 import { type Descriptor, Descriptors } from "../machine/descriptors.ts";
 import { errno } from "../machine/errno.ts";
 import type { MissingCall } from "../machine/missing-call.ts";
+import type { GuestProcess, Launch } from "../machine/process.ts";
 import { nsPerUs } from "../machine/timeline.ts";
 import { bsdCalls } from "./bsd-calls.ts";
 import { FileCalls } from "./file-calls.ts";
-import type { Guest, Machine } from "./guest.ts";
+import type { Guest } from "./guest.ts";
 import { Heap, type HeapVariables } from "./heap.ts";
 import { failedCall, isTrap } from "./host-errors.ts";
 import type { Image, Instance, Layout } from "./instance.ts";
 import { type Invocation, invocationCalls } from "./invocation.ts";
+import { mappingsOf } from "./mappings.ts";
 import type { Memory } from "./memory.ts";
 import { SocketCalls } from "./socket-calls.ts";
 import { countedSite, SpinWatch } from "./spin-watch.ts";
 import type { HostCalls, Imports } from "./wasm.ts";
 
-export interface ProcessOptions {
+export interface ProcessOptions extends Launch {
   readonly instance: Instance;
-  readonly machine: Machine;
   readonly environment: readonly string[];
   /** Absent: the process initializes itself, and stops before its `main`. */
   readonly image?: Image;
@@ -32,23 +32,15 @@ export interface ProcessOptions {
   readonly input?: string;
   /** Only for programs with the overlay of packages. */
   readonly invocation?: Invocation;
-  readonly random: Random;
-  /** Receives the lines of the standard output and error. */
-  onLine(line: string): void;
   /** Receives the standard output. The bytes change afterwards. */
   onOutput?(bytes: Uint8Array): void;
-  onExit(code: number): void;
   /**
    * The process has made a call that the host lacks, and is gone without an exit. Its run must end as unknown.
    * Absent, or without an `invocation`: the call fails with ENOSYS.
    */
   onMissingCall?(call: MissingCall): void;
-  /** Runs once for each place and outcome of the program's own assertions. Undefined: a process that has some starts. */
-  onAssertion?(assertion: Assertion | undefined): void;
   /** The process has computed for so long without waiting that it seems to spin. Absent: that is not watched. */
   onSpin?(): void;
-  /** Runs before each call that sends bytes or changes a file. It may kill the process. */
-  onEffect?(): void;
   /** The process has ended, and its instance is free. */
   onRelease(): void;
 }
@@ -62,7 +54,6 @@ const shuffleEvery = 5;
 /** The fields of `simControl` in `overlay/std/runtime/sim_wasip1.go`, by their offsets. */
 const control = { hasStalls: 0, yieldEvery: 4, signal: 8, printsStacks: 12 } as const;
 const yieldEvery = 1_000;
-export const sigterm = 15;
 
 /** Thrown through the instance when its process ends inside a call to the host. */
 const ended = Symbol("ended");
@@ -76,7 +67,8 @@ class Lack {
   }
 }
 
-export class GuestProcess {
+export class WasmProcess implements GuestProcess {
+  readonly canStall = true;
   /** Undefined if the host cannot find the variables of its runtime. */
   readonly heap: Heap | undefined;
   readonly #options: ProcessOptions;
@@ -115,7 +107,6 @@ export class GuestProcess {
     return this.#isPaused;
   }
 
-  /** True inside its calls to the host, and after a watchdog or a trap has interrupted it. */
   get isRunning(): boolean {
     return this.#state === "running";
   }
@@ -134,7 +125,6 @@ export class GuestProcess {
     return this.#descriptors.all;
   }
 
-  /** From its sockets and files, since its start. */
   get readBytes(): number {
     return this.#descriptors.readBytes;
   }
@@ -153,7 +143,6 @@ export class GuestProcess {
     this.#wakeAt(this.#options.machine.timeline.nowNs);
   }
 
-  /** @param isSilent its peers are not told, as after a power loss */
   kill(isSilent: boolean): void {
     const { timeline, disk, name } = this.#options.machine;
     if (this.#state === "ended") return;
@@ -162,14 +151,10 @@ export class GuestProcess {
     timeline.note(`end ${name}`);
     this.#descriptors.closeAll(isSilent);
     disk.detach();
-    disk.mappings.removeAll(this.#memory);
+    mappingsOf(disk).removeAll(this.#memory);
     if (!isOnStack) this.#options.onRelease();
   }
 
-  /**
-   * The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. Asking does not
-   * change the run.
-   */
   stacks(): readonly string[] {
     const { timeline } = this.#options.machine;
     const { nowNs } = timeline;

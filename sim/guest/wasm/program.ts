@@ -8,13 +8,13 @@ import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
+import type { Machine } from "../machine/machine.ts";
 import { Network } from "../machine/network.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { Timeline } from "../machine/timeline.ts";
-import type { Machine } from "./guest.ts";
 import { type HeapVariables, heapVariablesOf } from "./heap.ts";
 import { type Image, Instance, memoryBytes } from "./instance.ts";
-import { GuestProcess, type ProcessOptions } from "./process.ts";
+import { type ProcessOptions, WasmProcess } from "./process.ts";
 import { tuned } from "./tuning.ts";
 import { type WasmModule, wasm } from "./wasm.ts";
 
@@ -61,7 +61,7 @@ export class Program {
     options: Omit<ProcessOptions, "instance" | "environment" | "image" | "onRelease">,
     variant: number,
     variables: readonly string[] = [],
-  ): GuestProcess {
+  ): WasmProcess {
     const environment = [...this.#environment, ...variables];
     const image = this.#imageOf(variant % imageCount, environment);
     const instance = this.#freeInstances.pop() ?? new Instance(this.#module);
@@ -69,7 +69,7 @@ export class Program {
       const usedBytes = [...this.#freeInstances, instance].reduce((sum, each) => sum + each.usedBytes(image), 0);
       if (usedBytes <= freeBytesMax) this.#freeInstances.push(instance);
     };
-    return new GuestProcess({
+    return new WasmProcess({
       ...options,
       instance,
       environment,
@@ -102,7 +102,7 @@ export class Program {
   #initialize(variant: number, environment: readonly string[]): Image {
     const lines: string[] = [];
     const [machine, instance] = [loneMachine(initializedAtMs + variant), new Instance(this.#module)];
-    const process = new GuestProcess({
+    const process = new WasmProcess({
       instance,
       environment,
       machine,

@@ -6,8 +6,8 @@ import { pathOf } from "../../../scenarios/disk/file-tree.ts";
 import { type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
 import type { Descriptor } from "../machine/descriptors.ts";
 import { GuestSocket } from "../machine/guest-socket.ts";
+import type { GuestProcess } from "../machine/process.ts";
 import { Socket } from "../machine/socket.ts";
-import type { GuestProcess } from "../wasm/process.ts";
 import type { GuestNode } from "./node.ts";
 
 export interface Holding {

@@ -9,7 +9,7 @@ import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Goroutine } from "../../../scenarios/program/go/stacks.ts";
-import type { GuestProcess } from "../wasm/process.ts";
+import type { GuestProcess } from "../machine/process.ts";
 import { leakedText } from "./goroutines.ts";
 import { copiesMax, type Holding, type Holdings, holdingsOf, keyOf, memoryHolding } from "./holdings.ts";
 import type { GuestNode } from "./node.ts";

@@ -9,14 +9,11 @@ import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/program/go/stacks.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
+import type { Machine } from "../machine/machine.ts";
+import { type GuestProcess, type Launch, sigterm } from "../machine/process.ts";
 import { Stalls } from "../machine/stalls.ts";
-import type { Machine } from "../wasm/guest.ts";
-import { type GuestProcess, type ProcessOptions, sigterm } from "../wasm/process.ts";
 import { nodeFilesOf } from "./node-files.ts";
 import type { Exit, Stage } from "./stage.ts";
-
-/** The options of a process that are the same for every server. */
-export type Launch = Pick<ProcessOptions, "machine" | "random" | "onLine" | "onEffect" | "onAssertion" | "onExit">;
 
 interface Place {
   readonly ip: number;
@@ -91,7 +88,7 @@ export abstract class GuestNode {
 
   /** Empty if it is down, or if the watchdog has interrupted it. */
   goroutines(): readonly Goroutine[] {
-    return this.process?.isRunning === false ? goroutinesIn(this.process.stacks()) : [];
+    return this.process?.isRunning === false ? goroutinesIn(this.process.stacks?.() ?? []) : [];
   }
 
   /** Lets all timers of that time expire at once. */

@@ -137,7 +137,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
 
   interrupted(): string | undefined {
     const node = this.server.nodes.find(({ process }) => process?.isRunning);
-    return node && [`${node.name}:`, ...(node.process?.stacks() ?? [])].join("\n");
+    return node && [`${node.name}:`, ...(node.process?.stacks?.() ?? [])].join("\n");
   }
 
   /** @param onServing runs in place of the plan when all nodes serve. It calls `run` later */

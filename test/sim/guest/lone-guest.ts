@@ -2,10 +2,10 @@
  * Runs a Go package on a machine without a world around it.
  */
 import { type BuiltPackage, buildPackage } from "../../../sim/guest/compile/build-package.ts";
+import type { Machine } from "../../../sim/guest/machine/machine.ts";
 import type { MissingCall } from "../../../sim/guest/machine/missing-call.ts";
 import { invocationOf, programOf } from "../../../sim/guest/program/go-program.ts";
-import type { Machine } from "../../../sim/guest/wasm/guest.ts";
-import type { GuestProcess } from "../../../sim/guest/wasm/process.ts";
+import type { WasmProcess } from "../../../sim/guest/wasm/process.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
 export const compiled = (folder: string): Promise<BuiltPackage> =>
@@ -17,7 +17,7 @@ export const compiled = (folder: string): Promise<BuiltPackage> =>
 
 export class LoneGuest {
   readonly lines: string[] = [];
-  readonly process: GuestProcess;
+  readonly process: WasmProcess;
   exitCode: number | undefined;
   missing: MissingCall | undefined;
   readonly #machine: Machine;

@@ -7,9 +7,9 @@ import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import { cachedPathOf } from "../../compile/cache.ts";
 import { describeMissing } from "../../machine/missing-call.ts";
-import type { GuestProcess } from "../../wasm/process.ts";
+import type { GuestProcess, Launch } from "../../machine/process.ts";
 import { optimizeLate, Program } from "../../wasm/program.ts";
-import { GuestNode, type Launch } from "../../world/node.ts";
+import { GuestNode } from "../../world/node.ts";
 import type { LogLine, Stage } from "../../world/stage.ts";
 import { dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
 

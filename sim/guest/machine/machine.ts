@@ -1,0 +1,18 @@
+/*
+ * A simulated machine. Its parts outlive its processes, and all kinds of guests share them.
+ */
+import type { Clock } from "./clock.ts";
+import type { Disk } from "./disk.ts";
+import type { Network } from "./network.ts";
+import type { Stalls } from "./stalls.ts";
+import type { Timeline } from "./timeline.ts";
+
+export interface Machine {
+  readonly name: string;
+  readonly ip: number;
+  readonly timeline: Timeline;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly stalls: Stalls;
+}

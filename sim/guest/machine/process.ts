@@ -1,0 +1,56 @@
+/*
+ * What a world needs of a program that runs on a machine, whatever kind of guest it is.
+ */
+import type { Random } from "../../../core/index.ts";
+import type { Assertion } from "../../../scenarios/drive/assertions.ts";
+import type { Descriptor } from "./descriptors.ts";
+import type { Machine } from "./machine.ts";
+
+export const sigterm = 15;
+
+/** What every kind of guest gets for its start. */
+export interface Launch {
+  readonly machine: Machine;
+  readonly random: Random;
+  /** Receives the lines of the standard output and error. */
+  onLine(line: string): void;
+  onExit(code: number): void;
+  /** Runs once for each place and outcome of the program's own assertions. Undefined: a process that has some starts. */
+  onAssertion?(assertion: Assertion | undefined): void;
+  /** Runs before each call that sends bytes or changes a file. It may kill the process. */
+  onEffect?(): void;
+}
+
+/** The heap of a process with a garbage collector. */
+export interface GuestHeap {
+  /** Includes garbage. */
+  readonly allocatedBytes: number;
+  /** The result of the last collection. Undefined: none has ended since `collect`. */
+  readonly liveBytes: number | undefined;
+  /** Starts a collection, which changes the schedule. The process must be suspended. */
+  collect(): void;
+}
+
+/** A running program. The optional members are abilities that only some kinds of guests have. */
+export interface GuestProcess {
+  readonly isPaused: boolean;
+  /** True inside its calls to the host, and after a watchdog or a trap has interrupted it. */
+  readonly isRunning: boolean;
+  readonly descriptors: Iterable<Descriptor>;
+  /** From its sockets and files, since its start. */
+  readonly readBytes: number;
+  readonly heap?: GuestHeap | undefined;
+  /** Whether it obeys the stalls of its machine. */
+  readonly canStall?: boolean;
+  /**
+   * The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. Asking does not
+   * change the run.
+   */
+  stacks?(): readonly string[];
+  pause(): void;
+  /** Also lets a process that is not paused look at its clock again. */
+  resume(): void;
+  signal(number: number): void;
+  /** @param isSilent its peers are not told, as after a power loss */
+  kill(isSilent: boolean): void;
+}
