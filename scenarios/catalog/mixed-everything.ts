@@ -9,10 +9,11 @@
 
 import { defaultMemberConfig, type MemberConfig, type Random } from "../../core/index.ts";
 import { scenario } from "../authoring/define-scenario.ts";
-import { withOneStateLoss } from "../generate/one-state-loss.ts";
-import { membershipChanges } from "../generate/random-changes.ts";
 import { repeatFault } from "../generate/sequence.ts";
-import { generateShortRun } from "../generate/short-run.ts";
+import { withOneStateLoss } from "../generate/short/one-state-loss.ts";
+import { membershipChanges } from "../generate/short/random-changes.ts";
+import { generateShortRun } from "../generate/short/short-run.ts";
+import { mayCheckpoint } from "../generate/short/topics.ts";
 import {
   clockDrifts,
   clockJumps,
@@ -22,7 +23,6 @@ import {
   swarmOf,
   transfers,
 } from "../generate/swarm.ts";
-import { mayCheckpoint } from "../generate/topics.ts";
 import { generateRareTuning } from "../generate/tuning.ts";
 import { withVisiblePauses } from "../generate/visible-pauses.ts";
 import { combinedWorkload } from "../generate/workload/combined.ts";

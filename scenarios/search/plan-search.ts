@@ -8,7 +8,7 @@
  */
 import type { Random } from "../../core/index.ts";
 import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
-import type { GuidedScenario, Outline } from "../generate/guided-scenario.ts";
+import type { GuidedScenario, Outline } from "../generate/recipe.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { WorldProfile } from "../plan/profile.ts";
 

@@ -103,7 +103,7 @@ test("combined runs make every fault of the table, except those that are listed 
   );
   const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault)));
   const missing = faultNames.filter((name) => !made.has(name) && faultTable[name].isRepair !== true);
-  // generate/row-faults.ts has the reasons.
+  // generate/fault-classes.ts has the reasons.
   expect(missing).toEqual(["flipValue", "changeRelease", "enableDowngrade", "damageDisk", "operation"]);
 });
 

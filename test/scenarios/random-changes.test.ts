@@ -4,7 +4,7 @@
 
 import { expect, test } from "vitest";
 import { defaultMemberConfig as config } from "../../core/index.ts";
-import { membershipChanges } from "../../scenarios/generate/random-changes.ts";
+import { membershipChanges } from "../../scenarios/generate/short/random-changes.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
 import { SimRandom } from "../../sim/random.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { expect, test } from "vitest";
 import mixed from "../../scenarios/catalog/mixed-everything.ts";
 import steady from "../../scenarios/catalog/steady.ts";
-import { varyPlan } from "../../scenarios/generate/vary-plan.ts";
+import { varyPlan } from "../../scenarios/generate/short/vary-plan.ts";
 import { withVisiblePauses } from "../../scenarios/generate/visible-pauses.ts";
 import { mayStopMember, type PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import type { GuidedScenario } from "../../../scenarios/generate/guided-scenario.ts";
+import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility } from "../../../scenarios/plan/profile.ts";

@@ -3,7 +3,6 @@
  */
 
 import type { Random } from "../../../core/index.ts";
-import { absences, crashes, shutdowns, undisturbed } from "../../generate/load-faults.ts";
 import { inSuccession } from "../../generate/sequence.ts";
 import { badLinks, clogs, defragments, isolation, oneWayCuts, pauses, transfers } from "../../generate/swarm.ts";
 import { closeCompactions, pastTxns } from "../../generate/workload/costly.ts";
@@ -15,6 +14,7 @@ import { usersAndRights } from "../../generate/workload/users.ts";
 import { fromThePast } from "../../generate/workload/watch-kinds.ts";
 import { exerciseNames, exercises } from "../../plan/exercises.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
+import { absences, crashes, shutdowns, undisturbed } from "./load-faults.ts";
 import { flood, floodTimes, smallLog } from "./replication.ts";
 import { checksWithoutOrder, type NamedTopic } from "./search-scenario.ts";
 

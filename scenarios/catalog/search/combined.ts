@@ -4,8 +4,8 @@
  * Source: Groce et al., Swarm Testing (ISSTA 2012).
  */
 import type { Random } from "../../../core/index.ts";
-import type { GuidedScenario } from "../../generate/guided-scenario.ts";
 import { longWaits, timersOf, totalOf, withWaits } from "../../generate/long-waits.ts";
+import type { GuidedScenario } from "../../generate/recipe.ts";
 import { inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import { joinTopics, type Topic } from "../../generate/topic.ts";
 import { withVisiblePauses } from "../../generate/visible-pauses.ts";

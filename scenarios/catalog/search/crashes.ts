@@ -1,14 +1,7 @@
 /*
  * Search topics in which members crash during their work on the log and the backend.
  */
-import {
-  crashes,
-  crashesAfterDefragment,
-  crashesInCompactions,
-  everyFileStep,
-  faultsAtEvents,
-  slowDisksThroughout,
-} from "../../generate/load-faults.ts";
+
 import { inSuccession } from "../../generate/sequence.ts";
 import { closeCompactions, slowTxns } from "../../generate/workload/costly.ts";
 import { lastingLeases } from "../../generate/workload/lease.ts";
@@ -16,6 +9,14 @@ import { deletes, gets, oldGets, puts } from "../../generate/workload/register.t
 import { compareAndSets } from "../../generate/workload/txn.ts";
 import { fromTheCompaction } from "../../generate/workload/watch-kinds.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
+import {
+  crashes,
+  crashesAfterDefragment,
+  crashesInCompactions,
+  everyFileStep,
+  faultsAtEvents,
+  slowDisksThroughout,
+} from "./load-faults.ts";
 import { type NamedTopic, rareCommits, times } from "./search-scenario.ts";
 
 /** A member is started again at once. After a short quiet time it may crash again before it has recovered. */

@@ -3,10 +3,10 @@
  * Each is a small topic. A new row takes part in the search without further code.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
+import { classesOfRows } from "../../generate/fault-classes.ts";
 import { crashesAtCalls, lastingStalls, stalls } from "../../generate/host-faults.ts";
-import { classesOfRows } from "../../generate/row-faults.ts";
+import { mayCheckpoint } from "../../generate/short/topics.ts";
 import type { Topic } from "../../generate/topic.ts";
-import { mayCheckpoint } from "../../generate/topics.ts";
 import { anyRequests } from "../../generate/workload/any-request.ts";
 import { anyCaller, sessionGroup } from "../../generate/workload/callers.ts";
 import { bulkPuts, closeCompactions, largePuts, pastTxns } from "../../generate/workload/costly.ts";

@@ -1,7 +1,7 @@
 /*
  * Search topics that aim at no part of a server. They take what they do from the tables of options, jobs and faults.
  */
-import { slowDisksThroughout } from "../../generate/load-faults.ts";
+
 import { type FaultClass, inSuccession } from "../../generate/sequence.ts";
 import { anyTarget } from "../../generate/swarm.ts";
 import { anyRequests } from "../../generate/workload/any-request.ts";
@@ -12,6 +12,7 @@ import { crowded, filtered, fromThePast, vanishing } from "../../generate/worklo
 import { at } from "../../plan/timeline.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
 import { commonFaults } from "./applications.ts";
+import { slowDisksThroughout } from "./load-faults.ts";
 import { everydayLoad } from "./operations.ts";
 import { type NamedTopic, times } from "./search-scenario.ts";
 

@@ -2,13 +2,6 @@
  * Search topics for the work of operators: shutdowns, changes of the membership, and disks that fail.
  */
 
-import { isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "../../generate/load-faults.ts";
-import {
-  crashesOnFullDisks,
-  failingDefragments,
-  failingFiles,
-  passingFullDisks,
-} from "../../generate/resource-faults.ts";
 import { inSuccession } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
@@ -18,7 +11,9 @@ import type { PlannedFault } from "../../plan/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
+import { isolatedShutdowns, orderlyShutdowns, slowDisksThroughout } from "./load-faults.ts";
 import { smallLog } from "./replication.ts";
+import { crashesOnFullDisks, failingDefragments, failingFiles, passingFullDisks } from "./resource-faults.ts";
 import type { NamedTopic } from "./search-scenario.ts";
 
 export const everydayLoad = {
@@ -178,7 +173,7 @@ export const leavingMembers: NamedTopic = {
   }),
 };
 
-/** generate/one-state-loss.ts explains why the other members must stay up. */
+/** generate/short/one-state-loss.ts explains why the other members must stay up. */
 export const lostDisks: NamedTopic = {
   name: "lost-disks",
   why: "A member whose disk is old, empty or damaged must recover without harm to the others.",

@@ -3,6 +3,15 @@
  */
 import { defaultMemberConfig } from "../../../core/index.ts";
 import { fadingLeaders, oneWayDelays } from "../../generate/host-faults.ts";
+import { inSuccession } from "../../generate/sequence.ts";
+import { transfers } from "../../generate/swarm.ts";
+import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
+import type { ClientGroup } from "../../generate/workload/groups.ts";
+import { lastingLeases } from "../../generate/workload/lease.ts";
+import { deletes, gets, puts, serializableGets } from "../../generate/workload/register.ts";
+import { fromTheFarFuture } from "../../generate/workload/watch-kinds.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
 import {
   absences,
   crashWhileCatchingUp,
@@ -14,17 +23,8 @@ import {
   slowStepWhileCatchingUp,
   slowWhileCatchingUp,
   undisturbed,
-} from "../../generate/load-faults.ts";
-import { stalledFollowers } from "../../generate/resource-faults.ts";
-import { inSuccession } from "../../generate/sequence.ts";
-import { transfers } from "../../generate/swarm.ts";
-import { closeCompactions, largePuts } from "../../generate/workload/costly.ts";
-import type { ClientGroup } from "../../generate/workload/groups.ts";
-import { lastingLeases } from "../../generate/workload/lease.ts";
-import { deletes, gets, puts, serializableGets } from "../../generate/workload/register.ts";
-import { fromTheFarFuture } from "../../generate/workload/watch-kinds.ts";
-import { at } from "../../plan/timeline.ts";
-import { oneOf, withProbability } from "../../random-values.ts";
+} from "./load-faults.ts";
+import { stalledFollowers } from "./resource-faults.ts";
 import { type NamedTopic, times, valueBytes } from "./search-scenario.ts";
 
 /**

@@ -1,7 +1,7 @@
 /*
  * Search topics for watches and other long responses.
  */
-import { crashes } from "../../generate/load-faults.ts";
+
 import { inSuccession } from "../../generate/sequence.ts";
 import { defragments, isolation, pauses } from "../../generate/swarm.ts";
 import { bulkPuts, closeCompactions, largePuts } from "../../generate/workload/costly.ts";
@@ -20,6 +20,7 @@ import {
   stalledReader,
 } from "../../generate/workload/watch-kinds.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
+import { crashes } from "./load-faults.ts";
 import { type NamedTopic, rareCommits, times, valueBytes } from "./search-scenario.ts";
 
 export const watchEdges: NamedTopic = {

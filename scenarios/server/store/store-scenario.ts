@@ -5,9 +5,9 @@
 import type { Random } from "../../../core/index.ts";
 import { storeFaults } from "../../catalog/search/index.ts";
 import { times } from "../../catalog/search/search-scenario.ts";
-import type { GuidedScenario } from "../../generate/guided-scenario.ts";
 import { longWaits, totalOf, withWaits } from "../../generate/long-waits.ts";
 import { laggingMembers, overlapping } from "../../generate/outages.ts";
+import type { GuidedScenario } from "../../generate/recipe.ts";
 import { type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import type { WorldProfile } from "../../plan/profile.ts";

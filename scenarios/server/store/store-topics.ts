@@ -2,11 +2,11 @@
  * The tables from which the search of a store takes its faults. A new row takes part without further code.
  */
 import { diskTraps } from "../../drive/interrupts.ts";
-import { electionMsOf } from "../../generate/dense-faults.ts";
+import { classOfRow, slowLinks } from "../../generate/fault-classes.ts";
 import { crashesAtCalls, lastingStalls, oneWayDelays, rareStalls, stalls } from "../../generate/host-faults.ts";
 import { crashes, crashesAt, isolatedFollowers, type Outage, repeatedCrashes } from "../../generate/outages.ts";
-import { classOfRow, slowLinks } from "../../generate/row-faults.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
+import { electionMsOf } from "../../generate/short/dense-faults.ts";
 import * as swarm from "../../generate/swarm.ts";
 import type { Ability } from "../../plan/abilities.ts";
 import type { DamageKind } from "../../plan/fault-fields.ts";

@@ -2,7 +2,7 @@
  * What commands need of a Go server: its scenarios, its plans, and a world in which a plan has run.
  */
 
-import type { GuidedScenario } from "../../../scenarios/generate/guided-scenario.ts";
+import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";

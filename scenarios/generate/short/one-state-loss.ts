@@ -10,12 +10,12 @@
  *   So everything is healed some seconds before, which gives the others time to learn what the member acknowledged.
  *   None of them is stopped from then on. Links may still fail.
  */
-import type { Random } from "../../core/index.ts";
-import { mayStopMember, type PlannedFault } from "../plan/faults.ts";
-import type { GenerationContext } from "../plan/scenario.ts";
-import { at } from "../plan/timeline.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
-import { type EpisodeOptions, episodes } from "./sequence.ts";
+import type { Random } from "../../../core/index.ts";
+import { mayStopMember, type PlannedFault } from "../../plan/faults.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
+import { type EpisodeOptions, episodes } from "../sequence.ts";
 
 /** Time to elect a leader, and for the leader to tell all members what each of them holds. */
 const quietMs = 6_000;

@@ -2,10 +2,10 @@
  * Fault classes that consist of several faults in an order that independent episodes rarely produce.
  */
 
-import { at } from "../plan/timeline.ts";
-import { between, oneOf, someOf } from "../random-values.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf } from "../../random-values.ts";
+import type { FaultClass } from "../sequence.ts";
 import { electionMsOf, snapshotMoments } from "./dense-faults.ts";
-import type { FaultClass } from "./sequence.ts";
 
 /** Each process ends after a few requests, so that answers for it reach its successor. */
 export const crashLoops: FaultClass = {

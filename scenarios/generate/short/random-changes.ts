@@ -9,12 +9,12 @@
  * 1. n1 and n2 commit the removal of n1. n1 applies it and ends.
  * 2. n2 loses power before its commit index is durable. After its restart it waits for n1.
  */
-import type { Random } from "../../core/index.ts";
-import type { PlannedFault } from "../plan/faults.ts";
-import type { GenerationContext } from "../plan/scenario.ts";
-import { at, type Moment } from "../plan/timeline.ts";
-import { oneOf, someOf, withProbability } from "../random-values.ts";
-import { type EpisodeOptions, episodes } from "./sequence.ts";
+import type { Random } from "../../../core/index.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { at, type Moment } from "../../plan/timeline.ts";
+import { oneOf, someOf, withProbability } from "../../random-values.ts";
+import { type EpisodeOptions, episodes } from "../sequence.ts";
 
 /** The members by role, if every change so far succeeded. */
 interface MembersByRole {

@@ -4,22 +4,12 @@
  * No topic flips a stored value: a compaction or a snapshot may hide it, and no check of client results would apply.
  */
 
-import { defaultMemberConfig, type Random } from "../../core/index.ts";
-import type { PlannedFault } from "../plan/faults.ts";
-import type { Pace } from "../plan/profile.ts";
-import type { GenerationContext } from "../plan/scenario.ts";
-import { at } from "../plan/timeline.ts";
-import { between, oneOf, someOf, withProbability } from "../random-values.ts";
-import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
-import {
-  crashLoops,
-  interruptedCatchUps,
-  restartsDuringCommits,
-  returnsToSlowLeader,
-  slowCrashLoops,
-} from "./fault-sequences.ts";
-import { withOneStateLoss } from "./one-state-loss.ts";
-import { membershipChanges } from "./random-changes.ts";
+import { defaultMemberConfig, type Random } from "../../../core/index.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { Pace } from "../../plan/profile.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import {
   badLinks,
   clockDrifts,
@@ -33,12 +23,22 @@ import {
   powerLosses,
   slowDisks,
   transfers,
-} from "./swarm.ts";
-import type { Topic, TopicOf } from "./topic.ts";
-import { leases } from "./workload/lease.ts";
-import { compactions, rangeDeletes, ranges } from "./workload/range.ts";
-import { gets, puts } from "./workload/register.ts";
-import { readOnlyTxns, wideTxns } from "./workload/txn.ts";
+} from "../swarm.ts";
+import type { Topic, TopicOf } from "../topic.ts";
+import { leases } from "../workload/lease.ts";
+import { compactions, rangeDeletes, ranges } from "../workload/range.ts";
+import { gets, puts } from "../workload/register.ts";
+import { readOnlyTxns, wideTxns } from "../workload/txn.ts";
+import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
+import {
+  crashLoops,
+  interruptedCatchUps,
+  restartsDuringCommits,
+  returnsToSlowLeader,
+  slowCrashLoops,
+} from "./fault-sequences.ts";
+import { withOneStateLoss } from "./one-state-loss.ts";
+import { membershipChanges } from "./random-changes.ts";
 
 const kib = 1_024;
 

@@ -4,14 +4,14 @@
  * runs a second, sparser sequence overlaps the first.
  */
 
-import { defaultMemberConfig, type Random, withFields } from "../../core/index.ts";
-import type { PlannedFault } from "../plan/faults.ts";
-import type { CriticalMoment } from "../plan/moments.ts";
-import type { GenerationContext } from "../plan/scenario.ts";
-import { at } from "../plan/timeline.ts";
-import { between, oneOf, someOf, withProbability } from "../random-values.ts";
-import { type FaultClass, sequence } from "./sequence.ts";
-import { optionalClasses, plainClasses, transfers } from "./swarm.ts";
+import { defaultMemberConfig, type Random, withFields } from "../../../core/index.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { CriticalMoment } from "../../plan/moments.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
+import { type FaultClass, sequence } from "../sequence.ts";
+import { optionalClasses, plainClasses, transfers } from "../swarm.ts";
 
 /** The shortest election timeout of the cluster. */
 export const electionMsOf = ({ config }: Pick<GenerationContext, "config">): number =>

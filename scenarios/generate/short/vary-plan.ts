@@ -3,16 +3,16 @@
  * faults change. The new ones keep the assumptions under which the checks hold, so the result can be varied again.
  */
 
-import { assert, defaultMemberConfig, type Random } from "../../core/index.ts";
-import { type Fault, type FaultName, isRepair, mayStopMember, type PlannedFault } from "../plan/faults.ts";
-import type { Plan } from "../plan/plan.ts";
-import { profiles } from "../plan/profile.ts";
-import type { GenerationContext, Scenario } from "../plan/scenario.ts";
-import { at } from "../plan/timeline.ts";
-import { oneOf } from "../random-values.ts";
-import { needsOperator } from "../session/operator.ts";
+import { assert, defaultMemberConfig, type Random } from "../../../core/index.ts";
+import { type Fault, type FaultName, isRepair, mayStopMember, type PlannedFault } from "../../plan/faults.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { profiles } from "../../plan/profile.ts";
+import type { GenerationContext, Scenario } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf } from "../../random-values.ts";
+import { needsOperator } from "../../session/operator.ts";
+import { isolation, powerLosses } from "../swarm.ts";
 import { denseFaults, electionMsOf } from "./dense-faults.ts";
-import { isolation, powerLosses } from "./swarm.ts";
 
 /**
  * Returns a plan whose run is identical up to and including `atMs`. Its first new fault follows within a few round

@@ -2,13 +2,14 @@
  * Faults for runs under heavy load. They follow each other without long quiet times, and most last only as long as a
  * process needs to restart.
  */
-import type { PlannedFault } from "../plan/faults.ts";
-import type { CriticalMoment } from "../plan/moments.ts";
-import type { GenerationContext } from "../plan/scenario.ts";
-import { at } from "../plan/timeline.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
-import type { FaultClass } from "./sequence.ts";
-import { anyMember } from "./swarm.ts";
+
+import type { FaultClass } from "../../generate/sequence.ts";
+import { anyMember } from "../../generate/swarm.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { CriticalMoment } from "../../plan/moments.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
 
 /** Kills a member, and sometimes all of them. */
 export const crashes = ({ powerLoss }: { readonly powerLoss: boolean }): FaultClass => ({

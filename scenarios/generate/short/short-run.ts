@@ -4,18 +4,18 @@
  * The cost of a run depends on its operations and ticks, not on its simulated time. So elections take few ticks, and
  * ticks are long: leases still expire, and the seconds that the checks allow for catching up cost few events.
  */
-import { type Random, withFields } from "../../core/index.ts";
-import type { PlannedFault } from "../plan/faults.ts";
-import { profiles } from "../plan/profile.ts";
-import type { GenerationContext, ShortRun, Workload } from "../plan/scenario.ts";
-import { between, oneOf, withProbability } from "../random-values.ts";
+import { type Random, withFields } from "../../../core/index.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { profiles } from "../../plan/profile.ts";
+import type { GenerationContext, ShortRun, Workload } from "../../plan/scenario.ts";
+import { between, oneOf, withProbability } from "../../random-values.ts";
+import { joinTopics, type Topic } from "../topic.ts";
+import { generateRareTuning } from "../tuning.ts";
+import { withVisiblePauses } from "../visible-pauses.ts";
+import { combinedMix, combinedSources } from "../workload/combined.ts";
+import { usersAndRights } from "../workload/users.ts";
 import { denseFaults, electionMsOf } from "./dense-faults.ts";
-import { joinTopics, type Topic } from "./topic.ts";
 import { generateTopics } from "./topics.ts";
-import { generateRareTuning } from "./tuning.ts";
-import { withVisiblePauses } from "./visible-pauses.ts";
-import { combinedMix, combinedSources } from "./workload/combined.ts";
-import { usersAndRights } from "./workload/users.ts";
 
 export function generateShortRun(random: Random): ShortRun {
   const topics = generateTopics(random.fork("topics"), profiles.sim.pace);

@@ -1,12 +1,12 @@
 /*
  * Faults of what a member depends on, for runs under heavy load: calls to its disk that fail, and peers that stop reading.
  */
-import type { Random } from "../../core/index.ts";
-import type { PlannedFault } from "../plan/faults.ts";
-import { at } from "../plan/timeline.ts";
-import { oneOf, withProbability } from "../random-values.ts";
-import type { FaultClass } from "./sequence.ts";
-import { anyMember } from "./swarm.ts";
+import type { Random } from "../../../core/index.ts";
+import type { FaultClass } from "../../generate/sequence.ts";
+import { anyMember } from "../../generate/swarm.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { at } from "../../plan/timeline.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
 
 /** A power loss often follows a failed call, because only that shows whether the member ignored the error. */
 const repairAt = (ms: number, target: string, random: Random): PlannedFault[] => [
