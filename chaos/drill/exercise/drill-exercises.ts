@@ -13,9 +13,9 @@ import type { ExercisedCluster } from "../../../scenarios/server/etcd/exercise/s
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import { runProgram } from "../../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
+import { promiseOf, workOf } from "../load/promises.ts";
 import type { OpenTarget, Target } from "../targets/target.ts";
 import { linkTo } from "./member-link.ts";
-import { promiseOf, workOf } from "./promises.ts";
 
 type Processes = NonNullable<OpenTarget["processes"]>;
 

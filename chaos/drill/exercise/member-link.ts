@@ -8,8 +8,8 @@ import { EtcdClient } from "../../client/client.ts";
 import { AdminClient } from "../../cluster/admin-client.ts";
 import type { Certificates } from "../../cluster/certificates.ts";
 import type { MemberAddresses } from "../../cluster/member-flags.ts";
+import { workOf } from "../load/promises.ts";
 import { HttpClient } from "./http-client.ts";
-import { workOf } from "./promises.ts";
 
 export function linkTo(
   { name, clientUrl }: Pick<MemberAddresses, "name" | "clientUrl">,
