@@ -7,13 +7,13 @@ import { isRole } from "../plan/fault-fields.ts";
 import type { Fault } from "../plan/faults.ts";
 import { concludeFaults, type FaultResult, faultEventOf, type Outcome, skipped } from "./fault-effect.ts";
 import { type ObservedRun, type Signs, signsAreTaken } from "./observed-effect.ts";
-import { after, type Soon } from "./soon.ts";
+import type { Work } from "./work.ts";
 
 export interface LogWorld {
   readonly nowMs: () => number;
   readonly record: (event: HistoryEvent) => void;
   /** Undefined: the world sees neither the disks nor the links. */
-  readonly signs: () => Soon<Signs | undefined>;
+  readonly signs: () => Work<Signs | undefined>;
 }
 
 type Recorded = Outcome & { signs?: Signs | undefined };
@@ -35,19 +35,15 @@ export class FaultLog {
   }
 
   /** Makes the fault, and records its result unless it has none yet. */
-  observe(fault: Fault, make: () => Soon<FaultResult | undefined>): Soon<FaultResult | undefined> {
+  *observe(fault: Fault, making: Work<FaultResult | undefined>): Work<FaultResult | undefined> {
     const { nowMs, signs } = this.#world;
     const [beganMs, moment] = [nowMs(), signsAreTaken(fault)];
-    return after(moment === "before" ? signs() : undefined, (before) =>
-      after(make(), (result) => {
-        if (result === undefined) return undefined;
-        const outcome = this.#record(fault, result, beganMs);
-        return after(moment === "after" ? signs() : before, (taken) => {
-          outcome.signs = taken;
-          return result;
-        });
-      }),
-    );
+    const before = moment === "before" ? yield* signs() : undefined;
+    const result = yield* making;
+    if (result === undefined) return undefined;
+    const outcome = this.#record(fault, result, beganMs);
+    outcome.signs = moment === "after" ? yield* signs() : before;
+    return result;
   }
 
   /** For a result that comes after the fault's turn. */

@@ -3,7 +3,7 @@
  */
 import { type FaultTarget, isRole } from "../plan/fault-fields.ts";
 import { type FaultResult, skipped } from "./fault-effect.ts";
-import { after, type Soon } from "./soon.ts";
+import type { Work } from "./work.ts";
 
 export interface Candidates {
   readonly names: readonly string[];
@@ -44,31 +44,31 @@ export function withoutMember(target: FaultTarget): FaultResult {
 /** Only a role makes the world ask its members. */
 export interface Roster {
   readonly names: readonly string[];
-  candidates(): Soon<Candidates>;
+  candidates(): Work<Candidates>;
 }
 
 /** The member that has the role or the name now. */
-export function memberNow(target: FaultTarget, roster: Roster): Soon<string | undefined> {
+export function* memberNow(target: FaultTarget, roster: Roster): Work<string | undefined> {
   if (!isRole(target)) return roster.names.find((name) => name === target);
-  return after(roster.candidates(), (candidates) => memberOfTarget(target, candidates));
+  return memberOfTarget(target, yield* roster.candidates());
 }
 
 /** Calls `make` with the member that has the role or the name now, or skips the fault. */
-export const withMember = <Result>(
+export function* withMember<Result>(
   target: FaultTarget,
   roster: Roster,
-  make: (name: string) => Soon<Result>,
-): Soon<Result | FaultResult> =>
-  after<string | undefined, Result | FaultResult>(memberNow(target, roster), (name) =>
-    name === undefined ? withoutMember(target) : make(name),
-  );
+  make: (name: string) => Work<Result>,
+): Work<Result | FaultResult> {
+  const name = yield* memberNow(target, roster);
+  return name === undefined ? withoutMember(target) : yield* make(name);
+}
 
 /** As `withMember`, for a target that may be "all". */
 export const withMembers = <Result>(
   target: FaultTarget,
   roster: Roster,
-  make: (names: readonly string[]) => Soon<Result>,
-): Soon<Result | FaultResult> =>
+  make: (names: readonly string[]) => Work<Result>,
+): Work<Result | FaultResult> =>
   target === "all" ? make(roster.names) : withMember(target, roster, (name) => make([name]));
 
 /** The end of a detail: the role that the fault named. */

@@ -21,59 +21,68 @@ import {
 import { Interrupts, type InterruptWorld, type Occasion } from "./interrupts.ts";
 import { type Link, linksBetween, type Machines, type Operator, type Shutdown } from "./machines.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
-import { after, inOrder, type Soon, when } from "./soon.ts";
+import { atOnce, ready, Turns, type Work } from "./work.ts";
 
-/** `makeFault` makes the faults that the table begins itself. It must lead to `Faults.make`. */
-export type TableWorld = Pick<InterruptWorld, "nowMs" | "later" | "makeFault">;
+/** What the table needs for the faults that it begins itself. */
+export interface TableWorld extends Pick<InterruptWorld, "nowMs" | "later"> {
+  /** It must lead to `Faults.make`. */
+  readonly makeFault: (fault: Fault) => Work<unknown>;
+  /** Starts the work beside the faults of the plan. Its error ends the run. */
+  readonly launch: <Result>(work: Work<Result>, done?: (result: Result) => void) => void;
+}
 
 /** The state of the faults of one run. */
 interface Run {
+  readonly world: TableWorld;
   readonly machines: Machines;
   readonly log: FaultLog;
   readonly interrupts: Interrupts;
-  /** The members that have had no failing disk since a healing. */
+  /** The members that have had neither a failing disk nor a shutdown since a healing. */
   readonly healed: Set<string>;
   readonly damaged: Set<string>;
   /** The members whose disks have had errors since their last repair. */
   readonly failing: Set<string>;
   /** A cut has been made since the network was healed. */
   isCut: boolean;
-  /** Membership changes and operations. The first one is in progress. */
-  readonly turns: ((next: () => void) => void)[];
+  /** Of membership changes and operations. */
+  readonly turns: Turns;
+  /** The check `leaks` repeats a plan, so a run can have several fault phases. */
+  endedPhases: number;
 }
 
 export class Faults {
-  readonly #world: TableWorld;
   readonly #run: Run;
   readonly #refusing = new Set<string>();
 
   constructor(machines: Machines, log: FaultLog, world: TableWorld) {
+    const { nowMs, later, launch, makeFault } = world;
     const interrupts = new Interrupts({
-      ...world,
-      nameOf: (target, answer) => when(memberNow(target, machines), answer),
+      ...{ nowMs, later },
+      makeFault: (fault, done) => launch(makeFault(fault), done),
+      nameOf: (target, answer) => launch(memberNow(target, machines), answer),
       record: (interrupt, { member, ...result }) => log.record(interrupt, { members: [member], ...result }),
     });
-    this.#world = world;
     const members = { healed: new Set<string>(), damaged: new Set<string>(), failing: new Set<string>() };
-    this.#run = { machines, log, interrupts, ...members, isCut: false, turns: [] };
+    this.#run = { world, machines, log, interrupts, ...members, isCut: false, turns: new Turns(), endedPhases: 0 };
   }
 
   /** The faults of a plan come one after the other. Those of interrupts come at any time. */
-  make(fault: Fault): Soon<FaultResult | undefined> {
+  *make(fault: Fault): Work<FaultResult | undefined> {
     const run = this.#run;
     const reason = run.machines.whyNot(fault);
-    const made = run.log.observe(fault, () =>
-      reason === undefined ? makeAtAnyRole(fault, run) : skippedFault(fault, reason),
-    );
-    if (fault.fault !== "healAll") return made;
+    const making = reason === undefined ? makeAtAnyRole(fault, run) : ready(skippedFault(fault, reason));
+    const result = yield* run.log.observe(fault, making);
+    if (fault.fault !== "healAll") return result;
     // Waits for membership changes and operations, because the final reads must know the members.
-    const turn: Soon<void> = (done) =>
-      inTurn(run, (next) => {
-        next();
-        done();
-      });
-    return after(made, (result) => after(turn, () => after(restore(run), () => result)));
+    yield* run.turns.take(atOnce());
+    yield* restore(run);
+    return result;
   }
+
+  /** Skips the membership changes and operations that still wait for their turn. */
+  readonly endPhase = (): void => {
+    this.#run.endedPhases += 1;
+  };
 
   /** Reports a moment that the world sees without `Machines.watch`. */
   notice(moment: CriticalMoment, occasion: Occasion): void {
@@ -85,12 +94,7 @@ export class Faults {
   /** A member has ended without a kill. One that got a disk error just before its healing is started again. */
   noticeEnd(name: string, reason: ExitReason): void {
     if (reason === "damage") this.#refusing.add(name);
-    if (reason === "disk") this.restartIfHealed(name);
-  }
-
-  restartIfHealed(target: string): void {
-    const { later, makeFault } = this.#world;
-    if (this.#run.healed.has(target)) later(0, () => makeFault({ fault: "restart", target }, () => undefined));
+    if (reason === "disk") restartIfHealed(name, this.#run);
   }
 
   /** Whether the member is down because it refuses its damaged files. The final reads leave it out. */
@@ -101,74 +105,85 @@ export class Faults {
   readonly isDamaged = (name: string): boolean => this.#run.damaged.has(name);
 
   /** Drops the faults that wait for a moment, and their repairs. */
-  cancel(): Soon<void> {
+  cancel(): Work {
     return cancel(this.#run);
   }
 }
 
 /** Returns undefined if the result is recorded later. */
-type Row<Of> = (fault: Of, run: Run) => Soon<FaultResult | undefined>;
+type Row<Of> = (fault: Of, run: Run) => Work<FaultResult | undefined>;
 
 const makeRow = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, run: Run) => rows[name](fault, run);
 
 /** A store without etcd's API may need seconds for an election. Meanwhile, a fault of its leader hits a follower. */
-const makeAtAnyRole = (fault: Fault, run: Run): Soon<FaultResult | undefined> =>
-  after(makeRow(fault.fault, fault, run), (result) =>
-    result === withoutLeader && run.machines.operator === undefined && "target" in fault
-      ? makeRow(fault.fault, { ...fault, target: "follower" }, run)
-      : result,
-  );
+function* makeAtAnyRole(fault: Fault, run: Run): Work<FaultResult | undefined> {
+  const result = yield* makeRow(fault.fault, fault, run);
+  const hitsFollower = result === withoutLeader && run.machines.operator === undefined && "target" in fault;
+  return hitsFollower ? yield* makeRow(fault.fault, { ...fault, target: "follower" }, run) : result;
+}
+
+const skip = (reason: string, members?: readonly string[]) => ready(skipped(reason, members));
+
+/** Gives a change of the machines its result. */
+function* described<Result>(change: Work, result: Result): Work<Result> {
+  yield* change;
+  return result;
+}
 
 /** For a fault that hits one member. `make` returns the result, or only its detail, to which the role is then added. */
 const onMember =
   <Of extends { readonly target: FaultTarget }>(
-    make: (name: string, fault: Of, run: Run) => Soon<FaultResult | string | undefined>,
+    make: (name: string, fault: Of, run: Run) => Work<FaultResult | string | undefined>,
   ): Row<Of> =>
   (fault, run) =>
-    withMember(fault.target, run.machines, (name) =>
-      after(make(name, fault, run), (made) =>
-        typeof made === "string" ? { members: [name], detail: made + roleNote(fault.target) } : made,
-      ),
-    );
+    withMember(fault.target, run.machines, function* (name) {
+      const made = yield* make(name, fault, run);
+      return typeof made === "string" ? { members: [name], detail: made + roleNote(fault.target) } : made;
+    });
 
 const ifLinked =
   <Of>(make: Row<Of>): Row<Of> =>
   (fault, run) =>
-    run.machines.names.length === 1 ? skipped("a sole member has no links") : make(fault, run);
+    run.machines.names.length === 1 ? skip("a sole member has no links") : make(fault, run);
 
-const withOperator = <Result>({ machines: { operator } }: Run, make: (operator: Operator) => Soon<Result>) =>
-  operator === undefined ? skipped("it needs the API of etcd") : make(operator);
+const withOperator = <Result>(
+  { machines: { operator } }: Run,
+  make: (operator: Operator) => Work<Result>,
+): Work<Result | FaultResult> => (operator === undefined ? skip("it needs the API of etcd") : make(operator));
 
-const lacking = skipped("this world does not have the fault");
+const lacking = () => skip("this world does not have the fault");
 
 const cut = ifLinked<Cut>((fault, run) => {
   run.isCut = true;
   return makeCut(fault, run.machines);
 });
 
-const shutDown = onMember<FaultOf<"terminate" | "shutDown">>((name, fault, { machines }) => {
+const shutDown = onMember<FaultOf<"terminate" | "shutDown">>(function* (name, fault, run) {
+  const { machines } = run;
   if (machines.stateOf(name) === "down") return skipped("it is down already", [name]);
   // Another fault may have cut the links of the member.
   const peersMs = machines.shutdownMsPerPeer * (machines.names.length - 1);
   const withinMs = fault.fault === "shutDown" ? fault.withinMs + peersMs : terminateWithinMs;
-  return after(machines.shutDown(name, withinMs), (end) =>
-    ifSilent(shutdownResultOf(name, end, { withinMs, target: fault.target }), machines),
-  );
+  run.healed.delete(name);
+  const end = yield* machines.shutDown(name, withinMs);
+  // A healing does not wait for the shutdown of an interrupt.
+  restartIfHealed(name, run);
+  return yield* ifSilent(shutdownResultOf(name, end, { withinMs, target: fault.target }), machines);
 });
 
 const slowDisk = onMember<FaultOf<"slowDisk" | "slowFile">>((name, fault, { machines }) =>
-  after(machines.slowDisk(name, fault), () => `each ${callText(fault)} takes ${fault.byMs} ms longer`),
+  described(machines.slowDisk(name, fault), `each ${callText(fault)} takes ${fault.byMs} ms longer`),
 );
 
 const failDisk = onMember<FaultOf<"failSync" | "failFile">>((name, fault, run) => {
   noteFailingDisk(name, run);
   const error = "error" in fault ? ` with ${fault.error}` : "";
   const detail = `${fault.persistent ? "each" : "the next"} ${callText(fault)} fails${error}`;
-  return after(run.machines.failDisk(name, fault), () => detail);
+  return described(run.machines.failDisk(name, fault), detail);
 });
 
 const restoreDisk: Row<FaultOf<"restoreDisk" | "rollBackDisk">> = (fault, { machines }) =>
-  machines.own.restoreDisk?.(fault) ?? lacking;
+  machines.own.restoreDisk?.(fault) ?? lacking();
 
 const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   kill: onMember((name, fault, { machines }) => kill([name], machines, fault, roleNote(fault.target))),
@@ -180,37 +195,41 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   pause: onMember((name, { target }, { machines }) =>
     machines.pause(name)
       ? ifSilent({ members: [name], detail: `SIGSTOP${roleNote(target)}` }, machines)
-      : skipped("it is down or paused already", [name]),
+      : skip("it is down or paused already", [name]),
   ),
   resume: ({ target }, { machines }) =>
-    withMembers(target, machines, (names) => resumed(names.filter((name) => machines.resume(name)))),
+    withMembers(target, machines, (names) => ready(resumed(names.filter((name) => machines.resume(name))))),
 
   isolate: cut,
   cutOneWay: cut,
   partition: cut,
   clogLinks: ifLinked(
-    onMember((name, _, { machines }) => after(machines.clog(name), () => "links from and to it hold all data back")),
+    onMember((name, _, { machines }) => described(machines.clog(name), "links from and to it hold all data back")),
   ),
-  linkLaw: ifLinked(({ law }, { machines }) => after(machines.setLinks(law), (detail) => ({ members: [], detail }))),
+  linkLaw: ifLinked(function* ({ law }, { machines }) {
+    return { members: [], detail: yield* machines.setLinks(law) };
+  }),
   slowLinks: ifLinked((fault, { machines }) => {
     const { target, delayMs, bytesPerSecond } = fault;
     const limit = bytesPerSecond === 0 ? "" : ` and carry ${bytesPerSecond} bytes a second`;
     const detail = `links from and to it have a delay of ${delayMs} ms${limit}${roleNote(target)}`;
     return withMembers(target, machines, (members) =>
-      after(machines.slowLinks(members, fault), () => ({ members, detail })),
+      described(machines.slowLinks(members, fault), { members, detail }),
     );
   }),
   delayLink: ifLinked((fault, { machines }) =>
     withLink(fault, machines, ({ from, to }) => {
-      if (machines.own.delayLink === undefined) return lacking;
+      if (machines.own.delayLink === undefined) return lacking();
       machines.own.delayLink({ from, to }, fault.delayMs);
-      return { members: [from, to], detail: `${from} → ${to} has a delay of ${fault.delayMs} ms` };
+      return ready({ members: [from, to], detail: `${from} → ${to} has a delay of ${fault.delayMs} ms` });
     }),
   ),
-  silenceConnections: ifLinked(onMember((name, _, { machines }) => machines.own.silenceConnections?.(name) ?? lacking)),
+  silenceConnections: ifLinked(
+    onMember((name, _, { machines }) => machines.own.silenceConnections?.(name) ?? lacking()),
+  ),
   healNetwork: (_, run) => {
     run.isCut = false;
-    return after(run.machines.healLinks(run.machines.names), () => ({ members: [], detail: "every link works" }));
+    return described(run.machines.healLinks(run.machines.names), { members: [], detail: "every link works" });
   },
 
   slowDisk,
@@ -221,39 +240,36 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
     noteFailingDisk(name, run);
     return run.machines.fillDisk(name);
   }),
-  mendDisk: onMember((name, _, run) =>
-    after(run.machines.repairDisk(name), () =>
-      after(killIfStuck(name, run), (isKilled) =>
-        isKilled
-          ? after(run.machines.start([name], { isHealing: false }), () => "its disk works again, and it is restarted")
-          : "its disk works again",
-      ),
-    ),
-  ),
+  mendDisk: onMember(function* (name, _, run) {
+    yield* run.machines.repairDisk(name);
+    if (!(yield* killIfStuck(name, run))) return "its disk works again";
+    yield* run.machines.start([name], { isHealing: false });
+    return "its disk works again, and it is restarted";
+  }),
   damageDisk: onMember(damageDisk),
-  copyDisk: onMember((name, fault, { machines }) => machines.own.copyDisk?.(name, fault) ?? lacking),
+  copyDisk: onMember((name, fault, { machines }) => machines.own.copyDisk?.(name, fault) ?? lacking()),
   restoreDisk,
   rollBackDisk: restoreDisk,
-  wipeDisk: onMember((name, _, { machines }) => machines.own.wipeDisk?.(name) ?? lacking),
-  damageLog: onMember((name, _, { machines }) => machines.own.damageLog?.(name) ?? lacking),
-  flipValue: onMember((name, _, { machines }) => machines.own.flipValue?.(name) ?? lacking),
+  wipeDisk: onMember((name, _, { machines }) => machines.own.wipeDisk?.(name) ?? lacking()),
+  damageLog: onMember((name, _, { machines }) => machines.own.damageLog?.(name) ?? lacking()),
+  flipValue: onMember((name, _, { machines }) => machines.own.flipValue?.(name) ?? lacking()),
 
-  clockJump: onMember((name, { byMs }, { machines }) => {
+  clockJump: onMember(function* (name, { byMs }, { machines }) {
     machines.jumpClock(name, byMs);
     return `its wall clock jumps by ${byMs} ms`;
   }),
-  clockDrift: onMember((name, { ppm }, { machines }) => {
+  clockDrift: onMember(function* (name, { ppm }, { machines }) {
     machines.driftClock(name, ppm);
     return `its clock runs ${ppm} ppm faster`;
   }),
 
   stall: (fault, { machines }) =>
-    withMembers(fault.target, machines, (names) => {
+    withMembers<FaultResult | undefined>(fault.target, machines, (names) => {
       for (const name of names) machines.own.stall?.(name, fault);
-      return machines.own.stall === undefined ? lacking : undefined;
+      return machines.own.stall === undefined ? lacking() : ready(undefined);
     }),
-  failpoint: onMember((name, fault, { machines }) => machines.own.failpoint?.(name, fault) ?? lacking),
-  interrupt: (fault, { machines, interrupts }) => after(machines.watch(fault, interrupts.arm(fault)), () => undefined),
+  failpoint: onMember((name, fault, { machines }) => machines.own.failpoint?.(name, fault) ?? lacking()),
+  interrupt: (fault, { machines, interrupts }) => described(machines.watch(fault, interrupts.arm(fault)), undefined),
 
   addMember: changeMembers,
   removeMember: changeMembers,
@@ -262,33 +278,31 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   transferLeader: changeMembers,
   defragment: onMember((member, _, run) =>
     withOperator(run, (operator) =>
-      run.machines.stateOf(member) === "running"
-        ? operator.defragment(member)
-        : skipped("it is down or paused", [member]),
+      run.machines.stateOf(member) === "running" ? operator.defragment(member) : skip("it is down or paused", [member]),
     ),
   ),
   changeRelease: onMember((name, { version }, run) =>
     withOperator(run, (operator) =>
-      run.machines.stateOf(name) === "down" ? skipped("it is down", [name]) : operator.changeRelease(name, version),
+      run.machines.stateOf(name) === "down" ? skip("it is down", [name]) : operator.changeRelease(name, version),
     ),
   ),
   enableDowngrade: ({ version }, run) =>
     withOperator(run, (operator) =>
       withMember("leader", run.machines, (leader) => operator.enableDowngrade(leader, version)),
     ),
-  disarmAlarms: (_, { machines }) => {
+  *disarmAlarms(_, { machines }) {
     machines.operator?.disarm({ isHealing: false });
     return { members: machines.names, detail: "NOSPACE alarms are disarmed for some seconds" };
   },
   operation: (fault, run) => {
     const { machines } = run;
     const { operations } = machines;
-    if (operations === undefined) return skipped("only a store file defines operations");
-    return besideOthers(fault, run, () =>
+    if (operations === undefined) return skip("only a store file defines operations");
+    return besideOthers(
+      fault,
+      run,
       withMember(fault.target, machines, (name) =>
-        machines.stateOf(name) === "running"
-          ? operations.run(fault.name, name)
-          : skipped("it is down or paused", [name]),
+        machines.stateOf(name) === "running" ? operations.run(fault.name, name) : skip("it is down or paused", [name]),
       ),
     );
   },
@@ -303,28 +317,29 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
 };
 
 /** A process that has ended leaves its unsynced data behind, which a power loss still destroys. */
-function kill(
+function* kill(
   names: readonly string[],
   machines: Machines,
   { powerLoss }: { readonly powerLoss: boolean },
   note: string,
-): Soon<FaultResult> {
+): Work<FaultResult> {
   const losesData = (name: string): boolean => powerLoss && machines.keepsUnsyncedData && machines.isMember(name);
   const members = names.filter((name) => machines.stateOf(name) !== "down" || losesData(name));
   if (members.length === 0) return skipped(names.length === 1 ? "it is down already" : "all are down already", names);
-  if (!powerLoss) return after(machines.kill(members), () => ifSilent({ members, detail: `SIGKILL${note}` }, machines));
-  return after(machines.losePower(members), (losses) => {
-    const detail = `power lost${note}: ${members.map((name, at) => `${name}: ${losses[at]}`).join("; ")}`;
-    return ifSilent({ members, powerLoss, detail }, machines);
-  });
+  if (!powerLoss) {
+    yield* machines.kill(members);
+    return yield* ifSilent({ members, detail: `SIGKILL${note}` }, machines);
+  }
+  const losses = yield* machines.losePower(members);
+  const detail = `power lost${note}: ${members.map((name, at) => `${name}: ${losses[at]}`).join("; ")}`;
+  return yield* ifSilent({ members, powerLoss, detail }, machines);
 }
 
 /** A program that starts its server elsewhere, for example in a container, ignores kills and pauses. */
-function ifSilent(result: FaultResult, machines: Machines): Soon<FaultResult> {
-  return after(machines.stillAnswering?.(result.members) ?? [], (members) => {
-    const detail = `it still answers after ${result.detail}; the program must run its server in its own process group`;
-    return members.length === 0 ? result : { members, detail, skipped: true, wasIgnored: true };
-  });
+function* ifSilent(result: FaultResult, machines: Machines): Work<FaultResult> {
+  const members = yield* machines.stillAnswering?.(result.members) ?? ready([]);
+  const detail = `it still answers after ${result.detail}; the program must run its server in its own process group`;
+  return members.length === 0 ? result : { members, detail, skipped: true, wasIgnored: true };
 }
 
 /** A shell reports an end by SIGTERM as 143. SIGKILL comes from another fault. Any other signal is a crash. */
@@ -343,10 +358,14 @@ export function shutdownResultOf(
   return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error" };
 }
 
-function startDown(names: readonly string[], machines: Machines, how: { readonly isHealing: boolean }) {
+function* startDown(
+  names: readonly string[],
+  machines: Machines,
+  how: { readonly isHealing: boolean },
+): Work<FaultResult> {
   const members = names.filter((name) => machines.stateOf(name) === "down" && machines.isMember(name));
   const started = members.length === 0 ? "no member was down" : `started ${members.join(", ")}`;
-  return after(machines.start(members, how), (remarks) => ({ members, detail: [started, ...remarks].join("; ") }));
+  return { members, detail: [started, ...(yield* machines.start(members, how))].join("; ") };
 }
 
 const resumed = (members: readonly string[]): FaultResult => ({
@@ -357,9 +376,9 @@ const resumed = (members: readonly string[]): FaultResult => ({
 type Cut = FaultOf<"isolate" | "cutOneWay" | "partition">;
 type Cutter = Pick<Machines, "names" | "candidates" | "cut">;
 
-export function makeCut(fault: Cut, machines: Cutter): Soon<FaultResult> {
+export function makeCut(fault: Cut, machines: Cutter): Work<FaultResult> {
   const { names } = machines;
-  const made = (links: readonly Link[], result: FaultResult) => after(machines.cut(links), () => result);
+  const made = (links: readonly Link[], result: FaultResult) => described(machines.cut(links), result);
   if (fault.fault === "cutOneWay") {
     return withLink(fault, machines, ({ from, to }) =>
       made([{ from, to }], { members: [from, to], detail: `${from} → ${to} cut` }),
@@ -377,14 +396,14 @@ export function makeCut(fault: Cut, machines: Cutter): Soon<FaultResult> {
   // A member that is in no group is cut off from all others.
   const { groups } = fault;
   const links = linksBetween(names, (a, b) => !groups.some((group) => group.includes(a) && group.includes(b)));
-  if (links.length === 0) return skipped("all members are in one group", names);
+  if (links.length === 0) return skip("all members are in one group", names);
   return made(links, { members: groups.flat(), detail: groups.map((group) => `{${group.join(", ")}}`).join(" | ") });
 }
 
-function withLink(ends: Link, machines: Cutter, make: (link: Link) => Soon<FaultResult>): Soon<FaultResult> {
+function withLink(ends: Link, machines: Cutter, make: (link: Link) => Work<FaultResult>): Work<FaultResult> {
   return withMember(ends.from, machines, (from) =>
     withMember(ends.to, machines, (to) =>
-      from === to ? skipped("both ends are one member", [from]) : make({ from, to }),
+      from === to ? skip("both ends are one member", [from]) : make({ from, to }),
     ),
   );
 }
@@ -395,10 +414,10 @@ function callText(fault: FaultOf<"slowDisk" | "slowFile" | "failSync" | "failFil
 }
 
 /** No store can survive the damage of a majority, so the members that a run damages stay a minority. */
-function damageDisk(name: string, fault: FaultOf<"damageDisk">, { machines, damaged }: Run): Soon<FaultResult> {
+function damageDisk(name: string, fault: FaultOf<"damageDisk">, { machines, damaged }: Run): Work<FaultResult> {
   if (2 * new Set([...damaged, name]).size >= machines.names.length) {
     const others = damaged.size === 0 ? "" : `, and ${[...damaged].join(", ")} had damage before`;
-    return skipped(`only a minority of the members is damaged${others}`, [name]);
+    return skip(`only a minority of the members is damaged${others}`, [name]);
   }
   return machines.damageFiles(name, (files, random) => {
     const detail = damage(files, fault.how, random.fork(`damage/${fault.seed}`));
@@ -408,52 +427,48 @@ function damageDisk(name: string, fault: FaultOf<"damageDisk">, { machines, dama
   });
 }
 
-function changeMembers(fault: MembershipFault, run: Run): Soon<FaultResult | undefined> {
+function changeMembers(fault: MembershipFault, run: Run): Work<FaultResult | undefined> {
   const { machines } = run;
   return withOperator(run, (operator) => {
-    const make = (): Soon<FaultResult> =>
-      after(machines.candidates(), (candidates) => {
-        const [leader, follower] = [candidates.leader(), memberOfTarget("follower", candidates)];
-        const nameOf = (target: FaultTarget) =>
-          target === "leader" ? leader : target === "follower" ? follower : target;
-        const change = memberChangeOf(fault, nameOf);
-        if (change === undefined) return withoutMember(leader === undefined ? "leader" : "follower");
-        const unknown = namesOf(change).find((name) => !machines.names.includes(name));
-        return unknown === undefined ? operator.change(change, leader) : withoutMember(unknown);
-      });
     // A transfer to a member that is cut off would hold back the repair that it waits for, until it is given up.
     const mayNeedRepair = fault.fault === "transferLeader" && run.isCut;
-    return operator.delaysFaults && !mayNeedRepair ? make() : besideOthers(fault, run, make);
+    const making = askOperator(fault, operator, machines);
+    return operator.delaysFaults && !mayNeedRepair ? making : besideOthers(fault, run, making);
   });
 }
 
+function* askOperator(fault: MembershipFault, operator: Operator, machines: Machines): Work<FaultResult> {
+  const candidates = yield* machines.candidates();
+  const [leader, follower] = [candidates.leader(), memberOfTarget("follower", candidates)];
+  const nameOf = (target: FaultTarget) => (target === "leader" ? leader : target === "follower" ? follower : target);
+  const change = memberChangeOf(fault, nameOf);
+  if (change === undefined) return withoutMember(leader === undefined ? "leader" : "follower");
+  const unknown = namesOf(change).find((name) => !machines.names.includes(name));
+  return unknown === undefined ? yield* operator.change(change, leader) : withoutMember(unknown);
+}
+
 /** Makes the fault after all earlier ones of this sort. Of the other faults, only `healAll` waits for it. */
-function besideOthers(fault: Fault, run: Run, make: () => Soon<FaultResult>): undefined {
-  inTurn(run, (next) =>
-    when(run.healed.size > 0 ? skipped(phaseEnded) : make(), (result) => {
-      run.log.record(fault, result);
-      next();
-    }),
-  );
+function* besideOthers(fault: Fault, run: Run, making: Work<FaultResult>): Work<undefined> {
+  const phase = run.endedPhases;
+  function* inTurn(): Work {
+    run.log.record(fault, run.endedPhases === phase ? yield* making : skipped(phaseEnded));
+  }
+  run.world.launch(run.turns.take(inTurn()));
   return undefined;
 }
 
-const restore = ({ machines, log }: Run): Soon<void> =>
+const restore = ({ machines, log }: Run): Work =>
   machines.operations?.afterHealing((target, result) =>
     log.record({ fault: "operation", target, name: "restore" }, result),
-  );
+  ) ?? atOnce();
 
-function inTurn({ turns }: Run, work: (next: () => void) => void): void {
-  const next = (): void => {
-    turns.shift();
-    turns[0]?.(next);
-  };
-  if (turns.push(work) === 1) work(next);
+function* cancel({ machines, interrupts, log }: Run): Work {
+  for (const { interrupt, detail } of interrupts.cancel()) log.record(interrupt, skipped(detail));
+  yield* machines.endWaits();
 }
 
-function cancel({ machines, interrupts, log }: Run): Soon<void> {
-  for (const { interrupt, detail } of interrupts.cancel()) log.record(interrupt, skipped(detail));
-  return machines.endWaits();
+function restartIfHealed(target: string, { healed, world }: Run): void {
+  if (healed.has(target)) world.later(0, () => world.launch(world.makeFault({ fault: "restart", target })));
 }
 
 function noteFailingDisk(name: string, { healed, failing }: Run): void {
@@ -462,38 +477,31 @@ function noteFailingDisk(name: string, { healed, failing }: Run): void {
 }
 
 /** Kills a member that needs a restart after its disk errors, and returns true then. A paused one waits for the healing. */
-function killIfStuck(name: string, { machines, failing }: Run): Soon<boolean> {
+function* killIfStuck(name: string, { machines, failing }: Run): Work<boolean> {
   const state = machines.stateOf(name);
   if (state === "paused") return false;
   const hadErrors = failing.delete(name);
-  return hadErrors && state === "running" && machines.restartsAfterDiskError
-    ? after(machines.kill([name]), () => true)
-    : false;
+  const isStuck = hadErrors && state === "running" && machines.restartsAfterDiskError === true;
+  if (isStuck) yield* machines.kill([name]);
+  return isStuck;
 }
 
 /** Every disk gets space, because one full disk stops the writes of all members. */
-function heal(members: readonly string[], run: Run): Soon<FaultResult> {
+function* heal(members: readonly string[], run: Run): Work<FaultResult> {
   const { machines } = run;
+  yield* cancel(run);
+  yield* machines.healLinks(members);
+  if (members.length === machines.names.length) run.isCut = false;
+  for (const name of machines.names) yield* machines.freeDisk(name);
   const woken: string[] = [];
-  const repair = (name: string): Soon<void> =>
-    after(machines.repairDisk(name), () => {
-      run.healed.add(name);
-      machines.restorePace(name);
-      if (machines.resume(name)) woken.push(name);
-      return after(killIfStuck(name, run), () => undefined);
-    });
-  const steps = [
-    () => cancel(run),
-    () => machines.healLinks(members),
-    () => inOrder(machines.names, (name) => machines.freeDisk(name)),
-    () => inOrder(members, repair),
-  ];
-  return after(
-    inOrder(steps, (step) => step()),
-    () =>
-      after(startDown(members, machines, { isHealing: true }), (started) => {
-        machines.operator?.disarm({ isHealing: true });
-        return { members, detail: `links healed; ${resumed(woken).detail}; ${started.detail}` };
-      }),
-  );
+  for (const name of members) {
+    yield* machines.repairDisk(name);
+    run.healed.add(name);
+    machines.restorePace(name);
+    if (machines.resume(name)) woken.push(name);
+    yield* killIfStuck(name, run);
+  }
+  const started = yield* startDown(members, machines, { isHealing: true });
+  machines.operator?.disarm({ isHealing: true });
+  return { members, detail: `links healed; ${resumed(woken).detail}; ${started.detail}` };
 }

@@ -10,7 +10,7 @@ import type { FaultResult } from "./fault-effect.ts";
 import type { Roster } from "./fault-targets.ts";
 import type { Occasion } from "./interrupts.ts";
 import type { ExitReason } from "./process-exit.ts";
-import type { Soon } from "./soon.ts";
+import type { Work } from "./work.ts";
 
 /** One direction between two members. */
 export interface Link {
@@ -44,39 +44,39 @@ export interface Machines extends Roster {
   /** Whether it belongs to the cluster now. */
   isMember(name: string): boolean;
 
-  kill(names: readonly string[]): Soon<void>;
+  kill(names: readonly string[]): Work;
   /** Whether a power loss still finds the unsynced data of a process that has ended. */
   readonly keepsUnsyncedData: boolean;
   /** Kills those that run. Returns the loss of each, as a phrase. */
-  losePower(names: readonly string[]): Soon<readonly string[]>;
+  losePower(names: readonly string[]): Work<readonly string[]>;
   /** Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time. */
-  shutDown(name: string, withinMs: number): Soon<Shutdown | undefined>;
+  shutDown(name: string, withinMs: number): Work<Shutdown | undefined>;
   /** Starts members that are down. Returns a remark on each one that needed more than a start. */
-  start(names: readonly string[], how: { readonly isHealing: boolean }): Soon<readonly string[]>;
+  start(names: readonly string[], how: { readonly isHealing: boolean }): Work<readonly string[]>;
   /** Returns false if it is down or paused already. */
   pause(name: string): boolean;
   /** Returns false unless it was paused. */
   resume(name: string): boolean;
   /** Returns the members that still answer, although a fault has stopped them. Absent: a signal always has its effect. */
-  stillAnswering?(names: readonly string[]): Soon<readonly string[]>;
+  stillAnswering?(names: readonly string[]): Work<readonly string[]>;
 
-  cut(links: readonly Link[]): Soon<void>;
-  clog(name: string): Soon<void>;
-  slowLinks(names: readonly string[], fault: FaultOf<"slowLinks">): Soon<void>;
+  cut(links: readonly Link[]): Work;
+  clog(name: string): Work;
+  slowLinks(names: readonly string[], fault: FaultOf<"slowLinks">): Work;
   /** Returns the part of the parameters that these links support, as a phrase. */
-  setLinks(parameters: LinkParameters): Soon<string>;
+  setLinks(parameters: LinkParameters): Work<string>;
   /** Repairs the links among these members. */
-  healLinks(among: readonly string[]): Soon<void>;
+  healLinks(among: readonly string[]): Work;
 
-  slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): Soon<void>;
-  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Soon<void>;
+  slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): Work;
+  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Work;
   /** Returns how, as a phrase. */
-  fillDisk(name: string): Soon<string>;
-  freeDisk(name: string): Soon<void>;
+  fillDisk(name: string): Work<string>;
+  freeDisk(name: string): Work;
   /** The disk has space, and works at full speed without errors. */
-  repairDisk(name: string): Soon<void>;
+  repairDisk(name: string): Work;
   /** Kills the member, and lets `damage` work on its files. The changes are durable. */
-  damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): Soon<FaultResult>;
+  damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): Work<FaultResult>;
 
   jumpClock(name: string, byMs: number): void;
   driftClock(name: string, ppm: number): void;
@@ -84,9 +84,9 @@ export interface Machines extends Roster {
   restorePace(name: string): void;
 
   /** Calls `begin` at the interrupt's moment, unless the world reports such moments through `Faults.notice`. */
-  watch(interrupt: Interrupt, begin: (occasion: Occasion) => void): Soon<void>;
+  watch(interrupt: Interrupt, begin: (occasion: Occasion) => void): Work;
   /** Ends all waits for a moment, lets held calls go on, and waits for the faults that those have begun. */
-  endWaits(): Soon<void>;
+  endWaits(): Work;
 
   /** Absent: the faults that need the server's API are skipped. */
   readonly operator: Operator | undefined;
@@ -99,32 +99,32 @@ export interface Machines extends Roster {
 export interface Operator {
   /** False: membership changes wait only for each other, because one may need a repair that follows it in the plan. */
   readonly delaysFaults: boolean;
-  change(change: MemberChange, leader: string | undefined): Soon<FaultResult>;
+  change(change: MemberChange, leader: string | undefined): Work<FaultResult>;
   /** Disarms the alarms of a full disk for some seconds. */
   disarm(how: { readonly isHealing: boolean }): void;
   /** Ends when the member has finished, so that the next fault of the plan follows directly. */
-  defragment(name: string): Soon<FaultResult>;
-  enableDowngrade(leader: string, version: string): Soon<FaultResult>;
-  changeRelease(name: string, version: string): Soon<FaultResult>;
+  defragment(name: string): Work<FaultResult>;
+  enableDowngrade(leader: string, version: string): Work<FaultResult>;
+  changeRelease(name: string, version: string): Work<FaultResult>;
 }
 
 /** The operations that a store file defines. Each method has its own time limit. */
 export interface Operations {
   /** The member runs. */
-  run(operation: string, name: string): Soon<FaultResult>;
+  run(operation: string, name: string): Work<FaultResult>;
   /** All members have been started, and no operation is in progress. */
-  afterHealing(onFailure: (name: string, result: FaultResult) => void): Soon<void>;
+  afterHealing(onFailure: (name: string, result: FaultResult) => void): Work;
 }
 
 /** A fault without a result records its results itself. */
 export interface OwnFaults {
   delayLink?(link: Link, delayMs: number): void;
   stall?(name: string, fault: FaultOf<"stall">): void;
-  failpoint?(name: string, fault: FaultOf<"failpoint">): Soon<FaultResult | undefined>;
-  silenceConnections?(name: string): Soon<FaultResult>;
-  copyDisk?(name: string, fault: FaultOf<"copyDisk">): Soon<FaultResult>;
-  restoreDisk?(fault: FaultOf<"restoreDisk" | "rollBackDisk">): Soon<FaultResult>;
-  wipeDisk?(name: string): Soon<FaultResult>;
-  damageLog?(name: string): Soon<FaultResult>;
-  flipValue?(name: string): Soon<FaultResult>;
+  failpoint?(name: string, fault: FaultOf<"failpoint">): Work<FaultResult | undefined>;
+  silenceConnections?(name: string): Work<FaultResult>;
+  copyDisk?(name: string, fault: FaultOf<"copyDisk">): Work<FaultResult>;
+  restoreDisk?(fault: FaultOf<"restoreDisk" | "rollBackDisk">): Work<FaultResult>;
+  wipeDisk?(name: string): Work<FaultResult>;
+  damageLog?(name: string): Work<FaultResult>;
+  flipValue?(name: string): Work<FaultResult>;
 }

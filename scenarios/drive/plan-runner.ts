@@ -25,6 +25,8 @@ export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "cl
   readonly servesClients: (member: number) => boolean;
   /** Whether a fault has damaged the member's files. It may then refuse the final reads, but not lack a write. */
   readonly isDamaged?: (name: string) => boolean;
+  /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
+  readonly faultsEnded?: () => void;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
@@ -177,12 +179,14 @@ export class PlanRunner {
     for (const output of outputs) {
       switch (output.type) {
         case "fault":
-          this.#inTurn((done) =>
+          this.#inTurn((done) => {
+            const isHealing = output.fault === this.#schedule.healing;
+            if (isHealing) this.#world.faultsEnded?.();
             makeFault(output.fault, () => {
-              if (output.fault === this.#schedule.healing) this.#schedule.repaired(nowMs());
+              if (isHealing) this.#schedule.repaired(nowMs());
               done();
-            }),
-          );
+            });
+          });
           break;
         case "stopClients":
           this.#sessions.stopClients();

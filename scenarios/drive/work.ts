@@ -2,6 +2,7 @@
  * Lets pure code read as a list of steps that take time. A generator does nothing until it is started or given to `yield*`.
  * It continues inside the callback that ends its wait, so the world alone decides the order of all steps.
  */
+import type { Later } from "../later.ts";
 
 /** It yields a function that takes its continuation. */
 export type Work<Result = void> = Generator<(resume: () => void) => void, Result, void>;
@@ -24,6 +25,12 @@ export function start<Result>(work: Work<Result>, done: Done<Result>, fail: Fail
   };
   resume();
 }
+
+/** Starts work that no caller waits for. Its error goes to the code that has ended its last wait, such as a timer. */
+export const launch = <Result>(work: Work<Result>, done: Done<Result> = () => undefined): void =>
+  start(work, done, (error) => {
+    throw error;
+  });
 
 /** Waits for the first call of `done` or `fail`, which may come at once. */
 export function* waitFor<Result = void>(begin: (done: Done<Result>, fail: Fail) => void): Work<Result> {
@@ -51,6 +58,14 @@ export function* waitFor<Result = void>(begin: (done: Done<Result>, fail: Fail) 
 
 /** Work that waits for nothing. */
 export const atOnce = (step?: () => void): Work => waitFor((done) => done(step?.()));
+
+/** Work whose result is known already. */
+export function* ready<Result>(result: Result): Work<Result> {
+  return result;
+}
+
+/** Waits for that time on the world's clock. */
+export const sleep = (later: Later, delayMs: number): Work => waitFor((done) => later(delayMs, done));
 
 type ResultsOf<Works> = { -readonly [At in keyof Works]: Works[At] extends Work<infer Result> ? Result : never };
 
@@ -87,6 +102,24 @@ export class Task {
   static *join(tasks: readonly Task[]): Work {
     for (const task of tasks) yield* waitFor((done) => task.#ended.listen(done));
     for (const task of tasks) if (task.#failure !== undefined) throw task.#failure.error;
+  }
+}
+
+/** Runs one work at a time, in the order of arrival. */
+export class Turns {
+  /** The first one is in progress. */
+  readonly #queue: (() => void)[] = [];
+
+  *take<Result>(work: Work<Result>): Work<Result> {
+    yield* waitFor((done) => {
+      if (this.#queue.push(done) === 1) done();
+    });
+    try {
+      return yield* work;
+    } finally {
+      this.#queue.shift();
+      this.#queue[0]?.();
+    }
   }
 }
 

@@ -2,7 +2,7 @@
  * The operations and the damage that a store file names.
  */
 import { expect, test } from "vitest";
-import { when } from "../../scenarios/drive/soon.ts";
+import { launch } from "../../scenarios/drive/work.ts";
 import { factsOf, validStore } from "../../scenarios/server/store/facts.ts";
 import { storeOperations } from "../../scenarios/server/store/operations.ts";
 import { Settings } from "../../scenarios/server/store/settings.ts";
@@ -30,15 +30,17 @@ function operate(more: Pick<Store, "operations" | "restore" | "isNotDone">) {
       }
     });
   const { call } = new StoreCalls(store, [nodeOf(1), nodeOf(2), nodeOf(3)], { settle, failed: () => undefined });
-  const operations = storeOperations(factsOf(store), { names: ["n1", "n2", "n3"], call, ...clock });
+  const operations =
+    storeOperations(factsOf(store), { names: ["n1", "n2", "n3"], call, ...clock }) ??
+    expect.fail("the store has operations");
   const results: unknown[] = [];
   for (const name of Object.keys(more.operations ?? {})) {
-    when(operations?.run(name, "n2"), (result) => results.push(result));
+    launch(operations.run(name, "n2"), (result) => results.push(result));
     while (clock.step());
   }
   let healingMs = -clock.nowMs();
-  when(
-    operations?.afterHealing((_, result) => results.push(result)),
+  launch(
+    operations.afterHealing((_, result) => results.push(result)),
     () => {
       healingMs += clock.nowMs();
     },

@@ -1,7 +1,8 @@
 /*
- * Joins the promises of a drill with the callbacks of the table of faults, and runs work beside the faults of the plan.
+ * Runs work beside the faults of the plan, and keeps its first error for the drill.
  */
-import { type Soon, when } from "../../../scenarios/drive/soon.ts";
+import type { Work } from "../../../scenarios/drive/work.ts";
+import { promiseOf } from "../load/promises.ts";
 
 export class Background {
   /** Bounded by the faults of the plan. */
@@ -18,14 +19,13 @@ export class Background {
     this.#failed.catch(() => undefined);
   }
 
-  readonly soon =
-    <Value>(promise: Promise<Value>): Soon<Value> =>
-    (done: (value: Value) => void) =>
-      void promise.then(done).catch(this.#fail);
+  /** Starts work that `cancel` does not wait for. */
+  readonly launch = <Result>(work: Work<Result>, done?: (result: Result) => void): void =>
+    void promiseOf(work).then(done).catch(this.#fail);
 
   /** @throws the first error of any fault */
-  settled<Value>(soon: Soon<Value>): Promise<Value> {
-    return Promise.race([this.#failed, new Promise<Value>((resolve) => when(soon, resolve))]);
+  settled<Result>(work: Work<Result>): Promise<Result> {
+    return Promise.race([this.#failed, promiseOf(work)]);
   }
 
   /** The work must end soon after its signal aborts. */

@@ -6,15 +6,16 @@ import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect
 import type { OwnFaults } from "../../../scenarios/drive/machines.ts";
 import { backendsOf, flipStoredValue } from "../disk/backend-file.ts";
 import { flipBitInLog } from "../disk/log-damage.ts";
+import { workOf } from "../load/promises.ts";
 import type { FaultContext } from "./fault-context.ts";
 
 const made = (name: string, detail: string): FaultResult => ({ members: [name], detail });
 
-export const etcdDiskFaults = ({ processes, background: { soon } }: FaultContext): OwnFaults => ({
+export const etcdDiskFaults = ({ processes }: FaultContext): OwnFaults => ({
   copyDisk: (name, { label }) =>
-    soon(processes.copyDisk(name, label).then(() => made(name, `disk copied as "${label}"`))),
+    workOf(() => processes.copyDisk(name, label).then(() => made(name, `disk copied as "${label}"`))),
   restoreDisk: ({ fault, label }) =>
-    soon(
+    workOf(() =>
       processes
         .restoreDisk(label, { wholeDisk: fault === "rollBackDisk" })
         .then((owner) =>
@@ -23,9 +24,9 @@ export const etcdDiskFaults = ({ processes, background: { soon } }: FaultContext
             : made(owner, `killed, disk replaced by "${label}"`),
         ),
     ),
-  wipeDisk: (name) => soon(processes.wipeDisk(name).then(() => made(name, "killed, its disk deleted"))),
+  wipeDisk: (name) => workOf(() => processes.wipeDisk(name).then(() => made(name, "killed, its disk deleted"))),
   flipValue: (name) =>
-    soon(
+    workOf(() =>
       processes.changeFiles(name, { kills: false }, (dataDir) => {
         const backend = backendsOf(join(dataDir, "member", "snap")).at(-1);
         const place = backend === undefined ? undefined : flipStoredValue(backend, processes.nextRandom());
@@ -33,7 +34,7 @@ export const etcdDiskFaults = ({ processes, background: { soon } }: FaultContext
       }),
     ),
   damageLog: (name) =>
-    soon(
+    workOf(() =>
       processes.changeFiles(name, { kills: true }, (dataDir) => {
         const place = flipBitInLog(dataDir, processes.nextRandom());
         return place === undefined

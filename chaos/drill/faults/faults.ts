@@ -9,10 +9,11 @@ import { Faults } from "../../../scenarios/drive/faults.ts";
 import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
 import type { ObservedRun } from "../../../scenarios/drive/observed-effect.ts";
 import { isCrash } from "../../../scenarios/drive/process-exit.ts";
-import type { Soon } from "../../../scenarios/drive/soon.ts";
+import { atOnce, ready, type Work } from "../../../scenarios/drive/work.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
+import { workOf } from "../load/promises.ts";
 import { hasWaited, Timers } from "../load/timers.ts";
 import { type Capabilities, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
@@ -26,7 +27,7 @@ export interface FaultMaker {
   /** Absent: the drill has not started the members, and sees neither their ends, nor their disks and links. */
   readonly processes?: MemberProcesses;
   /** Makes the faults of members that the drill has not started. */
-  make?(fault: Fault, soon: Background["soon"]): Soon<FaultResult>;
+  make?(fault: Fault): Work<FaultResult>;
 }
 
 export interface FaultOptions {
@@ -50,7 +51,7 @@ export class DrillFaults {
     const { target, capabilities, nowMs, record, makeLater } = options;
     const { cluster, processes } = target;
     const background = this.#background;
-    const log = new FaultLog({ nowMs, record, signs: () => processes && background.soon(processes.signs()) });
+    const log = new FaultLog({ nowMs, record, signs: () => workOf(async () => processes?.signs()) });
     this.log = log;
     this.#options = options;
     if (processes === undefined) return;
@@ -61,7 +62,8 @@ export class DrillFaults {
     this.#table = new Faults(machines, log, {
       nowMs,
       later: this.#timers.later,
-      makeFault: (fault, done) => void background.run(() => makeLater(fault).finally(done)),
+      launch: background.launch,
+      makeFault: (fault) => workOf(() => background.run(() => makeLater(fault))),
     });
   }
 
@@ -71,8 +73,10 @@ export class DrillFaults {
     // Without the ability, a power loss is still a kill.
     const noLoss = "powerLoss" in planned && planned.powerLoss ? whyNot(capabilities.powerLoss) : undefined;
     const fault = "powerLoss" in planned && noLoss !== undefined ? { ...planned, powerLoss: false } : planned;
-    const byTarget = () => target.make?.(fault, background.soon) ?? skipped("the target has no faults");
-    const result = await background.settled(this.#table ? this.#table.make(fault) : this.log.observe(fault, byTarget));
+    const byTarget = () => target.make?.(fault) ?? ready(skipped("the target has no faults"));
+    const result = await background.settled(
+      this.#table ? this.#table.make(fault) : this.log.observe(fault, byTarget()),
+    );
     if (noLoss !== undefined && result !== undefined && result.skipped !== true) {
       record(faultEventOf("powerLoss", skipped(noLoss, result.members), nowMs()));
     }
@@ -91,6 +95,7 @@ export class DrillFaults {
     return reason === "prematureJoin" ? this.#repeatJoin(end.name, processes) : !isCrash(reason);
   }
 
+  endPhase = (): void => this.#table?.endPhase();
   isDamaged = (name: string): boolean => this.#table?.isDamaged(name) === true;
   refusesDamage = (name: string): boolean => this.#table?.refusesDamage(name) === true;
 
@@ -108,7 +113,7 @@ export class DrillFaults {
   /** Ends all waits for a moment, and drops the repairs of their faults. @throws the error of any fault */
   close(): Promise<void> {
     this.#timers.close();
-    return this.#background.settled(this.#table?.cancel());
+    return this.#background.settled(this.#table?.cancel() ?? atOnce());
   }
 
   /**

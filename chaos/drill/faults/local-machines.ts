@@ -8,6 +8,7 @@ import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts
 import type { Machines } from "../../../scenarios/drive/machines.ts";
 import type { Interrupt } from "../../../scenarios/plan/faults.ts";
 import { isDiskMoment, isLogMoment } from "../../../scenarios/plan/moments.ts";
+import { workOf } from "../load/promises.ts";
 import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import { etcdDiskFaults } from "./disk-faults.ts";
@@ -19,7 +20,6 @@ import { operatorOf, replaceWiped } from "./operator.ts";
 export function localMachines(capabilities: Capabilities, context: FaultContext): Machines {
   const { cluster, processes, background } = context;
   const { names, links, disks, points } = processes;
-  const { soon } = background;
   /** Each ends the wait for a moment, and lets a held call go on. Bounded by the faults of the plan. */
   const releases: (() => Promise<void>)[] = [];
   const silence = async (name: string) => {
@@ -34,54 +34,63 @@ export function localMachines(capabilities: Capabilities, context: FaultContext)
     keepsUnsyncedData: processes.hasServedDisks,
     whyNot: (fault) => whyNotPossible(fault, capabilities),
     // A healing waits for an interrupt that asks for its target.
-    candidates: () => soon(background.run(async () => cluster.candidates(await cluster.leader()))),
+    candidates: () => workOf(() => background.run(async () => cluster.candidates(await cluster.leader()))),
     stateOf: cluster.stateOf,
     isMember: cluster.isMember,
 
-    kill: (killed) => soon(Promise.all(killed.map((name) => processes.kill(name))).then(() => undefined)),
-    losePower: (hit) => soon(processes.losePower(hit)),
-    shutDown: (name, withinMs) => soon(processes.shutDown(name, withinMs)),
+    kill: (killed) => workOf(() => Promise.all(killed.map((name) => processes.kill(name))).then(() => undefined)),
+    losePower: (hit) => workOf(() => processes.losePower(hit)),
+    shutDown: (name, withinMs) => workOf(() => processes.shutDown(name, withinMs)),
     start: (down, how) =>
-      soon(Promise.all(down.map((name) => processes.startMember(name))).then(() => replaceWiped(down, context, how))),
+      workOf(() =>
+        Promise.all(down.map((name) => processes.startMember(name))).then(() => replaceWiped(down, context, how)),
+      ),
     pause: (name) => processes.pause(name),
     resume: (name) => processes.resume(name),
-    stillAnswering: (stopped) => soon(stillAnswering(stopped, cluster)),
+    stillAnswering: (stopped) => workOf(() => stillAnswering(stopped, cluster)),
 
-    cut: (cut) => soon(links.cut(cut)),
-    clog: (name) => soon(links.clog(name)),
-    slowLinks: (slow, { delayMs, bytesPerSecond }) => soon(links.slow(slow, { delayMs, bytesPerSecond })),
-    setLinks: (parameters) => soon(links.setParameters(parameters)),
-    healLinks: (among) => soon(among.length === names.length ? links.heal() : links.healAmong(among)),
+    cut: (cut) => workOf(() => links.cut(cut)),
+    clog: (name) => workOf(() => links.clog(name)),
+    slowLinks: (slow, { delayMs, bytesPerSecond }) => workOf(() => links.slow(slow, { delayMs, bytesPerSecond })),
+    setLinks: (parameters) => workOf(() => links.setParameters(parameters)),
+    healLinks: (among) => workOf(() => (among.length === names.length ? links.heal() : links.healAmong(among))),
 
     slowDisk: (name, fault) =>
-      soon("call" in fault ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.slowSyncs(name, fault.byMs)),
-    failDisk(name, fault) {
+      workOf(() =>
+        "call" in fault ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.slowSyncs(name, fault.byMs),
+      ),
+    *failDisk(name, fault) {
       processes.expectDiskFailure(name);
-      return soon("call" in fault ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.failSyncs(name, fault));
+      yield* workOf(() =>
+        "call" in fault ? processes.servedDisks.addRule(name, ruleOf(fault)) : disks.failSyncs(name, fault),
+      );
     },
-    fillDisk(name) {
+    *fillDisk(name) {
       processes.expectDiskFailure(name);
-      return soon(disks.fill(name));
+      return yield* workOf(() => disks.fill(name));
     },
-    freeDisk: (name) => soon(disks.free(name)),
-    repairDisk: (name) => soon(processes.repairDisk(name)),
-    damageFiles: (name, damage) => soon(processes.damageFiles(name, damage)),
+    freeDisk: (name) => workOf(() => disks.free(name)),
+    repairDisk: (name) => workOf(() => processes.repairDisk(name)),
+    damageFiles: (name, damage) => workOf(() => processes.damageFiles(name, damage)),
 
     jumpClock: (name, byMs) => processes.clocks.jump(name, byMs),
     driftClock: (name, ppm) => points.set(name, "clock-drift", ppm),
     restorePace: (name) => points.clear(name, ["clock-drift"]),
 
-    watch: (interrupt, begin) => soon(watch(interrupt, begin, context).then((release) => void releases.push(release))),
+    watch: (interrupt, begin) =>
+      workOf(() => watch(interrupt, begin, context).then((release) => void releases.push(release))),
     endWaits: () =>
-      soon(Promise.all([background.cancel(), ...releases.splice(0).map((release) => release())]).then(() => undefined)),
+      workOf(() =>
+        Promise.all([background.cancel(), ...releases.splice(0).map((release) => release())]).then(() => undefined),
+      ),
 
     restartsAfterDiskError: cluster.restartsAfterDiskError,
     operator: cluster.clients.length === 0 ? undefined : operatorOf(context),
     operations: cluster.operations,
     own: {
       ...etcdDiskFaults(context),
-      failpoint: (name, fault) => soon(setFailpoint(name, fault, context)),
-      silenceConnections: (name) => soon(silence(name)),
+      failpoint: (name, fault) => workOf(() => setFailpoint(name, fault, context)),
+      silenceConnections: (name) => workOf(() => silence(name)),
     },
   };
 }

@@ -16,6 +16,7 @@ import {
   OperatorSession,
   objectionTo,
 } from "../../../scenarios/session/operator.ts";
+import { workOf } from "../load/promises.ts";
 import { driveOperator } from "../members/operator-driver.ts";
 import type { FaultContext } from "./fault-context.ts";
 import { changeRelease, enableDowngrade } from "./releases.ts";
@@ -28,14 +29,14 @@ const answerMs = 3_000;
 const majorityAnswersMs = 1_000;
 
 export function operatorOf(context: FaultContext): Operator {
-  const { cluster, background } = context;
+  const { cluster } = context;
   return {
     delaysFaults: true,
-    change: (change) => background.soon(changeMembers(change, context)),
+    change: (change) => workOf(() => changeMembers(change, context)),
     disarm: () => cluster.disarm(),
-    defragment: (name) => background.soon(defragment(name, context)),
-    enableDowngrade: (name, version) => background.soon(enableDowngrade(name, version, cluster)),
-    changeRelease: (name, version) => background.soon(changeRelease(name, version, context)),
+    defragment: (name) => workOf(() => defragment(name, context)),
+    enableDowngrade: (name, version) => workOf(() => enableDowngrade(name, version, cluster)),
+    changeRelease: (name, version) => workOf(() => changeRelease(name, version, context)),
   };
 }
 

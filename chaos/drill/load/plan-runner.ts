@@ -11,7 +11,10 @@ export type { PlanOutcome };
 
 export interface PlanRunnerOptions
   extends FinalReads,
-    Pick<PlanWorld, "plan" | "recorder" | "members" | "servesClients" | "isDamaged" | "nowMs" | "skipFault"> {
+    Pick<
+      PlanWorld,
+      "plan" | "recorder" | "members" | "servesClients" | "isDamaged" | "nowMs" | "skipFault" | "faultsEnded"
+    > {
   /** In the order of `members`. */
   readonly clients: readonly PlanClient[];
   /** The clients that authenticate as a user of the plan. Absent: `clients` serve for all users. */

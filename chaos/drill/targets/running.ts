@@ -5,6 +5,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { StatusResponseSchema } from "../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
 import { skippedFault } from "../../../scenarios/drive/fault-log.ts";
+import { ready } from "../../../scenarios/drive/work.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import { EtcdClient } from "../../client/client.ts";
 import { needsToken } from "../../cluster/admin-client.ts";
@@ -36,7 +37,7 @@ async function open(names: readonly string[], options: ClusterOptions): Promise<
     if (late !== undefined) throw new ClusterError(late.problem);
     return {
       cluster,
-      make: (fault) => skippedFault(fault, whyNot),
+      make: (fault) => ready(skippedFault(fault, whyNot)),
       close: () => cluster.close().then(() => ({})),
     };
   } catch (error) {

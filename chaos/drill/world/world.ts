@@ -255,6 +255,10 @@ class DrillRun {
       ...target.finalReads,
       nowMs: this.#nowMs,
       makeFault,
+      faultsEnded: () => {
+        this.#faults?.endPhase();
+        this.#exercises?.endFaults();
+      },
       skipFault: (fault, reason) => this.#faults?.log.skip(fault, reason),
       signal: AbortSignal.any([this.#options.signal, this.#quorumLost.signal]),
     }).finally(() => contending.abort());
@@ -286,7 +290,6 @@ class DrillRun {
     if (this.#closing.signal.aborted) return;
     this.#logs?.endCalm();
     const heals = fault.fault === "healAll" || fault.fault === "healCore";
-    if (heals) this.#exercises?.endFaults();
     if (heals && pids !== undefined) this.#lostTime.observe(pids);
     const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
     await this.#faults?.make(fault);

@@ -5,6 +5,7 @@
  */
 import { type CheckResult, resultOf, untestedResult, type Violation } from "../../../scenarios/check/verdict.ts";
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
+import { launch, sleep, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -64,8 +65,6 @@ interface Suspect {
   readonly counts: number[];
 }
 
-type Steps<Result = void> = Generator<(done: () => void) => void, Result>;
-
 export class LeakSearch {
   readonly #world: LeakWorld;
   /** The highest count of any node, because their roles change. */
@@ -116,19 +115,19 @@ export class LeakSearch {
 
   /** Call it when the plan has ended. */
   begin(done: () => void): void {
-    carryOut(this.#steps(), done);
+    launch(this.#steps(), done);
   }
 
   /** Replaces `begin` in a run that goes on. Skipped time and repetitions would break the expectations of that run. */
   countOnly(done: () => void): void {
-    carryOut(this.#findSuspects(), () => {
+    launch(this.#findSuspects(), () => {
       this.#lack = this.#suspects.length > 0 ? endedByRestart : undefined;
       this.#world.network.admitClients();
       done();
     });
   }
 
-  *#findSuspects(): Steps {
+  *#findSuspects(): Work {
     this.#lack = "the simulation met a limit after the plan";
     yield* this.#wait(disconnectMs);
     const suspects: Suspect[] = [];
@@ -136,7 +135,7 @@ export class LeakSearch {
     this.#suspects = suspects.sort(byWeight);
   }
 
-  *#steps(): Steps {
+  *#steps(): Work {
     const { nodes, plan, run, network } = this.#world;
     yield* this.#findSuspects();
     yield* this.#settle(shortWaits, this.#hasSurplus);
@@ -149,7 +148,7 @@ export class LeakSearch {
         return repeated === undefined ? [] : { atMs, fault: repeated };
       });
       network.admitClients();
-      yield (done) => run({ ...plan, faults }, turn + 1, done);
+      yield* waitFor((done) => run({ ...plan, faults }, turn + 1, done));
       const examined = this.#suspects;
       yield* this.#wait(disconnectMs);
       yield* this.#settle(shortWaits, this.#hasGrown);
@@ -162,7 +161,7 @@ export class LeakSearch {
     this.#lack = undefined;
   }
 
-  *#suspectsOf(node: GuestNode): Steps<Suspect[]> {
+  *#suspectsOf(node: GuestNode): Work<Suspect[]> {
     const { process } = node;
     if (process === undefined || node.isRemoved || node.membership !== "now") return [];
     this.#judged += 1;
@@ -175,7 +174,7 @@ export class LeakSearch {
     return this.#calm.get(keyOf(holding)) ?? 0;
   }
 
-  *#holdingsOf(node: GuestNode): Steps<Holdings> {
+  *#holdingsOf(node: GuestNode): Work<Holdings> {
     const holdings = new Map(holdingsOf(node, node.goroutines()));
     const add = (holding: Holding): void => void holdings.set(keyOf(holding), holding);
     const memory = yield* this.#memorySurplusOf(node);
@@ -186,7 +185,7 @@ export class LeakSearch {
   }
 
   /** Collects garbage only while a surplus remains. The objects of a `sync.Pool` survive one collection. */
-  *#memorySurplusOf(node: GuestNode): Steps<Holding | undefined> {
+  *#memorySurplusOf(node: GuestNode): Work<Holding | undefined> {
     const { process } = node;
     if (process?.heap === undefined) return undefined;
     let bytes: number | undefined = process.heap.allocatedBytes;
@@ -220,7 +219,7 @@ export class LeakSearch {
   };
 
   /** Waits while a suspect remains. Skipping the clocks costs nothing, and an idle second as much as five calls. */
-  *#settle(waits: readonly Wait[], remains: (suspect: Suspect) => boolean): Steps {
+  *#settle(waits: readonly Wait[], remains: (suspect: Suspect) => boolean): Work {
     for (const { hours, runMs } of waits) {
       if (this.#suspects.length === 0) return;
       for (let hour = 0; hour < hours; hour++) {
@@ -232,13 +231,13 @@ export class LeakSearch {
     }
   }
 
-  *#wait(ms: number): Steps {
+  *#wait(ms: number): Work {
     const { network, timeline } = this.#world;
     network.shutOutClients();
-    yield (done) => timeline.later(ms, done);
+    yield* sleep(timeline.later, ms);
   }
 
-  *#count(): Steps {
+  *#count(): Work {
     const counted = new Map<GuestNode, Holdings>();
     for (const suspect of this.#suspects) {
       const { node, process, key, holding } = suspect;
@@ -258,12 +257,6 @@ export class LeakSearch {
     if (!this.#untested.some((it) => it.reason === reason))
       this.#untested.push({ kind: "check", name: leaksCheck, reason });
   }
-}
-
-function carryOut(steps: Steps, done: () => void): void {
-  const step = steps.next();
-  if (step.done) done();
-  else step.value(() => carryOut(steps, done));
 }
 
 const surplusOf = ({ holding, counts: [calm = 0] }: Suspect): number => holding.count - calm;

@@ -13,7 +13,7 @@ import { Faults } from "../../../scenarios/drive/faults.ts";
 import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts";
 import type { Link, Machines, OwnFaults, Shutdown } from "../../../scenarios/drive/machines.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
-import { after, type Soon, when } from "../../../scenarios/drive/soon.ts";
+import { atOnce, launch, ready, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
@@ -37,11 +37,12 @@ export class GuestFaults {
     const { nowMs, record, timeline } = stage;
     this.#stage = stage;
     this.machines = new GuestMachines(stage, server, this);
-    this.log = new FaultLog({ nowMs, record, signs: () => this.machines.signs() });
-    this.table = new Faults(this.machines, this.log, { nowMs, later: timeline.later, makeFault: this.make });
+    this.log = new FaultLog({ nowMs, record, signs: () => ready(this.machines.signs()) });
+    const makeFault = (fault: Fault): Work<unknown> => this.table.make(fault);
+    this.table = new Faults(this.machines, this.log, { nowMs, later: timeline.later, launch, makeFault });
   }
 
-  readonly make = (fault: Fault, done: () => void): void => when(this.table.make(fault), () => done());
+  readonly make = (fault: Fault, done: () => void): void => launch(this.table.make(fault), () => done());
 
   /** A node has reached a moment. It is inside a call to its host, so a kill comes before that call. */
   notice(member: string, moment: CriticalMoment): void {
@@ -103,16 +104,17 @@ class GuestMachines implements Machines {
     return this.#server.survivesDamage?.includes(fault.how) ? undefined : "the server does not promise to survive it";
   }
 
-  candidates(): Soon<Candidates> {
+  *candidates(): Work<Candidates> {
     const { random, nowMs } = this.#stage;
     const server = this.#server;
-    return after<void, Candidates>(server.learnRoles && ((done) => server.learnRoles?.(done)), () => ({
+    if (server.learnRoles !== undefined) yield* waitFor((done) => server.learnRoles?.(done));
+    return {
       names: this.names,
       leader: () => leaderAmong(server.nodes, ({ belief }) => belief),
       isRunning: (name) => this.stateOf(name) === "running" && this.isMember(name),
       // The stream depends on the time, so that removing another fault does not change the choice.
       choose: (count) => random.fork(`follower/${Math.floor(nowMs())}`).below(count),
-    }));
+    };
   }
 
   stateOf(name: string) {
@@ -123,68 +125,71 @@ class GuestMachines implements Machines {
   isMember = (name: string): boolean => this.#node(name).membership === "now";
   pause = (name: string): boolean => this.#node(name).pause();
   resume = (name: string): boolean => this.#node(name).resume();
-  losePower = (names: readonly string[]) => names.map((name) => this.#node(name).kill({ powerLoss: true }) ?? "");
 
-  kill(names: readonly string[]): void {
+  *losePower(names: readonly string[]): Work<readonly string[]> {
+    return names.map((name) => this.#node(name).kill({ powerLoss: true }) ?? "");
+  }
+
+  *kill(names: readonly string[]): Work {
     for (const name of names) this.#node(name).kill({ powerLoss: false });
   }
 
-  shutDown(name: string, withinMs: number): Soon<Shutdown | undefined> {
-    return (done) =>
-      this.#node(name).shutDown(withinMs, (exit) => {
-        // The healing has not waited for the shutdown of an interrupt.
-        this.#faults.table.restartIfHealed(name);
-        done(exit && { how: `exit code ${exit.code}`, status: exit.code, reason: exit.reason, log: exit.lines });
-      });
+  shutDown(name: string, withinMs: number): Work<Shutdown | undefined> {
+    return waitFor((done) =>
+      this.#node(name).shutDown(withinMs, (exit) =>
+        done(exit && { how: `exit code ${exit.code}`, status: exit.code, reason: exit.reason, log: exit.lines }),
+      ),
+    );
   }
 
-  start(names: readonly string[]): readonly string[] {
+  *start(names: readonly string[]): Work<readonly string[]> {
     for (const name of names) this.#node(name).start();
     return [];
   }
 
-  cut = (links: readonly Link[]): void =>
-    this.#links.block((a, b) => links.some(({ from, to }) => from === a && to === b));
-  clog = (name: string): void => this.#links.block(linksOf([name]), "clogged");
-  healLinks = (among: readonly string[]): void => this.#links.heal((a, b) => among.includes(a) && among.includes(b));
+  cut = (links: readonly Link[]): Work =>
+    atOnce(() => this.#links.block((a, b) => links.some(({ from, to }) => from === a && to === b)));
+  clog = (name: string): Work => atOnce(() => this.#links.block(linksOf([name]), "clogged"));
+  healLinks = (among: readonly string[]): Work =>
+    atOnce(() => this.#links.heal((a, b) => among.includes(a) && among.includes(b)));
 
-  slowLinks(names: readonly string[], { delayMs, bytesPerSecond }: FaultOf<"slowLinks">): void {
+  *slowLinks(names: readonly string[], { delayMs, bytesPerSecond }: FaultOf<"slowLinks">): Work {
     this.#links.delay(linksOf(names), delayMs);
     this.#links.set(linksOf(names), { bytesPerSecond });
   }
 
-  setLinks(law: LinkParameters): string {
+  *setLinks(law: LinkParameters): Work<string> {
     this.#links.set(everyLink, settingsOf(law));
     return `delay ${law.minDelayMs}..${law.maxDelayMs} ms, ${law.lossPpm} ppm of packets lost`;
   }
 
-  slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): void {
+  *slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): Work {
     this.#stage.diskFaults.addRule(name, ruleOf(fault));
   }
 
-  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): void {
+  *failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Work {
     this.#stage.diskFaults.addRule(name, ruleOf(fault));
     this.#node(name).times.isDiskRepaired = false;
   }
 
-  fillDisk(name: string): string {
+  *fillDisk(name: string): Work<string> {
     const { machine, times } = this.#node(name);
     machine.disk.tree.freeBytes = 0;
     times.isDiskRepaired = false;
     return "its disk is full";
   }
 
-  freeDisk(name: string): void {
+  *freeDisk(name: string): Work {
     this.#node(name).machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
   }
 
-  repairDisk(name: string): void {
+  *repairDisk(name: string): Work {
     this.#node(name).times.isDiskRepaired = true;
     this.#stage.diskFaults.repair(name);
-    this.freeDisk(name);
+    yield* this.freeDisk(name);
   }
 
-  damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): FaultResult {
+  *damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): Work<FaultResult> {
     const node = this.#node(name);
     node.kill({ powerLoss: false });
     const result = damage(node.files, this.#stage.random);
@@ -201,7 +206,7 @@ class GuestMachines implements Machines {
     this.#node(name).resetDrift();
   }
 
-  watch({ after: moment, count }: Interrupt, begin: (occasion: Occasion) => void): void {
+  *watch({ after: moment, count }: Interrupt, begin: (occasion: Occasion) => void): Work {
     if (!isDiskMoment(moment)) return;
     this.#stage.diskFaults.addTrap({ ...diskTraps[moment], count, id: this.#traps.push(begin) - 1 });
   }
@@ -211,7 +216,7 @@ class GuestMachines implements Machines {
     this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id) });
   }
 
-  endWaits(): void {
+  *endWaits(): Work {
     for (const id of this.#traps.keys()) this.#stage.diskFaults.removeTrap(id);
   }
 

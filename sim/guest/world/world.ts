@@ -191,6 +191,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
       isDamaged: faults.table.isDamaged,
       makeFault: faults.make,
       skipFault: faults.log.skip,
+      faultsEnded: faults.table.endPhase,
       allServe: (answer) => server.allServe(answer),
     }).begin();
   }

@@ -2,21 +2,23 @@
  * The table of faults on fake machines, which answer at once as a simulation does, or later as a drill does.
  */
 import { describe, expect, test } from "vitest";
-import { type FaultResult, phaseEnded } from "../../../scenarios/drive/fault-effect.ts";
+import { phaseEnded } from "../../../scenarios/drive/fault-effect.ts";
 import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
 import { Faults } from "../../../scenarios/drive/faults.ts";
 import type { Occasion } from "../../../scenarios/drive/interrupts.ts";
 import type { Machines, Operator } from "../../../scenarios/drive/machines.ts";
-import { type Soon, when } from "../../../scenarios/drive/soon.ts";
+import { atOnce, launch, ready, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault, PlannedFault } from "../../../scenarios/plan/faults.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { virtualClock } from "./virtual-clock.ts";
 
-type Slow = <Value>(value: Value, delayMs: number) => Soon<Value>;
+type Slow = <Value>(value: Value, delayMs: number) => Work<Value>;
 
 const now = at(0);
+/** The healing that ends the fault phase. */
+const lastHealing = now.healAll();
 const healCore = (...members: string[]): PlannedFault => ({ atMs: 0, fault: { fault: "healCore", members } });
 
 describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
@@ -28,10 +30,10 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     const calls: string[] = [];
     const history: HistoryEvent[] = [];
     const moments: ((occasion: Occasion) => void)[] = [];
-    const slow: Slow = (value, delayMs) => (done: (late: typeof value) => void) => later(delayMs, () => done(value));
-    const soon = <Value>(call: string, value: Value): Soon<Value> => {
+    const slow: Slow = (value, delayMs) => waitFor((done) => later(delayMs, () => done(value)));
+    const answer = <Value>(call: string, value: Value): Work<Value> => {
       calls.push(call);
-      return latencyMs === 0 ? value : slow(value, latencyMs);
+      return latencyMs === 0 ? ready(value) : slow(value, latencyMs);
     };
     const become = (changed: readonly string[], state: "running" | "paused" | "down"): true => {
       for (const name of changed) states.set(name, state);
@@ -42,7 +44,7 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
       ...{ names, shutdownMsPerPeer: 10, keepsUnsyncedData: true, operator: undefined, operations: undefined, own: {} },
       whyNot: () => undefined,
       candidates: () =>
-        soon("candidates", {
+        answer("candidates", {
           names,
           leader: () => (states.get("n1") === "running" ? "n1" : undefined),
           isRunning: (name) => states.get(name) === "running",
@@ -50,45 +52,49 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
         }),
       stateOf: (name) => states.get(name) ?? "down",
       isMember: () => true,
-      kill: (hit) => become(hit, "down") && soon(`kill ${hit}`, undefined),
+      kill: (hit) => become(hit, "down") && answer(`kill ${hit}`, undefined),
       losePower: (hit) =>
         become(hit, "down") &&
-        soon(
+        answer(
           `losePower ${hit}`,
           hit.map(() => "all is lost"),
         ),
-      shutDown: (name, withinMs) => become([name], "down") && soon(`shutDown ${name} ${withinMs}`, undefined),
-      start: (down) => become(down, "running") && soon(`start ${down}`, []),
+      shutDown: (name, withinMs) => become([name], "down") && answer(`shutDown ${name} ${withinMs}`, undefined),
+      start: (down) => become(down, "running") && answer(`start ${down}`, []),
       pause: (name) => states.get(name) === "running" && become([name], "paused"),
       resume: (name) => states.get(name) === "paused" && become([name], "running"),
-      cut: (links) => soon(`cut ${links.map(({ from, to }) => `${from}>${to}`)}`, undefined),
-      clog: (name) => soon(`clog ${name}`, undefined),
-      slowLinks: (slowed) => soon(`slowLinks ${slowed}`, undefined),
-      setLinks: () => soon("setLinks", ""),
-      healLinks: (among) => soon(`healLinks ${among}`, undefined),
-      slowDisk: (name) => soon(`slowDisk ${name}`, undefined),
-      failDisk: (name) => soon(`failDisk ${name}`, undefined),
-      fillDisk: (name) => soon(`fillDisk ${name}`, "full"),
-      freeDisk: (name) => soon(`freeDisk ${name}`, undefined),
-      repairDisk: (name) => soon(`repairDisk ${name}`, undefined),
+      cut: (links) => answer(`cut ${links.map(({ from, to }) => `${from}>${to}`)}`, undefined),
+      clog: (name) => answer(`clog ${name}`, undefined),
+      slowLinks: (slowed) => answer(`slowLinks ${slowed}`, undefined),
+      setLinks: () => answer("setLinks", ""),
+      healLinks: (among) => answer(`healLinks ${among}`, undefined),
+      slowDisk: (name) => answer(`slowDisk ${name}`, undefined),
+      failDisk: (name) => answer(`failDisk ${name}`, undefined),
+      fillDisk: (name) => answer(`fillDisk ${name}`, "full"),
+      freeDisk: (name) => answer(`freeDisk ${name}`, undefined),
+      repairDisk: (name) => answer(`repairDisk ${name}`, undefined),
       damageFiles: (name, damage) =>
         become([name], "down") &&
-        soon(`damage ${name}`, damage({ written: () => [file], reset() {} }, new SimRandom(1))),
+        answer(`damage ${name}`, damage({ written: () => [file], reset() {} }, new SimRandom(1))),
       jumpClock: (name) => void calls.push(`jumpClock ${name}`),
       driftClock: (name) => void calls.push(`driftClock ${name}`),
       restorePace: (name) => void calls.push(`restorePace ${name}`),
-      watch: (_interrupt, begin) => void moments.push(begin),
-      endWaits: () => soon("endWaits", undefined),
+      watch: (_interrupt, begin) => atOnce(() => moments.push(begin)),
+      endWaits: () => answer("endWaits", undefined),
       ...changes({ slow }),
     };
-    const log = new FaultLog({ nowMs, record: (event) => history.push(event), signs: () => undefined });
-    const makeFault = (fault: Fault, done: () => void): void => when(faults.make(fault), done);
-    const faults = new Faults(machines, log, { nowMs, later, makeFault });
-    const inTurn = ([first, ...rest]: readonly PlannedFault[]): void =>
-      first && makeFault(first.fault, () => inTurn(rest));
+    const log = new FaultLog({ nowMs, record: (event) => history.push(event), signs: () => ready(undefined) });
+    const makeFault = (fault: Fault): Work<unknown> => faults.make(fault);
+    const faults = new Faults(machines, log, { nowMs, later, launch, makeFault });
+    function* inTurn(planned: readonly PlannedFault[]): Work {
+      for (const step of planned) {
+        if (step === lastHealing) faults.endPhase();
+        yield* faults.make(step.fault);
+      }
+    }
     /** Returns the new events of the history. */
     const make = (...planned: readonly PlannedFault[]): string[] => {
-      inTurn(planned);
+      launch(inTurn(planned));
       clock.run();
       return history
         .splice(0)
@@ -175,7 +181,7 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
   });
 
   test("a kill that the member survives leaves the run undecided", () => {
-    const { make, log } = worldOf(3, () => ({ stillAnswering: (names) => names }));
+    const { make, log } = worldOf(3, () => ({ stillAnswering: (names) => ready(names) }));
     expect(make(now.kill("n1"))).toEqual([expect.stringContaining("skipped: it still answers after SIGKILL")]);
     expect(log.conclude({ history: [], signs: undefined, isDurable: false })).toMatchObject([{ verdict: "unknown" }]);
   });
@@ -256,10 +262,10 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     const { make, log } = worldOf(3, ({ slow }) => ({
       operations: {
         run: (operation, name) => slow({ members: [name], detail: operation }, 1_000),
-        afterHealing: () => void order.push(...log.outcomes.map(({ fault }) => fault.fault)),
+        afterHealing: () => atOnce(() => order.push(...log.outcomes.map(({ fault }) => fault.fault))),
       },
     }));
-    expect(make(now.operation("n1", "snapshot"), now.operation("n2", "late"), now.kill("n3"), now.healAll())).toEqual([
+    expect(make(now.operation("n1", "snapshot"), now.operation("n2", "late"), now.kill("n3"), lastHealing)).toEqual([
       "kill n3 done: SIGKILL",
       expect.stringMatching(/^healAll/),
       "operation n1 done: snapshot",
@@ -269,11 +275,64 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
   });
 
   test.each([
+    ["in the middle of a plan", now.healAll()],
+    ["before a repetition of the plan", lastHealing],
+  ])("a healing %s does not end the later operations, transfers and shutdowns", (_when, healing) => {
+    const { make } = worldOf(3, ({ slow }) => {
+      const unused = (): never => expect.fail("the plan has no such fault");
+      const others = { disarm() {}, defragment: unused, enableDowngrade: unused, changeRelease: unused };
+      return {
+        operations: { run: (detail, name) => slow({ members: [name], detail }, 10), afterHealing: () => atOnce() },
+        operator: { delaysFaults: false, change: () => slow({ members: [], detail: "moved" }, 10), ...others },
+      };
+    });
+    make(healing);
+    expect(make(now.operation("n1", "snapshot"), now.transferLeader("n2"))).toEqual([
+      "operation n1 done: snapshot",
+      "transferLeader  done: moved",
+    ]);
+    expect(make(now.terminate("n3"))).toEqual([expect.stringMatching(/^terminate n3 done/)]);
+  });
+
+  test("a healing in the middle of a plan waits for the operations before it, and skips none", () => {
+    const { make } = worldOf(3, ({ slow }) => ({
+      operations: { run: (detail, name) => slow({ members: [name], detail }, 1_000), afterHealing: () => atOnce() },
+    }));
+    const events = make(now.operation("n1", "first"), now.operation("n2", "second"), now.healAll(), now.kill("n3"));
+    expect(events.slice(1)).toEqual(["operation n1 done: first", "operation n2 done: second", "kill n3 done: SIGKILL"]);
+  });
+
+  test("a healing that overtakes a shutdown starts the member when it has ended", () => {
+    const { make, faults, become } = worldOf(3, ({ slow }) => ({
+      *shutDown(name) {
+        yield* slow(undefined, 1_000);
+        become([name], "down");
+        return undefined;
+      },
+    }));
+    launch(faults.make(now.terminate("n1").fault));
+    expect(make(lastHealing).at(-1)).toBe("restart n1 done: started n1");
+  });
+
+  test("the error of an operation beside the other faults reaches the world", () => {
+    const { make } = worldOf(3, ({ slow }) => ({
+      operations: {
+        *run() {
+          yield* slow(undefined, 10);
+          throw new Error("broken");
+        },
+        afterHealing: () => atOnce(),
+      },
+    }));
+    expect(() => make(now.operation("n1", "snapshot"))).toThrow("broken");
+  });
+
+  test.each([
     [true, ["removeMember", "kill"]],
     [false, ["kill", "removeMember"]],
   ])("a membership change of an operator with delaysFaults %s gives the order %s", (delaysFaults, order) => {
     const { make } = worldOf(3, ({ slow }) => {
-      const unused = (): FaultResult => expect.fail("the plan has no such fault");
+      const unused = (): never => expect.fail("the plan has no such fault");
       const change: Operator["change"] = ({ remove }) => slow({ members: remove, detail: "removed" }, 1_000);
       const others = { disarm: unused, defragment: unused, enableDowngrade: unused, changeRelease: unused };
       return { operator: { delaysFaults, change, ...others } };
@@ -285,7 +344,7 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
 
   test("a leadership transfer delays the next fault, but not the repair of a cut", () => {
     const { make } = worldOf(3, ({ slow }) => {
-      const unused = (): FaultResult => expect.fail("the plan has no such fault");
+      const unused = (): never => expect.fail("the plan has no such fault");
       const others = { disarm: unused, defragment: unused, enableDowngrade: unused, changeRelease: unused };
       return { operator: { delaysFaults: true, change: () => slow({ members: [], detail: "" }, 1_000), ...others } };
     });

@@ -45,6 +45,7 @@ function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromM
     },
   };
   const faults: string[] = [];
+  const faultsEndedAtMs: number[] = [];
   const ends: (PlanOutcome & { readonly atMs: number })[] = [];
   const world: PlanWorld = {
     ...{ plan, nowMs, later, members: ["n1"], recorder: new Recorder({ plan }), withoutHashes: true },
@@ -56,18 +57,25 @@ function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromM
       faults.push(`${nowMs()} ${fault}`);
       later(faultMs, done);
     },
+    faultsEnded: () => faultsEndedAtMs.push(nowMs()),
     skipFault: ({ fault }) => faults.push(`${nowMs()} skipped ${fault}`),
     ended: (outcome) => ends.push({ ...outcome, atMs: nowMs() }),
   };
   const runner = new PlanRunner(world);
   runner.begin();
-  return { runner, later, run, faults, ends, recorder: world.recorder };
+  return { runner, later, run, faults, faultsEndedAtMs, ends, recorder: world.recorder };
 }
 
 const crashes: PlannedFault[] = [100, 500].flatMap((atMs) => [
   { atMs, fault: { fault: "kill", target: "n1", powerLoss: false } },
   { atMs: atMs + 100, fault: { fault: "restart", target: "n1" } },
 ]);
+
+test("only the healing after the last fault ends the fault phase", () => {
+  const { run, faultsEndedAtMs } = worldOf({ faults: [{ atMs: 100, fault: { fault: "healAll" } }] });
+  run();
+  expect(faultsEndedAtMs).toEqual([phases.safetyMs]);
+});
 
 test("each fault waits for the one before it, and the final reads wait for the healing", () => {
   const { run, faults, ends } = worldOf({ faults: crashes }, { faultMs: 300 });

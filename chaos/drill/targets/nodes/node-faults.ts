@@ -5,10 +5,10 @@ import { type FaultResult, skipped } from "../../../../scenarios/drive/fault-eff
 import { skippedFault } from "../../../../scenarios/drive/fault-log.ts";
 import { type Roster, roleNote, withMember, withMembers } from "../../../../scenarios/drive/fault-targets.ts";
 import { makeCut } from "../../../../scenarios/drive/faults.ts";
-import { after, type Soon } from "../../../../scenarios/drive/soon.ts";
+import { ready, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Fault } from "../../../../scenarios/plan/faults.ts";
 import type { Link } from "../../../cluster/link/links.ts";
-import type { Background } from "../../faults/background.ts";
+import { workOf } from "../../load/promises.ts";
 import { whyNot } from "../../machine/abilities.ts";
 import type { Cluster } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
@@ -30,42 +30,48 @@ export interface Nodes {
   readonly faultsWithoutEffect: string[];
 }
 
-export function makeNodeFault(fault: Fault, nodes: Nodes, soon: Background["soon"]): Soon<FaultResult> {
+export function makeNodeFault(fault: Fault, nodes: Nodes): Work<FaultResult> {
   const { cluster } = nodes;
   const roster: Roster = {
     names: cluster.names,
-    candidates: () => soon(cluster.leader().then((leader) => cluster.candidates(leader))),
+    candidates: () => workOf(() => cluster.leader().then((leader) => cluster.candidates(leader))),
   };
   switch (fault.fault) {
     case "kill":
     case "pause":
-      return withMember(fault.target, roster, (name) => soon(stop(nodes, fault.fault, [name], roleNote(fault.target))));
+      return withMember(fault.target, roster, (name) =>
+        workOf(() => stop(nodes, fault.fault, [name], roleNote(fault.target))),
+      );
     case "killAll":
-      return soon(stop(nodes, "kill", cluster.names));
+      return workOf(() => stop(nodes, "kill", cluster.names));
     case "restart":
     case "resume": {
       const damage = fault.fault === "restart" ? "kill" : "pause";
-      return withMembers(fault.target, roster, (names) => soon(repair(nodes, damage, names)));
+      return withMembers(fault.target, roster, (names) => workOf(() => repair(nodes, damage, names)));
     }
     case "isolate":
     case "cutOneWay":
     case "partition":
-      return after(
-        unsupported(nodes, "cut") ?? makeCut(fault, { ...roster, cut: (links) => soon(cut(nodes, links)) }),
-        (made) => (made.skipped === true ? made : soon(withEffectOfCut(nodes, made))),
-      );
+      return cutNodes(fault, nodes, roster);
     case "healNetwork":
-      return soon(repair(nodes, "cut", cluster.names));
+      return workOf(() => repair(nodes, "cut", cluster.names));
     // The core of the plan may be no majority of these nodes, so all of them are repaired.
     case "healCore":
     case "healAll":
-      return soon(
+      return workOf(() =>
         nodes.control.repair().then((members) => ({ members, detail: `repaired ${members.join(", ") || "no node"}` })),
       );
     default:
       // A new kind of fault must be allowed here before it reaches an operator's nodes.
-      return skippedFault(fault, notOnNodes);
+      return ready(skippedFault(fault, notOnNodes));
   }
+}
+
+function* cutNodes(fault: Parameters<typeof makeCut>[0], nodes: Nodes, roster: Roster): Work<FaultResult> {
+  const made =
+    unsupported(nodes, "cut") ??
+    (yield* makeCut(fault, { ...roster, cut: (links) => workOf(() => cut(nodes, links)) }));
+  return made.skipped === true ? made : yield* workOf(() => withEffectOfCut(nodes, made));
 }
 
 function unsupported({ file }: Nodes, damage: Damage): FaultResult | undefined {

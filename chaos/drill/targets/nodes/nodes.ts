@@ -58,7 +58,7 @@ async function open(file: NodesFile, options: ClusterOptions): Promise<OpenTarge
     const nodes: Nodes = { file, control, cluster, signs, onEnd: options.onEnd, faultsWithoutEffect: [] };
     return {
       cluster,
-      make: (fault, soon) => makeNodeFault(fault, nodes, soon),
+      make: (fault) => makeNodeFault(fault, nodes),
       close: () => close(nodes, admin, scope),
     };
   } catch (error) {

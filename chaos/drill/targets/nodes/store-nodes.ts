@@ -94,7 +94,7 @@ async function open(
     }
     return { revise: (checks) => [...checks, ...effectChecks(nodes.faultsWithoutEffect)] } satisfies Aftermath;
   };
-  return { cluster, finalReads: finalReadsOf(store), make: (fault, soon) => makeNodeFault(fault, nodes, soon), close };
+  return { cluster, finalReads: finalReadsOf(store), make: (fault) => makeNodeFault(fault, nodes), close };
 }
 
 /** Waits until the repaired nodes serve, and deletes the drill's keys. @throws ClusterError that says what is left to do */

@@ -8,7 +8,7 @@ import type { GrpcClient } from "../../../../scenarios/drive/grpc-client.ts";
 import { joinAttemptsMax, joinPauseMs } from "../../../../scenarios/drive/join-rules.ts";
 import type { Operator } from "../../../../scenarios/drive/machines.ts";
 import type { BytesResult, CallResult, Cancel } from "../../../../scenarios/drive/member-client.ts";
-import type { Soon } from "../../../../scenarios/drive/soon.ts";
+import { ready, type Work, waitFor } from "../../../../scenarios/drive/work.ts";
 import { driveOperator, type OperatorWorld } from "../../../../scenarios/server/etcd/operator-driver.ts";
 import { defragmentResultOf } from "../../../../scenarios/server/etcd/operator-results.ts";
 import {
@@ -56,9 +56,9 @@ export class EtcdOperator implements Operator {
     this.#alarms = new AlarmDisarmer({ members: members.length, canAnswer: this.#canAnswer });
   }
 
-  change(change: MemberChange, leader: string | undefined): Soon<FaultResult> {
+  change(change: MemberChange, leader: string | undefined): Work<FaultResult> {
     const [[from], [to]] = [this.#named([leader ?? ""]), this.#named(change.transferTo)];
-    return (done) => (from && to ? this.#transfer({ from, to }, done) : this.#change(change, done));
+    return waitFor((done) => (from && to ? this.#transfer({ from, to }, done) : this.#change(change, done)));
   }
 
   #change(change: MemberChange, done: Done): void {
@@ -121,9 +121,9 @@ export class EtcdOperator implements Operator {
     else done();
   }
 
-  defragment(name: string): Soon<FaultResult> {
+  defragment(name: string): Work<FaultResult> {
     const [path, { notice }] = ["/etcdserverpb.Maintenance/Defragment", this.#stage];
-    return (done) => {
+    return waitFor((done) => {
       this.#withTimeLimit<BytesResult>(
         (answer) => this.#clientOf({ name }).callBytes(path, new Uint8Array(), {}, answer),
         (answer) => {
@@ -132,12 +132,12 @@ export class EtcdOperator implements Operator {
         },
       );
       notice(name, "defragmentStarted");
-    };
+    });
   }
 
-  enableDowngrade(name: string, version: string): Soon<FaultResult> {
+  enableDowngrade(name: string, version: string): Work<FaultResult> {
     const members = [name];
-    return (done) =>
+    return waitFor((done) =>
       this.#withTimeLimit<FaultResult>(
         (answer) =>
           this.#clientOf({ name }).call({ type: "downgrade", action: "enable", version }, {}, (result) => {
@@ -145,18 +145,19 @@ export class EtcdOperator implements Operator {
             else answer(skipped(`it refused: ${result.type === "status" ? result.text : result.type}`, members));
           }),
         (result) => done(result ?? skipped("it did not answer", members)),
-      );
+      ),
+    );
   }
 
   /** Waits until etcd's rules allow the release, then shuts the member down and starts it with that program. */
-  changeRelease(name: string, version: string): Soon<FaultResult> {
+  changeRelease(name: string, version: string): Work<FaultResult> {
     const [member, { builds = [] }] = [this.#memberOf({ name }), this.#stage.plan];
     const build =
       builds.find((each) => each.version === version) ??
       builds.find((each) => minorOf(each.version) === minorOf(version));
-    if (build === undefined) return skipped(`the plan has no build of ${version}; add it to --target`, [name]);
-    if (programOf(build) === member.program) return skipped(`it runs ${build.version} already`, [name]);
-    return (done) => this.#startWhenAllowed(member, programOf(build), done);
+    if (build === undefined) return ready(skipped(`the plan has no build of ${version}; add it to --target`, [name]));
+    if (programOf(build) === member.program) return ready(skipped(`it runs ${build.version} already`, [name]));
+    return waitFor((done) => this.#startWhenAllowed(member, programOf(build), done));
   }
 
   #startWhenAllowed(member: EtcdMember, program: EtcdProgram, done: Done): void {
