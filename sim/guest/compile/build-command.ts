@@ -8,16 +8,18 @@ import { BuildError } from "./build-error.ts";
 import { type BuildObserver, build, type Recipe, requireUnchanged, type Workshop } from "./builder.ts";
 import { type CachedProgram, factsPathOf, hashOf, isCachedAs } from "./cache.ts";
 import { type CommandSource, commandSourceOf, type GoCommand } from "./command-source.ts";
+import { failedAs } from "./go-failure.ts";
 import { goSetting } from "./go-flags.ts";
 import type { GoPackage } from "./go-package.ts";
+import { goReleases } from "./go-releases.ts";
 import { onLinux } from "./linux-files.ts";
+import { goVersionsOf } from "./local-modules.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
 import { openForOverlay } from "./overlaid-modules.ts";
 import { Overlay } from "./overlay.ts";
 import { compileGuest } from "./package-build.ts";
 import { changeModules, isOfAssertions, packageOverlayHash } from "./package-overlay.ts";
 import { unpack } from "./published-module.ts";
-import { failedAs, goRelease } from "./toolchain.ts";
 
 export type { GoCommand };
 
@@ -42,7 +44,7 @@ const settingsOfC = ["CGO_ENABLED", "CC", "CXX", "CGO_CFLAGS", "CGO_CPPFLAGS", "
 
 /**
  * @param advice the last lines of the error if the package does not compile for the simulator: the command for a drill
- * @throws BuildError
+ * @throws NoWebAssembly if only a build for this machine can work, or else BuildError
  */
 export async function buildCommand(command: GoCommand, observer: BuildObserver, advice: string): Promise<BuiltCommand> {
   const source = commandSourceOf(command);
@@ -50,6 +52,8 @@ export async function buildCommand(command: GoCommand, observer: BuildObserver, 
   const factsPath = factsPathOf(names.key);
   const recipe: Recipe = {
     ...names,
+    asked: source.type === "folder" ? goVersionsOf(source.folder) : [],
+    advice: () => advice,
     note: noteOf(command, source, "the simulator"),
     async compile(workshop) {
       const opened = await open(command, source, workshop);
@@ -71,6 +75,7 @@ export async function buildNativeCommand(
   const recipe: Recipe = {
     ...namesOf(source, "native", [platform, arch, ...settingsOfC.map(goSetting)]),
     isNative: true,
+    asked: source.type === "folder" ? goVersionsOf(source.folder, { withToolchain: true }) : [],
     note: noteOf(command, source, "real processes"),
     async compile(workshop) {
       const { module } = await open(command, source, workshop);
@@ -110,7 +115,7 @@ function namesOf(source: CommandSource, kind: string, settings: readonly string[
     .replace(/^.*\//s, "")
     .replace(/[^\w.@]/g, "_")
     .slice(0, 60)}-${hashOf(place)}`;
-  const inputs = [format, goRelease, packageOverlayHash(), goSetting("GOFLAGS"), source.fingerprint, ...settings];
+  const inputs = [format, goReleases, packageOverlayHash(), goSetting("GOFLAGS"), source.fingerprint, ...settings];
   return { series, key: `${series}-${hashOf(JSON.stringify(inputs))}` };
 }
 

@@ -3,3 +3,14 @@ export class BuildError extends Error {
   /** Commands print such an error without a stack, and exit with 2. */
   override readonly name = "UsageError";
 }
+
+/** A package cannot be compiled to WebAssembly, although it may compile for Linux. */
+export class NoWebAssembly extends BuildError {
+  /** One clause without Go's output, such as "github.com/mattn/go-sqlite3 uses cgo". */
+  readonly reason: string;
+
+  constructor(reason: string, message: string) {
+    super(message);
+    this.reason = reason;
+  }
+}

@@ -4,52 +4,56 @@
 import { copyFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { arch, platform } from "node:process";
-import { BuildError } from "./build-error.ts";
-import type { BuildObserver } from "./builder.ts";
-import { type CachedProgram, cachedOrBuilt, hashOf, hintOnFirstBuild, isCachedAs } from "./cache.ts";
+import { type BuildObserver, build, requireUnchanged, type Workshop } from "./builder.ts";
+import { type CachedProgram, hashOf, isCachedAs } from "./cache.ts";
 import { copyLinkedFiles, copyMainPackage, localModulesOf, refuseEditedVendor, takeLinuxFiles } from "./checkout.ts";
 import { debugSettingsOf, type EtcdSource, etcdSourceOf, serverModule } from "./etcd-source.ts";
+import { failedAs, GoFailure } from "./go-failure.ts";
+import { oldestGo } from "./go-releases.ts";
 import { etcdOverlay, overlayFolder, overlayHash } from "./overlay.ts";
-import { failedAs, findToolchain, GoFailure, goRelease, readWholeProgram, type Toolchain } from "./toolchain.ts";
+import type { Toolchain } from "./toolchain.ts";
 
 export type { BuildObserver };
 
 /** @throws BuildError */
 export function buildEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
-  return cachedOrBuilt({ ...observer, key: keyOf(source), build: (work) => compile(source, work, observer) });
+  const names = {
+    key: keyOf(source),
+    family: familyOf(source),
+    note: `compiling etcd@${source.name} for the simulator`,
+  };
+  return build({ ...names, asked: [], compile: (workshop) => compile(source, workshop, observer) }, observer);
 }
 
 /** False if the build with this hash was made from other code. */
 export const isSourceOf = (source: EtcdSource, hash: string): boolean => isCachedAs(keyOf(source), hash);
 
 const keyOf = (source: EtcdSource): string =>
-  `etcd-${labelOf(source)}-${hashOf(`${goRelease} ${overlayHash()} ${source.fingerprint}`)}`;
+  `${familyOf(source)}-${hashOf(`go${oldestGo} ${overlayHash()} ${source.fingerprint}`)}`;
 
 /** The same source without any replaced file, for drills. @throws BuildError */
 export function buildNativeEtcd(source: EtcdSource, observer: BuildObserver): Promise<CachedProgram> {
-  const key = `etcd-${labelOf(source)}-${hashOf(`${goRelease} ${platform} ${arch} ${source.fingerprint}`)}`;
-  return cachedOrBuilt({ ...observer, key, isNative: true, build: (work) => compileNative(source, work, observer) });
+  const key = `${familyOf(source)}-${hashOf(`go${oldestGo} ${platform} ${arch} ${source.fingerprint}`)}`;
+  const names = { key, family: familyOf(source), note: `compiling etcd@${source.name} for real processes` };
+  return build(
+    { ...names, asked: [], isNative: true, compile: (workshop) => compileNative(source, workshop) },
+    observer,
+  );
 }
 
-const labelOf = ({ replacements, version }: EtcdSource): string => (replacements.size === 0 ? version : "tree");
+const familyOf = ({ replacements, version }: EtcdSource): string =>
+  `etcd-${replacements.size === 0 ? version : "tree"}`;
 
-async function compileNative(source: EtcdSource, work: string, observer: BuildObserver): Promise<string> {
-  const { signal, onNote, onProgress } = observer;
-  onNote(`compiling etcd@${source.name} for real processes${hintOnFirstBuild(`etcd-${labelOf(source)}`, "bin")}`);
-  const go = await findToolchain({ work, signal, onLine: onProgress });
+async function compileNative(source: EtcdSource, { go, work, output }: Workshop): Promise<void> {
   await createModule(source, go, work);
   const onThisMachine = { folder: work, variables: { GOOS: "", GOARCH: "" } };
   await go
-    .ask(onThisMachine, "build", "-v", "-mod=mod", "-trimpath", "-o", "etcd.bin", serverModule)
+    .ask(onThisMachine, "build", "-v", "-mod=mod", "-trimpath", "-o", output, serverModule)
     .catch(failedAs(`etcd@${source.name} does not compile for this machine`));
-  requireUnchanged(source);
-  return join(work, "etcd.bin");
+  requireSameTree(source);
 }
 
-async function compile(source: EtcdSource, work: string, observer: BuildObserver): Promise<string> {
-  const { signal, onNote, onProgress } = observer;
-  onNote(`compiling etcd@${source.name} with ${goRelease}${hintOnFirstBuild(`etcd-${labelOf(source)}`, "wasm")}`);
-  const go = await findToolchain({ work, signal, onLine: onProgress });
+async function compile(source: EtcdSource, { go, work, output }: Workshop, { onNote }: BuildObserver): Promise<void> {
   await createModule(source, go, work);
   const overlay = etcdOverlay({ goRoot: go.goRoot, work });
   const doesNotCompile = failedAs(`etcd@${source.name} does not compile for the simulator`);
@@ -59,16 +63,12 @@ async function compile(source: EtcdSource, work: string, observer: BuildObserver
     if (leftOut.length > 0) onNote(`only a drill tests these files, because they need Linux: ${leftOut.join(", ")}`);
   }
   // The compiler reads the copy in the vendor folder, so later edits do no harm.
-  requireUnchanged(source);
+  requireSameTree(source);
   const flags = ["-mod=vendor", `-overlay=${overlay.write()}`, "-trimpath", "-ldflags=-buildid="];
   await go
-    .run("build", "-v", ...flags, "-o", "etcd.wasm", ".")
+    .run("build", "-v", ...flags, "-o", output, ".")
     .catch((error: unknown) => Promise.reject(withPathsOfTree(error, source)))
     .catch(doesNotCompile);
-  const program = join(work, "etcd.wasm");
-  // The cache would keep a part of a program for ever.
-  readWholeProgram(program);
-  return program;
 }
 
 /** The compiler names the copies in the vendor folder, which no editor can open. */
@@ -76,7 +76,7 @@ function withPathsOfTree(error: unknown, source: EtcdSource): unknown {
   if (!(error instanceof GoFailure)) return error;
   const folders = localModulesOf(source);
   return new GoFailure(
-    folders.reduce((text, [module, folder]) => text.replaceAll(`vendor/${module}/`, () => `${folder}/`), error.message),
+    folders.reduce((text, [module, folder]) => text.replaceAll(`vendor/${module}/`, () => `${folder}/`), error.output),
   );
 }
 
@@ -88,11 +88,8 @@ async function createModule(source: EtcdSource, go: Toolchain, work: string): Pr
   if (source.replacements.size > 0) refuseEditedVendor(source, work);
 }
 
-/** Otherwise the cache would keep the edited code under the fingerprint of the earlier code. */
-function requireUnchanged({ name, fingerprint }: EtcdSource): void {
-  if (etcdSourceOf(name).fingerprint === fingerprint) return;
-  throw new BuildError(`etcd@${name} was edited while Go read it: start the command again`);
-}
+const requireSameTree = ({ name, fingerprint }: EtcdSource): void =>
+  requireUnchanged(`etcd@${name}`, { before: fingerprint, now: etcdSourceOf(name).fingerprint });
 
 /** Go cannot read a path with a blank in vendor/modules.txt, so such a folder gets a link. */
 function withoutBlanks(replacement: string, link: string, work: string): string {
@@ -113,14 +110,14 @@ async function fetchModules({ name, version, replacements }: EtcdSource, go: Too
     await go.run("get", ".");
     await go.run("mod", "vendor");
   } catch (error) {
-    const isUnknown = error instanceof GoFailure && showsUnknownRelease(error.message);
-    failedAs(
-      flags.length > 0
-        ? `Go cannot resolve the imports of etcd@${name}; check that "go build" works in its folder "server"`
-        : isUnknown
-          ? `Go finds no release ${name} of etcd; "go list -m -versions ${serverModule}" lists all`
-          : `Go cannot download etcd@${name}; the first build needs the network, or GOPROXY set to a mirror`,
-    )(error);
+    if (!(error instanceof GoFailure)) throw error;
+    if (flags.length > 0)
+      failedAs(`Go cannot resolve the imports of etcd@${name}; check that "go build" works in its folder "server"`)(
+        error,
+      );
+    throw showsUnknownRelease(error.message)
+      ? error.explainedAs(`Go finds no release ${name} of etcd; "go list -m -versions ${serverModule}" lists all`)
+      : error.asDownloadOf(`etcd@${name}`);
   }
 }
 

@@ -7,12 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { explainFailure } from "./build-failure.ts";
-import { type BuildObserver, workshopIn } from "./builder.ts";
+import { type BuildObserver, inWorkshop } from "./builder.ts";
+import { GoFailure } from "./go-failure.ts";
 import { type GoPackage, type NativeBuild, nativeBuildOf } from "./go-package.ts";
 import { onLinux } from "./linux-files.ts";
+import { goVersionsOf } from "./local-modules.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
 import { compileGuest } from "./package-build.ts";
-import { GoFailure, readWholeProgram } from "./toolchain.ts";
+import { readWholeProgram } from "./toolchain.ts";
 
 export interface BuiltPackage extends GoPackage {
   readonly bytes: Uint8Array;
@@ -33,11 +35,12 @@ export async function buildPackage(
   let source = guessed;
   const advice = (): string => adviceOf(nativeBuildOf(source));
   try {
-    const workshop = await workshopIn(work, observer);
-    const module = await copyModule(workshop.go, { ...source, work });
-    source = await withTrueKind(guessed, module);
-    const untested = await compileGuest({ source, module, workshop, isServer: false, advice });
-    return { ...source, bytes: readWholeProgram(workshop.output), untested };
+    return await inWorkshop(work, { asked: goVersionsOf(source.folder), advice }, observer, async (workshop) => {
+      const module = await copyModule(workshop.go, { ...source, work: workshop.work });
+      source = await withTrueKind(guessed, module);
+      const untested = await compileGuest({ source, module, workshop, isServer: false, advice });
+      return { ...source, bytes: readWholeProgram(workshop.output), untested };
+    });
   } catch (error) {
     if (!(error instanceof GoFailure)) throw error;
     throw explainFailure(error, { written: source.written, packages: [], advice: advice() });

@@ -1,9 +1,12 @@
 /*
- * The one way from a source to a cached program. A recipe says what is compiled: etcd, or a command of a store file.
+ * The one way from a source to a cached program. It chooses the release of Go, and a recipe says what is compiled.
  */
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { BuildError } from "./build-error.ts";
+import { BuildError, NoWebAssembly } from "./build-error.ts";
 import { type CachedProgram, type CacheRequest, cachedOrBuilt, hintOnFirstBuild } from "./cache.ts";
+import { GoTooOld } from "./go-failure.ts";
+import { exactReleaseFor, newestGo, releaseFor } from "./go-releases.ts";
 import { findToolchain, readWholeProgram, type Toolchain } from "./toolchain.ts";
 
 export interface BuildObserver {
@@ -22,7 +25,18 @@ export interface Workshop {
   readonly output: string;
 }
 
-export interface Recipe extends Pick<CacheRequest, "key" | "series" | "isNative" | "hasFacts"> {
+/** What decides the release of Go. */
+export interface GoChoice {
+  /** The versions that the user's own modules ask for. Those of other modules appear only during the build. */
+  readonly asked: readonly string[];
+  readonly isNative?: true;
+  /** Returns what a user can do with code that needs a later Go than the simulator has. */
+  readonly advice?: () => string;
+}
+
+export interface Recipe extends GoChoice, Pick<CacheRequest, "key" | "series" | "hasFacts"> {
+  /** Begins the keys of similar builds, after which Go compiles less. The default is the series. */
+  readonly family?: string;
   /** Printed if the cache lacks the program. */
   readonly note: string;
   /** Writes the program. @throws BuildError */
@@ -34,20 +48,46 @@ export function build(recipe: Recipe, observer: BuildObserver): Promise<CachedPr
   return cachedOrBuilt({
     ...observer,
     ...recipe,
-    async build(work) {
-      observer.onNote(recipe.note + hintOnFirstBuild(recipe.series ?? recipe.key, recipe.isNative ? "bin" : "wasm"));
-      const workshop = await workshopIn(work, observer);
-      await recipe.compile(workshop);
-      // The cache would keep a part of a program for ever.
-      if (!recipe.isNative) readWholeProgram(workshop.output);
-      return workshop.output;
+    build(work) {
+      const family = recipe.family ?? recipe.series ?? recipe.key;
+      observer.onNote(recipe.note + hintOnFirstBuild(family, recipe.isNative ? "bin" : "wasm"));
+      return inWorkshop(work, recipe, observer, async (workshop) => {
+        await recipe.compile(workshop);
+        // The cache would keep a part of a program for ever.
+        if (!recipe.isNative) readWholeProgram(workshop.output);
+        return workshop.output;
+      });
     },
   });
 }
 
-/** @throws BuildError */
-export async function workshopIn(work: string, { signal, onProgress }: BuildObserver): Promise<Workshop> {
-  return { go: await findToolchain({ work, signal, onLine: onProgress }), work, output: join(work, "_program") };
+/**
+ * Runs the job below the folder, with the oldest release of Go that its modules allow. If Go refuses a dependency for its
+ * go line, the job begins again with a later release.
+ *
+ * @throws BuildError
+ */
+export async function inWorkshop<Result>(
+  folder: string,
+  choice: GoChoice,
+  observer: BuildObserver,
+  job: (workshop: Workshop) => Promise<Result>,
+): Promise<Result> {
+  const { asked, isNative, advice } = choice;
+  const releaseOf = (versions: readonly string[]): string =>
+    releaseFor(versions) ?? (isNative ? exactReleaseFor(versions) : newestGo);
+  const work = mkdtempSync(join(folder, "go-"));
+  const go = await findToolchain(releaseOf(asked), { work, signal: observer.signal, onLine: observer.onProgress });
+  try {
+    return await job({ go, work, output: join(work, "_program") });
+  } catch (error) {
+    if (!(error instanceof GoTooOld)) throw error;
+    const all = [...asked, error.needed];
+    if (releaseOf(all) !== go.release && (isNative || releaseFor(all) !== undefined))
+      return inWorkshop(folder, { ...choice, asked: all }, observer, job);
+    const reason = `${error.message}, and virtual time has at most Go ${newestGo}`;
+    throw new NoWebAssembly(reason, [`${reason}; use an earlier version of it`, advice?.() ?? []].flat().join("\n"));
+  }
 }
 
 /** Otherwise the cache would keep the edited code under the key of the earlier code. @throws BuildError */

@@ -89,6 +89,9 @@ export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgra
     }
   } catch (error) {
     if (!(error instanceof Error && "syscall" in error) || request.signal.aborted) throw error;
+    const path = "path" in error && typeof error.path === "string" ? error.path : folder;
+    if (!path.startsWith(folder) && !folder.startsWith(path))
+      throw new BuildError(`the build has failed: ${error.message}`);
     throw new BuildError(
       `the cache ${folder} cannot be used (${error.message}): set FAULTLINE_CACHE to another folder`,
     );

@@ -37,15 +37,6 @@ export const listFlags = [
 export const packagesInOutput = (objects: string): readonly Listed[] =>
   JSON.parse(`[${objects.replace(/^\}\n\{/gm, "},{")}]`);
 
-/** The packages outside Go's library in which the compiler has found an error, or lacks a name. */
-export function blamedIn(output: string, packages: readonly Listed[]): readonly Listed[] {
-  const words = output.split(/[\s:]+/);
-  return packages.filter(
-    ({ ImportPath: path, Name: name, Standard }) =>
-      !Standard && (words.includes(path) || output.includes(`undefined: ${name}.`)),
-  );
-}
-
 /** The shortest way from the last package to the given one, with both. Empty if there is none. */
 export function importChainTo(path: string, packages: readonly Listed[]): readonly string[] {
   const importsOf = new Map(packages.map(({ ImportPath, Imports = [] }) => [ImportPath, Imports]));

@@ -71,6 +71,29 @@ function reachableFiles(start: string, roots: readonly Root[]): string[] {
   return files;
 }
 
+/**
+ * The versions in the go lines of the folder's module, of its workspace, and of the folders that these use.
+ *
+ * @param withToolchain the lines `toolchain` count too. They only suggest a release
+ */
+export function goVersionsOf(folder: string, { withToolchain = false } = {}): readonly string[] {
+  const first = workspaceOf(folder) ?? fileAbove(folder, "go.mod");
+  if (first === undefined) return [];
+  const suggested = withToolchain ? directivesIn(textOf(first), "toolchain") : [];
+  return [...ownModulesOf(first).flatMap((file) => directivesIn(textOf(file), "go")), ...suggested].flatMap(
+    ([version = ""]) => /\d+\.\d+[\w.]*/.exec(version) ?? [],
+  );
+}
+
+/** The file itself, and go.mod of each module that it uses or replaces by a folder. */
+export function ownModulesOf(file: string): readonly string[] {
+  const used = directivesIn(textOf(file), "use").map(([path = ""]) => resolve(dirname(file), path, "go.mod"));
+  const replaced = [file, ...used].flatMap((each) => replacedIn(textOf(each), dirname(each)));
+  return [
+    ...new Set([file, ...used, ...replaced.flatMap(([, path]) => (isAbsolute(path) ? join(path, "go.mod") : []))]),
+  ];
+}
+
 function workspaceOf(folder: string): string | undefined {
   const setting = goSetting("GOWORK");
   if (setting === "off") return undefined;

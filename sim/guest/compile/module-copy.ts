@@ -4,14 +4,17 @@
  */
 
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, isAbsolute, join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { BuildError } from "./build-error.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
+import { GoFailure } from "./go-failure.ts";
 import { type GoFlags, goFlagsOf } from "./go-flags.ts";
-import { directivesIn, replacedIn, textOf } from "./go-mod.ts";
+import { directivesIn, textOf } from "./go-mod.ts";
+import { isLaterGo } from "./go-releases.ts";
 import { type Listed, type ListedModule, listFlags, packagesInOutput } from "./listed-packages.ts";
+import { ownModulesOf } from "./local-modules.ts";
 import { Overlay } from "./overlay.ts";
-import { GoFailure, type GoPlace, goRelease, type Toolchain } from "./toolchain.ts";
+import type { GoPlace, Toolchain } from "./toolchain.ts";
 
 interface WorkFile {
   readonly Use?: readonly { readonly DiskPath: string }[] | null;
@@ -20,7 +23,7 @@ interface WorkFile {
 
 export interface ModuleCopy {
   readonly flags: GoFlags;
-  /** The release that a module of the user asks for, if it is later than the pinned one. */
+  /** The release that a module of the user asks for, if it is later than the one in use. */
   readonly laterGo: string | undefined;
   /** Lowers the go lines of the user's other modules. Go takes only one overlay, so each needs that. */
   lowerGoLines(overlay: Overlay): void;
@@ -65,6 +68,7 @@ export async function copyModule(go: Toolchain, place: ModulePlace): Promise<Mod
   const copy = join(work, `go.${kind}`);
   const inWork: GoPlace = { folder: work, variables: {} };
   const edit = (...changes: readonly string[]) => go.ask(inWork, kind, "edit", ...changes, copy);
+  const withKnownGoLine = (text: string): string => withGoAtMost(go.release, text);
   writeFileSync(copy, withKnownGoLine(readFileSync(original, "utf8")));
   const sum = goWork === undefined ? "go.sum" : "go.work.sum";
   if (existsSync(join(dirname(original), sum)))
@@ -85,12 +89,14 @@ export async function copyModule(go: Toolchain, place: ModulePlace): Promise<Mod
   const GOWORK = goWork === undefined ? "off" : isVendored ? goWork : copy;
   const run = ([command = "", ...args]: readonly string[], variables: NodeJS.ProcessEnv = {}): Promise<string> =>
     go.ask({ folder, variables: { GOWORK, ...variables } }, command, ...flags, ...args).catch((error: unknown) => {
-      throw error instanceof GoFailure ? new GoFailure(error.message.replaceAll(copy, original)) : error;
+      throw error instanceof GoFailure ? new GoFailure(error.output.replaceAll(copy, original)) : error;
     });
   const moved = new Set<string>();
   return {
     flags: given,
-    laterGo: later.map((file) => directivesIn(textOf(file), "go")[0]?.[0]).find(isLater),
+    laterGo: later
+      .map((file) => directivesIn(textOf(file), "go")[0]?.[0])
+      .find((version = "") => isLaterGo(version, go.release)),
     lowerGoLines,
     run,
     list: async (args, variables) => packagesInOutput(await run(["list", ...listFlags, ...args], variables)),
@@ -104,24 +110,12 @@ export async function copyModule(go: Toolchain, place: ModulePlace): Promise<Mod
   };
 }
 
-/** The file itself, and go.mod of each module that it uses or replaces by a folder. */
-function ownModulesOf(file: string): readonly string[] {
-  const used = directivesIn(textOf(file), "use").map(([path = ""]) => resolve(dirname(file), path, "go.mod"));
-  const replaced = [file, ...used].flatMap((each) => replacedIn(textOf(each), dirname(each)));
-  return [
-    ...new Set([file, ...used, ...replaced.flatMap(([, path]) => (isAbsolute(path) ? join(path, "go.mod") : []))]),
-  ];
-}
-
-const knownGo = goRelease.replace("go", "");
-const isLater = (version = ""): boolean => version.localeCompare(knownGo, "en", { numeric: true }) > 0;
-
-/** Most code for a later release of Go also compiles with the pinned one. The compiler names what does not. */
-export const withKnownGoLine = (text: string): string =>
+/** Most code for a later release of Go also compiles with the newest of the simulator. The compiler names what does not. */
+const withGoAtMost = (release: string, text: string): string =>
   text
-    .replace(/^go (\S+)/m, (line, version: string) => (isLater(version) ? `go ${knownGo}` : line))
+    .replace(/^go (\S+)/m, (line, version: string) => (isLaterGo(version, release) ? `go ${release}` : line))
     .replace(/^((?:godebug)?\s+default=go)(\S+)/m, (line, before: string, version: string) =>
-      isLater(version) ? `${before}${knownGo.replace(/\.\d+$/, "")}` : line,
+      isLaterGo(version, release) ? `${before}${release.replace(/\.\d+$/, "")}` : line,
     );
 
 /** Returns the changes with which a copy of go.work names the same folders. */

@@ -8,10 +8,11 @@
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { blamedIn } from "./complaints.ts";
 import { textOf } from "./go-mod.ts";
 import type { GoPackage } from "./go-package.ts";
 import { changeOf, codeOf, type LinuxFiles, nameOnWasm, onLinux, onPortableLinux } from "./linux-files.ts";
-import { blamedIn, importChainTo, type Listed } from "./listed-packages.ts";
+import { importChainTo, type Listed } from "./listed-packages.ts";
 import type { ModuleCopy } from "./module-copy.ts";
 import { withRivals } from "./rival-files.ts";
 
@@ -32,7 +33,7 @@ const testsOf = ({ TestGoFiles = [], XTestGoFiles = [] }: Listed): readonly stri
 ];
 
 /** A published module has no edits of the user, and usually has files for WebAssembly on purpose. */
-const isOwn = ({ Module: owner }: Listed): boolean =>
+export const isOwn = ({ Module: owner }: Listed): boolean =>
   owner?.Main === true || (owner?.Replace !== undefined && owner.Replace.Version === undefined);
 
 const addsSignals = ({ listed, onWasm, taken }: Part): boolean =>
@@ -162,11 +163,12 @@ export class OwnFiles {
   }
 
   /** Gives up as few files of Linux as may explain the output of the compiler. Returns false if none is left. */
-  retreat(output: string): boolean {
+  retreat(output: string, packages: readonly Listed[]): boolean {
     const words = output.split(/[\s:/]+/);
     const isNamed = (file: string): boolean => words.includes(file) || words.includes(nameOnWasm(file));
     const changed = this.#changed();
-    const blamed = changed.filter(({ listed }) => blamedIn(output, [listed]).length > 0);
+    const paths = blamedIn(output, packages).map(({ ImportPath: path }) => path.replace(/(?:_test)? .*/, ""));
+    const blamed = changed.filter(({ listed }) => paths.includes(listed.ImportPath));
     const suspects = blamed.length > 0 ? blamed : changed;
     const named = suspects.filter(({ taken }) => taken.some(isNamed));
     for (const part of named.length > 0 ? named : suspects.slice(0, 1)) {

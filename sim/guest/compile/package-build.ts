@@ -9,15 +9,16 @@ import { BuildError } from "./build-error.ts";
 import { explainFailure } from "./build-failure.ts";
 import type { Workshop } from "./builder.ts";
 import { hashOf } from "./cache.ts";
+import { blamedIn, complaintsIn } from "./complaints.ts";
 import { storagePackages } from "./file-edits.ts";
+import { GoFailure } from "./go-failure.ts";
 import type { GoPackage } from "./go-package.ts";
 import { changeOf, type LinuxFiles, onPortableLinux, useLinuxFiles } from "./linux-files.ts";
-import { blamedIn, type Listed } from "./listed-packages.ts";
+import type { Listed } from "./listed-packages.ts";
 import type { ModuleCopy } from "./module-copy.ts";
 import { openForOverlay } from "./overlaid-modules.ts";
-import { OwnFiles } from "./own-files.ts";
+import { isOwn, OwnFiles } from "./own-files.ts";
 import { changedPackages, changeModules, packageOverlay } from "./package-overlay.ts";
-import { GoFailure } from "./toolchain.ts";
 
 interface GuestJob {
   readonly source: GoPackage;
@@ -57,7 +58,7 @@ export async function compileGuest(job: GuestJob): Promise<readonly Untested[]> 
 }
 
 class PackageBuild {
-  /** The package and all that it imports. */
+  /** The package and all that it imports, in the attempt that has succeeded or whose failure is thrown. */
   packages: readonly Listed[] = [];
   readonly #source: GoPackage;
   readonly #module: ModuleCopy;
@@ -65,7 +66,7 @@ class PackageBuild {
   readonly #workshop: Workshop;
   readonly #changed: ReadonlySet<string>;
   /** By import path, the packages of others that do not compile or work with their files for WebAssembly. */
-  readonly asOnLinux = new Map<string, LinuxFiles>();
+  readonly asOnLinux = new Map<string, { readonly listed: Listed; readonly files: LinuxFiles }>();
 
   constructor(source: GoPackage, module: ModuleCopy, own: OwnFiles, workshop: Workshop) {
     this.#source = source;
@@ -75,13 +76,18 @@ class PackageBuild {
     this.#workshop = workshop;
   }
 
-  /** @throws GoFailure for the files of Linux, if no choice of files compiles */
+  /**
+   * If no choice of files compiles, the errors of dependencies that remain in the last attempt are the cause. Without
+   * any, those of the first attempt are, because the later ones only lack the files that were given up.
+   *
+   * @throws GoFailure
+   */
   async compile(): Promise<void> {
     const { isTest } = this.#source;
     const { output, work } = this.#workshop;
     const command = isTest ? ["test", "-c", "-vet=off"] : ["build", "-v"];
     const linker = `-ldflags=${`${this.#module.flags.linker} -buildid=`.trim()}`;
-    let first: GoFailure | undefined;
+    let first: { readonly failure: GoFailure; readonly packages: readonly Listed[] } | undefined;
     for (;;) {
       const list = [await this.#overlayFlag(), "-deps", ...(isTest ? ["-test"] : []), "."];
       this.packages = await this.#module.list(list);
@@ -100,9 +106,16 @@ class PackageBuild {
         return;
       } catch (error) {
         if (!(error instanceof GoFailure)) throw error;
-        if (await this.#takeLinuxFiles(blamedIn(error.message, this.packages))) continue;
-        first ??= error;
-        if (!this.#own.retreat(error.message) || !this.#own.keepsTests) throw first;
+        if (error.causeOfMachine !== undefined || error.remedyOfDownload !== undefined) throw error;
+        if (await this.#takeLinuxFiles(blamedIn(error.output, this.packages))) continue;
+        first ??= { failure: error, packages: this.packages };
+        if (this.#own.retreat(error.output, this.packages) && this.#own.keepsTests) continue;
+        const remaining = complaintsIn(error.output, this.packages).filter(
+          ({ failed }) => failed !== undefined && !isOwn(failed),
+        );
+        if (remaining.length > 0) throw new GoFailure(remaining.map(({ text }) => text).join("\n"));
+        this.packages = first.packages;
+        throw first.failure;
       }
     }
   }
@@ -126,16 +139,20 @@ class PackageBuild {
       if (isDecided || onWasm.IgnoredGoFiles === undefined || /\s/.test(path)) continue;
       const [portable] = await this.#module.list([path], onPortableLinux);
       const files = changeOf(onWasm.GoFiles ?? [], portable?.GoFiles ?? []);
-      if (files.added.length > 0) this.asOnLinux.set(path, files);
+      if (files.added.length > 0) this.asOnLinux.set(path, { listed: onWasm, files });
     }
     return this.asOnLinux.size > before;
   }
 
   async #overlayFlag(): Promise<string> {
     const overlay = packageOverlay({ goRoot: this.#workshop.go.goRoot, work: this.#workshop.work }, this.#source);
-    const files = [...this.asOnLinux, ...this.#own.changes];
+    const others = [...this.asOnLinux.values()];
+    const files = [...others.map(({ listed, files }) => [listed.ImportPath, files] as const), ...this.#own.changes];
     const wanted = new Set([...this.#changed, ...files.map(([path]) => path)]);
-    const known = [...this.#own.packages, ...this.packages].filter(({ ImportPath: path }) => wanted.has(path));
+    // A package may have left the program together with a file that was given up.
+    const known = [...others.map(({ listed }) => listed), ...this.#own.packages, ...this.packages].filter(
+      ({ ImportPath: path }) => wanted.has(path),
+    );
     const folders = await openForOverlay(known, this.#module, overlay);
     changeModules(overlay, new Map([...folders].filter(([path]) => this.#changed.has(path))));
     for (const [path, change] of files) useLinuxFiles(overlay, folders.get(path) ?? "", change);

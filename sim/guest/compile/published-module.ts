@@ -8,8 +8,8 @@ import { BuildError } from "./build-error.ts";
 import type { Workshop } from "./builder.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
 import type { PublishedPackage } from "./command-source.ts";
+import { GoFailure } from "./go-failure.ts";
 import { directivesIn, replacedIn, textOf } from "./go-mod.ts";
-import { GoFailure } from "./toolchain.ts";
 
 /** As `go mod download -json` describes it. */
 interface Download {
@@ -64,10 +64,9 @@ async function download({ path, version }: PublishedPackage, { go, work }: Works
   const [failure] = failures;
   if (found !== undefined || failure === undefined)
     throw new BuildError(`the module ${found}@${version} has no package ${path}; check the path after the module's`);
+  if (!showsUnknownVersion(failure.message)) throw failure.asDownloadOf(`${path}@${version}`);
   throw failure.explainedAs(
-    showsUnknownVersion(failure.message)
-      ? `Go finds no version ${version} of ${path}; check both, for example with "go list -m -versions ${modulesThatMayHold(path)[0]}"`
-      : `Go cannot download ${path}@${version}; the first build needs the network, or GOPROXY set to a mirror`,
+    `Go finds no version ${version} of ${path}; check both, for example with "go list -m -versions ${modulesThatMayHold(path)[0]}"`,
   );
 }
 

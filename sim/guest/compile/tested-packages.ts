@@ -5,11 +5,12 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
-import { type BuildObserver, workshopIn } from "./builder.ts";
+import { type BuildObserver, inWorkshop } from "./builder.ts";
+import { failedAs } from "./go-failure.ts";
 import { goPackageOf, isPattern } from "./go-package.ts";
 import { onLinux } from "./linux-files.ts";
+import { goVersionsOf } from "./local-modules.ts";
 import { copyModule } from "./module-copy.ts";
-import { failedAs } from "./toolchain.ts";
 
 export interface FoundPackage {
   /** The word with which `faultline run` runs its tests. */
@@ -33,9 +34,10 @@ export async function testedPackagesOf(
     : [resolve(), written];
   const work = mkdtempSync(join(tmpdir(), "faultline-go-"));
   try {
-    const { go } = await workshopIn(work, observer);
-    const module = await copyModule(go, { folder, work, buildFlags });
-    const all = await module.list(["-find", pattern], { ...onLinux, CGO_ENABLED: "1" });
+    const all = await inWorkshop(work, { asked: goVersionsOf(folder) }, observer, async (workshop) => {
+      const module = await copyModule(workshop.go, { folder, work: workshop.work, buildFlags });
+      return module.list(["-find", pattern], { ...onLinux, CGO_ENABLED: "1" });
+    });
     return all.map(({ Dir: found = "", TestGoFiles = [], XTestGoFiles = [] }) => {
       const [file] = [...TestGoFiles, ...XTestGoFiles];
       const path = relative(".", found)

@@ -1,6 +1,5 @@
 /*
- * Finds the pinned release of Go, and runs it. The overlay depends on Go's internals, and a seed gives the same run only
- * with the same compiler. Any other Go downloads that release as a module.
+ * Finds a release of Go, and runs it. Any other Go downloads that release as a module.
  */
 import { spawn } from "node:child_process";
 import { chmodSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
@@ -8,8 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { wasm } from "../wasm/wasm.ts";
 import { BuildError } from "./build-error.ts";
-
-export const goRelease = "go1.26.8";
+import { failureOf, fullDisk, GoFailure } from "./go-failure.ts";
 
 export interface GoContext {
   /** The folder in which Go runs. */
@@ -20,6 +18,8 @@ export interface GoContext {
 }
 
 export interface Toolchain {
+  /** Such as 1.26.8. */
+  readonly release: string;
   readonly goRoot: string;
   /** @throws GoFailure */
   run(...args: readonly string[]): Promise<void>;
@@ -31,25 +31,6 @@ export interface GoPlace {
   readonly folder: string;
   readonly variables: NodeJS.ProcessEnv;
 }
-
-const fullDisk =
-  "a disk is too full for the build; free some space, or set TMPDIR, FAULTLINE_CACHE, GOCACHE or GOMODCACHE to a folder on another disk";
-
-/** A command of Go failed. The message is the end of its output. */
-export class GoFailure extends Error {
-  /** @param usualCause the cause unless a disk is full, which can happen in every step */
-  explainedAs(usualCause: string): BuildError {
-    const cause = /no space left on device|disk quota exceeded/.test(this.message) ? fullDisk : usualCause;
-    return new BuildError(`${cause}:\n${this.message}`);
-  }
-}
-
-/** For `catch`. @throws BuildError in place of a {@link GoFailure} */
-export const failedAs =
-  (usualCause: string) =>
-  (error: unknown): never => {
-    throw error instanceof GoFailure ? error.explainedAs(usualCause) : error;
-  };
 
 /** On a full disk, Go's linker writes a part of a WebAssembly program and reports success. @throws BuildError */
 export function readWholeProgram(path: string): Uint8Array {
@@ -70,21 +51,25 @@ const settings = {
   GO111MODULE: "on",
   CGO_ENABLED: "0",
 };
-const outputLinesMax = 20;
 
 /** @throws BuildError */
-export async function findToolchain(context: GoContext): Promise<Toolchain> {
-  const installed = await pinnedGoRoot(context);
+export async function findToolchain(release: string, context: GoContext): Promise<Toolchain> {
+  const installed = await goRootOf(`go${release}`, context);
   // A downloaded release lies in the module cache, and Go refuses an overlay for paths in there.
   const goRoot = join(context.work, "_go");
   symlinkSync(installed, goRoot);
   const env = { ...process.env, ...settings, GOROOT: goRoot, GOTOOLCHAIN: "local" };
   const ask: Toolchain["ask"] = ({ folder, variables }, ...args) =>
     runGo(join(goRoot, "bin", "go"), args, { ...env, ...variables }, context, folder);
-  return { goRoot, ask, run: async (...args) => void (await ask({ folder: context.work, variables: {} }, ...args)) };
+  return {
+    release,
+    goRoot,
+    ask,
+    run: async (...args) => void (await ask({ folder: context.work, variables: {} }, ...args)),
+  };
 }
 
-async function pinnedGoRoot(context: GoContext): Promise<string> {
+async function goRootOf(goRelease: string, context: GoContext): Promise<string> {
   const env = { ...process.env, GOTOOLCHAIN: "local", GO111MODULE: "on", GOFLAGS: "-mod=mod" };
   const ask = async (...args: readonly string[]) => (await runGo("go", args, env, context)).trim().split("\n");
   try {
@@ -100,9 +85,7 @@ async function pinnedGoRoot(context: GoContext): Promise<string> {
     }
     return downloaded;
   } catch (error) {
-    if (error instanceof GoFailure) {
-      throw error.explainedAs(`Go cannot download ${goRelease}; check the network and GOPROXY`);
-    }
+    if (error instanceof GoFailure) throw error.asDownloadOf(`the compiler ${goRelease}`);
     if ((error as NodeJS.ErrnoException).syscall !== "spawn go" || context.signal.aborted) throw error;
     throw new BuildError(
       'the simulator compiles with Go, and the command "go" was not found: install Go 1.19 or later (https://go.dev/dl), and put it into PATH',
@@ -134,7 +117,7 @@ function runGo(
   return new Promise((resolve, reject) => {
     child.on("error", reject).on("close", (code) => {
       if (code === 0) resolve(output);
-      else reject(new GoFailure(errors.slice(-outputLinesMax).join("\n")));
+      else reject(failureOf(errors.join("\n")));
     });
   });
 }

@@ -68,7 +68,9 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
       "store/store.go": 'package store\nimport _ "a.test/kv/rocks"\n',
       "rocks/rocks.go": 'package rocks\nimport "C"\n',
     });
-    await expect(buildIn(folder)).rejects.toThrow(
+    const refused = buildIn(folder);
+    await expect(refused).rejects.toMatchObject({ reason: "a.test/kv/rocks uses cgo" });
+    await expect(refused).rejects.toThrow(
       /rocks uses cgo:.*imports:\n {2}a.test\/kv\n {2}imports a.test\/kv\/store\n {2}imports a.test\/kv\/rocks\nthe advice$/s,
     );
     expect(readdirSync(cacheFolder())).toEqual([]);

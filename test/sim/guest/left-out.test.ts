@@ -54,12 +54,12 @@ test("a package gives up only the test file that does not compile, and then its 
     { GoFiles: ["a_linux.go"], TestGoFiles: ["a_test.go", "b_linux_test.go", "c_linux_test.go"] },
     { GoFiles: ["a_other.go"], TestGoFiles: ["a_test.go"] },
   );
-  const leftOutAfter = (output: string) => own.retreat(output) && own.leftOut.map(({ name }) => name);
+  const leftOutAfter = (output: string) => own.retreat(output, []) && own.leftOut.map(({ name }) => name);
   expect(own.leftOut).toEqual([]);
   expect(leftOutAfter("./b_linux_test.go:3:1: undefined: syscall.EpollWait")).toEqual(["b_linux_test.go"]);
   expect(leftOutAfter("./a_linux.go:3:1: undefined: syscall.EpollWait")).toEqual(["b_linux_test.go", "a_linux.go"]);
   expect(leftOutAfter("another error")).toEqual(["b_linux_test.go", "c_linux_test.go", "a_linux.go"]);
-  expect(own.retreat("another error")).toBe(false);
+  expect(own.retreat("another error", [])).toBe(false);
 });
 
 test("files with cgo or assembly are named from the start", async () => {

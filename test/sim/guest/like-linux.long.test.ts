@@ -167,7 +167,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const [works, lacks] = [later("Put"), later("Unknown")];
     expect(await runIn(works, [], join(works, "main"))).toMatchObject({ code: 0 });
     const { stderr } = await runIn(lacks, [], join(lacks, "main"));
-    expect(stderr).toContain("its module asks for Go 1.99.0, and virtual time has 1.26.8");
+    expect(stderr).toContain("its module asks for Go 1.99.0, and virtual time has 1.27.5");
   });
 
   test("an old release of golang.org/x/sys compiles with the files that the simulator adds", async () => {

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
-import { goRelease } from "../../../sim/guest/compile/toolchain.ts";
+import { oldestGo } from "../../../sim/guest/compile/go-releases.ts";
 import { loneMachine } from "../../../sim/guest/wasm/program.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
@@ -40,7 +40,7 @@ describe.skipIf(whyNot)(`with Go on Linux${whyNot ? ` (${whyNot})` : ""}`, () =>
     folder = mkdtempSync(join(tmpdir(), "faultline-probe-"));
     chmodSync(folder, 0o755);
     built = await compiled(source);
-    const env = { ...process.env, CGO_ENABLED: "0", GOTOOLCHAIN: goRelease, GOFLAGS: "-buildvcs=false" };
+    const env = { ...process.env, CGO_ENABLED: "0", GOTOOLCHAIN: `go${oldestGo}`, GOFLAGS: "-buildvcs=false" };
     execFileSync("go", ["build", "-o", join(folder, "probe"), "."], { cwd: source, env });
   }, buildMsMax);
   afterAll(() => rmSync(folder, { recursive: true }));

@@ -70,7 +70,7 @@ func SimSocket(family, kind int) (int, error) {
 	if kind == SOCK_RAW {
 		return -1, SimMissing("a raw socket")
 	}
-	return simCount(simSocket(int32(family), kind == SOCK_DGRAM && family != AF_UNIX))
+	return simCount(simSocket(int32(family), kind == SOCK_DGRAM))
 }
 
 // SimPipe is for the package os, for the same reason.
