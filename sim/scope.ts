@@ -2,7 +2,6 @@ import type { DirectoryNode } from "../scenarios/disk/file-tree.ts";
 import type { Attempts, SmallestPlan } from "../scenarios/findings/smallest-plan.ts";
 import type { MemberSnapshot, TraceEvent } from "../scenarios/history/trace.ts";
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
-import type { Plan } from "../scenarios/plan/plan.ts";
 import type { ScopeName } from "../scenarios/plan/step-plan.ts";
 import type { RunResult, Trace } from "../scenarios/run.ts";
 import type { ValidationIssue } from "../scenarios/shape.ts";
@@ -35,8 +34,6 @@ export interface PlanScope<Kind extends AnyPlan = AnyPlan> {
   ): RunResult<Kind> | undefined;
   /** The first mistake in a plan file that `parseAnyPlan` cannot find, because only the scope knows its steps. */
   issueOf?(plan: Kind): ValidationIssue | undefined;
-  /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
-  toCluster?(plan: Kind, attempt: number): Plan;
 }
 
 /**

@@ -10,7 +10,6 @@ import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
-import type { ClusterTrial } from "./cluster-trial.ts";
 import { divergenceText } from "./divergence.ts";
 import type { DrillTrial } from "./drill-trial.ts";
 import { harmOf } from "./harm.ts";
@@ -43,7 +42,6 @@ export interface Explanation {
 export type ExplainedSummary = RunSummary & {
   /** That of the shrunk plan, if the summary has `shrinking`. */
   readonly explanation?: Explanation;
-  readonly cluster?: ClusterTrial;
   readonly drill?: DrillTrial;
 };
 

@@ -11,7 +11,6 @@ import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
 import { amountText, countText, durationText } from "../html.ts";
-import { clusterTrialText } from "./cluster-trial.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
@@ -183,7 +182,6 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
     const { parts, partsBefore } = run.shrinking;
     lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);
   }
-  if (run.cluster !== undefined) lines.push(`  cluster  ${shortened(clusterTrialText(run.cluster))}`);
   if (run.drill !== undefined) lines.push(`  drill    ${drillTrialText(run.drill)}`);
   lines.push(...linesOfTested([run]));
   if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);

@@ -48,15 +48,11 @@ export function readRun(path: string): StoredRun {
   if (wasShrunk) files.json("shrunk.json", isPlan, `faultline shrink ${shellWord(path)} writes it again.`);
   const isTraced = hasTrace ?? files.has("trace.json");
   const trace = isTraced ? files.json("trace.json", isTrace, "The picture has no messages.") : undefined;
-  const cluster = result.cluster ?? steps?.cluster;
-  if (cluster?.failure !== undefined)
-    files.expect("cluster/report.html", "The link to the whole cluster leads nowhere.");
   const run = {
     ...upgradedRun(result),
     plan,
     history,
     ...(trace && { trace }),
-    ...(cluster && { cluster }),
   };
   return { run, shrunk: shrunk && upgradedRun(shrunk), steps, missing: files.missing };
 }

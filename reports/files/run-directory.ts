@@ -16,7 +16,6 @@ import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { UsageError } from "../exit-code.ts";
-import type { ClusterTrial } from "../explain/cluster-trial.ts";
 import { type ExplainedSummary, explanationOf } from "../explain/explanation.ts";
 import { issueTextOf } from "../page/issue-text.ts";
 import { junitOf } from "../page/junit.ts";
@@ -38,7 +37,6 @@ export interface StepExplanation {
   /** The shrunk plan of a failed run; otherwise the plan itself. */
   readonly plan: AnyPlan;
   readonly trace: Trace;
-  readonly cluster?: ClusterTrial;
 }
 
 /** The content of verdict.json. Its last two fields reveal the loss of other files; earlier releases wrote neither. */

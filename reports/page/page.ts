@@ -8,7 +8,6 @@ import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
-import { clusterTrialText } from "../explain/cluster-trial.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
@@ -80,7 +79,6 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     commandBox(["repeat", repeatLine(pictured)]),
     markupText(pictureOf(pictured)),
     goroutineSection(pictured),
-    clusterNote(run),
     drillNote(run),
     issueNote(extras),
     causes.sections,
@@ -138,14 +136,6 @@ const issueNote = ({ shrunk }: PageExtras): string =>
   shrunk?.plan !== undefined && "builds" in shrunk.plan
     ? '<p><b>To file it:</b> <a href="report.md">report.md</a></p>'
     : "";
-
-function clusterNote({ cluster }: PicturedRun): string {
-  if (cluster === undefined) return "";
-  const text = escapeHtml(clusterTrialText(cluster));
-  return cluster.failure === undefined
-    ? `<p><b>In a whole cluster:</b> ${text}. Their timing differs, so clients may still be affected.</p>`
-    : `<p><b>In a whole cluster</b> (<a href="cluster/report.html">its report</a>): ${text}</p>`;
-}
 
 function drillNote({ drill }: PicturedRun): string {
   if (drill === undefined) return "";

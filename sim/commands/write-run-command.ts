@@ -1,14 +1,11 @@
 /*
- * Writes the directory of a simulated run, and explains a failed one: it shrinks the plan, and tries the failure of a
- * small scope in whole clusters.
+ * Writes the directory of a simulated run, and shrinks and explains a failed one.
  */
 
 import { join } from "node:path";
 import type { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
-import type { ClusterTrial } from "../../reports/explain/cluster-trial.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
-import { worstFirst } from "../../reports/explain/verdict.ts";
 import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
@@ -16,7 +13,6 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { type Budget, isEmpty, spending } from "../campaign/budget.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
-import { clusterAttempts, tryInCluster } from "../campaign/try-in-cluster.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
@@ -63,10 +59,8 @@ export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResu
   const { plan } = shrunk ?? run;
   if (!scope.isSmall) directory.writeHistory(run.history);
   if (shrunk !== undefined) writeShrunk(path, shrunk);
-  const trial = shrunk && writeClusterTrial(join(path, "cluster"), plan);
-  const cluster = trial && { cluster: trial };
-  const steps = scope.isSmall ? { plan, trace: ownScopeOf(plan).trace(plan, defaultMode), ...cluster } : undefined;
-  return directory.writeVerdict({ ...run, ...cluster }, { shrunk, steps, simulator: simulatorScript() });
+  const steps = scope.isSmall ? { plan, trace: ownScopeOf(plan).trace(plan, defaultMode) } : undefined;
+  return directory.writeVerdict(run, { shrunk, steps, simulator: simulatorScript() });
 }
 
 /** Shrinks a violated run if there is a budget for it, and writes its directory. */
@@ -119,18 +113,4 @@ async function explanationRunOf(
   if (!isGuestPlan(plan)) return explain();
   if (signal?.aborted) return undefined;
   return pool === undefined ? unlessInterrupted(explain) : pool.runOnGuests(plan, { isExplained: true });
-}
-
-/** Writes the directory only if a cluster fails. */
-function writeClusterTrial(path: string, plan: AnyPlan): ClusterTrial | undefined {
-  const { toCluster } = scopeOf(plan);
-  if (toCluster === undefined) return undefined;
-  const counts = { attempts: clusterAttempts.similar, randomAttempts: clusterAttempts.random };
-  const failure = tryInCluster((attempt) => toCluster(plan, attempt));
-  const [check] = worstFirst(failure?.result.checks ?? []);
-  if (failure === undefined || check === undefined) return counts;
-  const { result, isRandom } = failure;
-  const invariants = result.checks.some(({ name }) => name === "invariants");
-  writeRun(path, { ...result, repeat: replayLine(path, { verify: false, invariants }) });
-  return { ...counts, failure: `${check.name}: ${check.detail}`, isRandom };
 }

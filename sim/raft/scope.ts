@@ -6,7 +6,7 @@ import type { Raft, Random } from "../../core/raft-only.ts";
 import { beliefsText } from "../../scenarios/history/beliefs.ts";
 import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import { raftBeliefOf } from "../raft-belief.ts";
-import type { PartialScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
+import type { SmallScope, StepWorld, WorldStart } from "../steps/small-scope.ts";
 import { LimitReached } from "./failure.ts";
 import { runFinalCheck } from "./final/final-checks.ts";
 import { generateSetup } from "./generate/setup.ts";
@@ -16,13 +16,12 @@ import { type RaftStep, stepShape } from "./plan/step.ts";
 import { UndetectedLoss } from "./rules/limits.ts";
 import { merged, similarSetup, simplerSetups, simplerSteps, standIn } from "./simplify.ts";
 import { finishText, setupText, tell } from "./story.ts";
-import { toCluster } from "./to-cluster.ts";
 import { RaftCluster } from "./world/cluster.ts";
 import { DiskFaults } from "./world/disk-faults.ts";
 import { performStep } from "./world/perform.ts";
 import { entryText, snapshotOf } from "./world/snapshot.ts";
 
-export const raftScope: PartialScope<RaftSetup, RaftStep> = {
+export const raftScope: SmallScope<RaftSetup, RaftStep> = {
   name: "raft",
   setupShape,
   stepShape,
@@ -37,7 +36,6 @@ export const raftScope: PartialScope<RaftSetup, RaftStep> = {
   merged,
   standIn,
   entryText,
-  toCluster,
 };
 
 class RaftWorld implements StepWorld<RaftStep> {

@@ -5,8 +5,7 @@
 import type { Random } from "../../core/index.ts";
 import type { StepChanges } from "../../scenarios/findings/shrink-steps.ts";
 import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { SmallScopeName, StepPlan } from "../../scenarios/plan/step-plan.ts";
+import type { SmallScopeName } from "../../scenarios/plan/step-plan.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import type { Shape } from "../../scenarios/shape.ts";
 import type { EntryText } from "../recording/message-label.ts";
@@ -28,12 +27,8 @@ export interface SmallScope<Setup = unknown, Step = unknown> extends StepChanges
   readonly entryText: EntryText;
   /** What a diagram shows for a step that the world does not trace. */
   observationOf?(step: Step): Observation | undefined;
-  /** A plan for a whole cluster with similar settings, faults and requests. Each `attempt`, from 0, gives another one. */
-  toCluster?(plan: StepPlan<Setup, Step>, attempt: number): Plan;
 }
 
-/** A scope that simulates only a part of a member, so that its failures are also tried in whole clusters. */
-export type PartialScope<Setup, Step> = SmallScope<Setup, Step> & Required<Pick<SmallScope<Setup, Step>, "toCluster">>;
 
 /** What the world of a small scope is created from. */
 export interface WorldStart<Setup> {

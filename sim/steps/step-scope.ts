@@ -46,7 +46,6 @@ export function scopeOfSteps(small: SmallScope): Scope<StepPlan, StepDraft> {
     }),
     issueOf: ({ setup, steps }) =>
       small.setupShape(setup, "plan.setup") ?? listOf(small.stepShape)(steps, "plan.steps"),
-    ...(small.toCluster === undefined ? {} : { toCluster: small.toCluster }),
   };
 }
 

@@ -105,7 +105,7 @@ export function resolveOperation(
 }
 
 /** The numbers have different lengths, so the keys are not written in key order. */
-export function txnOfFill({ prefix, keys, value, lease }: Fill): TxnOperation {
+function txnOfFill({ prefix, keys, value, lease }: Fill): TxnOperation {
   const putOf = (key: string): PutOperation =>
     lease === undefined ? { op: "put", key, value } : { op: "put", key, value, lease };
   return {

@@ -64,10 +64,6 @@ export class StoreWorld implements StepWorld<StoreStep> {
     );
   }
 
-  revisionAt(member: MemberName): number {
-    return this.#members.find(({ name }) => name === member)?.state.kv.revision ?? 1;
-  }
-
   generateSteps(random: Random): Iterable<StoreStep> {
     return generateSteps(random, {
       setup: this.#setup,

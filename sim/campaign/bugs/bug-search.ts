@@ -32,7 +32,6 @@ export const noSeeds: SeedResult = {
 
 /** Time for the copy to start, and to finish its last run, on a busy machine. */
 const graceMs = 20_000;
-/** The report of a small scope tries its failure in whole clusters. */
 const reportMsMax = 120_000;
 
 /** @throws Error when the search crashes, or when its failure also occurs without the bug */

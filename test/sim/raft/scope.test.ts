@@ -5,7 +5,6 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { listOf } from "../../../scenarios/shape.ts";
 import { bundle } from "../../../sim/campaign/bugs/bundle.ts";
 import { type PlantedBug, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
@@ -64,21 +63,6 @@ test("a setup that breaks an assumption is refused", () => {
   expect(raftScope.setupShape({ ...setup, voters: 5, learners: 2, spares: 0 }, "setup")?.problem).toBe("has 7 members");
   const withoutClocks = { ...setup, clocks: false, config: { ...setup.config, leaseReads: true } };
   expect(raftScope.setupShape(withoutClocks, "setup")?.place).toBe("setup.config.leaseReads");
-});
-
-test("the plan for a whole cluster is valid, and keeps the faults in their order", () => {
-  for (const { plan } of runs.slice(0, 5)) expect(checkPlan(raftScope.toCluster(plan, 0))).toMatchObject({ ok: true });
-  const { plan } = runSeed(raftScope, 1);
-  const setup = { ...plan.setup, learners: 0, finalCheck: "none" } as const;
-  const steps = [
-    { step: "crash", member: "n1", seed: 0 },
-    { step: "settle" },
-    { step: "start", member: "n1" },
-  ] as const;
-  expect(raftScope.toCluster({ ...plan, setup, steps }, 0).faults.map(({ fault }) => fault)).toEqual([
-    { fault: "kill", target: "n1", powerLoss: true },
-    { fault: "restart", target: "n1" },
-  ]);
 });
 
 const plans = new URL("plans/", import.meta.url);

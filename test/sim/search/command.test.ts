@@ -86,7 +86,7 @@ test("shards of a search leave their interesting runs for each other, and can be
 });
 
 test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
-  "a failure of a small scope ends it, is shrunk, is shown in a cluster, and becomes a known failure",
+  "a failure of a small scope ends it, is shrunk, and becomes a known failure",
   async (bug) => {
     const [out, known] = [temporaryFolder({}), temporaryFolder({})];
     const args = `--scope store --jobs 1 --shrink-s 280 --json --out ${out} --known ${known}`.split(" ");
@@ -98,10 +98,7 @@ test.each(readBugs().filter(({ name }) => name === "range-end-is-included"))(
     const directory = runs.at(-1)?.run ?? "";
     const read = (file: string) => readFileSync(join(directory, file), "utf8");
     expect(read("shrunk.json").length).toBeLessThan(read("plan.json").length);
-    expect(read("cluster/report.html")).toContain("badge violated");
     const page = read("report.html");
-    expect(page).toContain('href="cluster/report.html"');
-    expect(page).toContain("with similar faults, a cluster fails the check ");
     // The page keeps the simulator with the bug.
     expect(simulatorOfPage(page)).not.toBe(simulatorScript());
     writeFileSync(join(directory, "report.html"), page.replace("<main>", "<main>old"));
@@ -131,14 +128,3 @@ test("runs that end at a limit of recovery or undo a loss are marked and counted
   expect(stderr).toContain(`limits   ${runs.filter(({ limit }) => limit !== undefined).length} runs ended early`);
   expect(stderr).toContain(`undone   ${runs.filter(({ lossUndone }) => lossUndone).length} runs gave`);
 });
-
-test.each(readBugs().filter(({ name }) => name === "pre-votes-count-as-votes"))(
-  "the shrunk failure of a small scope is shown in a whole cluster",
-  async (bug) => {
-    const args = `--scope raft --jobs 1 --shrink-s 280 --out ${temporaryFolder({})}`.split(" ");
-    const { errors } = await PlantedCopy.using(bug, "sim/commands/sim-command.ts", (copy) =>
-      copy.run(args, 280_000, () => {}),
-    );
-    expect(errors).toContain("cluster  with similar faults, a cluster fails the check ");
-  },
-);

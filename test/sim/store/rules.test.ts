@@ -12,7 +12,6 @@ import { Store } from "../../../core/mvcc/store.ts";
 import { Quota } from "../../../core/server/requests/quota.ts";
 import { WatchHub } from "../../../core/watch/hub.ts";
 import { WatchReplies } from "../../../core/watch/replies.ts";
-import { runPlan } from "../../../sim/cluster/runner.ts";
 import { runSteps } from "../../../sim/steps/run-steps.ts";
 import type { Rule } from "../../../sim/store/rules/expect.ts";
 import { storeScope } from "../../../sim/store/scope.ts";
@@ -78,12 +77,10 @@ test.each(Object.entries(faults))("a faulty core breaks the rule %s", (rule, pla
   expect(runSteps(storeScope, plan).broken).toMatchObject({ rule });
 });
 
-test("a failure names the member, the operation and the difference, and clients of a cluster see it too", () => {
+test("a failure names the member, the operation and the difference", () => {
   faults["wrong-answer"]();
   const run = runSteps(storeScope, plan);
   expect(run.broken?.text).toMatch(
     /^n1 at index 4: put "a" = "v": answer.prevKv: expected \{key: "a".*, got nothing\n/,
   );
-  const { checks } = runPlan(storeScope.toCluster(run.plan, 0));
-  expect(checks.find(({ name }) => name === "linearizable")?.verdict).toBe("violated");
 });

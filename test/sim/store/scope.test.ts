@@ -1,8 +1,10 @@
 /*
  * The store scope on the unchanged core: runs repeat, plans are valid, and no plan raises a false alarm.
  */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
-import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
+import { parsePlan } from "../../../scenarios/plan/plan-format.ts";
 import { listOf } from "../../../scenarios/shape.ts";
 import { runPlan } from "../../../sim/cluster/runner.ts";
 import { SimRandom } from "../../../sim/random.ts";
@@ -82,44 +84,11 @@ test("reads that wait for a place begin, also when those before them need only o
   expect(runSteps(storeScope, planOf(steps, { readEntriesPerStepMax: 2 })).broken).toBeUndefined();
 });
 
-function violationsInCluster(plan: Parameters<typeof storeScope.toCluster>[0], attempt = 0): string[] {
-  const converted = storeScope.toCluster(plan, attempt);
-  expect(checkPlan(JSON.parse(JSON.stringify(converted)))).toMatchObject({ ok: true });
-  return runPlan(converted)
-    .checks.filter(({ verdict }) => verdict === "violated")
-    .map(({ detail }) => detail);
-}
-
-test.each([0, 1, 2])("attempt %i to convert a generated plan gives a valid cluster plan that holds", (attempt) => {
-  expect(violationsInCluster(runSeed(storeScope, attempt + 1).plan, attempt)).toEqual([]);
-});
-
-test("the checks of a cluster accept a key that one revision changes twice, and a past range in a write", () => {
-  const operations = [
-    put("a"),
-    txn(put("b"), { op: "range", key: "a", revision: 2 }),
-    txn({ op: "deleteRange", ...all }, { op: "put", key: "a", value: "", ignoreValue: true }),
-    txn(put("c"), { op: "deleteRange", ...all }),
-  ];
-  expect(violationsInCluster(planOf(operations.map((operation) => call(operation))))).toEqual([]);
-});
-
-test("the checks of a cluster accept that a stranger is refused an empty range and an empty transaction", () => {
-  const refused = [
-    call({ op: "deleteRange", key: "b", rangeEnd: "a" }, "eve"),
-    call(txn({ op: "txn", compares: [], success: [], failure: [] }), "eve"),
-  ];
-  expect(violationsInCluster(planOf([...enableAuthentication, ...refused]))).toEqual([]);
-});
-
-test("the checks of a cluster accept an expired lease in a nested branch that does not run", () => {
-  const attach = { ...put("a"), lease: "1" };
-  const exists = { target: "version", result: "greater", key: "a", operand: 0 } as const;
-  const steps: StoreStep[] = [
-    call({ op: "leaseGrant", lease: "1", ttlSeconds: 2 }),
-    call(attach),
-    { step: "tick", ms: 5_000 },
-    call(txn({ op: "txn", compares: [exists], success: [attach], failure: [put("b")] })),
-  ];
-  expect(violationsInCluster(planOf(steps))).toEqual([]);
+const clusterPlans = join(import.meta.dirname, "cluster-plans");
+test.each(readdirSync(clusterPlans))("the checks of a cluster accept the rare calls of %s", (name) => {
+  const reading = parsePlan(readFileSync(join(clusterPlans, name), "utf8"));
+  if (!reading.ok) throw new Error(reading.error);
+  const { checks, operations } = runPlan(reading.plan);
+  expect(operations).toBeGreaterThan(2);
+  expect(checks.filter(({ verdict }) => verdict === "violated")).toEqual([]);
 });
