@@ -8,5 +8,6 @@ export const replay = async (argv: readonly string[]): Promise<number> =>
   (await import("./replay-command.ts")).run(argv);
 export const shrink = async (argv: readonly string[]): Promise<number> =>
   (await import("./shrink-command.ts")).run(argv);
-export const bugs = async (argv: readonly string[]): Promise<number> => (await import("./bugs-command.ts")).run(argv);
+export const bugs = async (argv: readonly string[]): Promise<number> =>
+  (await import("../../test/planted/command/bugs-command.ts")).run(argv);
 export const list = async (argv: readonly string[]): Promise<number> => (await import("./list-command.ts")).run(argv);

@@ -18,7 +18,7 @@ import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
-import { readBugs, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
+import { readBugs, readMemberBugs } from "../../test/planted/command/planted-bugs.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
 import { etcdProfile } from "../guest/world/profile.ts";
 

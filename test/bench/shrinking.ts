@@ -7,9 +7,9 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import type { BugReport } from "../../sim/campaign/bugs/bugs-report.ts";
-import { checkout, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { shrinkSDefault } from "../../sim/commands/write-run-command.ts";
+import type { BugReport } from "../planted/command/bugs-report.ts";
+import { checkout, readBugs } from "../planted/command/planted-bugs.ts";
 import { printFigure } from "./cost/figure.ts";
 
 const partsGoal = 10;

@@ -5,13 +5,13 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildSync } from "esbuild";
-import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
-import { readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
 import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
 import { programs } from "../chaos/run/programs.ts";
 import { builtProgram } from "../kit/build.ts";
+import type { Replacement } from "../planted/command/code-change.ts";
+import { readBugs } from "../planted/command/planted-bugs.ts";
+import { PlantedCopy } from "../planted/command/planted-copy.ts";
 import type { StoreSubject, Subject } from "./subjects.ts";
 
 /** The arguments of Node. */

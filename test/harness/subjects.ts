@@ -3,7 +3,7 @@
  * A new target or check joins these tests by one row.
  */
 import type { Store } from "../../scenarios/server/store/store.ts";
-import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
+import type { Replacement } from "../planted/command/code-change.ts";
 import type { Flaw } from "./flawed-store.ts";
 
 /** A store file for flawed-store.ts. */

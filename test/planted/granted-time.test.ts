@@ -2,9 +2,9 @@
  * A member may grant a lease more time than was requested. It must then keep the time that it has answered.
  */
 import { expect, test } from "vitest";
-import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
-import { readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
 import type { scopes } from "../../sim/scopes.ts";
+import type { Replacement } from "./command/code-change.ts";
+import { readBugs } from "./command/planted-bugs.ts";
 import { loadSources } from "./load-sources.ts";
 
 const inProposal = (change: string): Replacement => ({

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
-import type { Replacement } from "../../sim/campaign/bugs/code-change.ts";
-import { readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
-import { withPlantedMember } from "../../sim/commands/planted-member.ts";
 import { builtProgram } from "../kit/build.ts";
+import type { Replacement } from "./command/code-change.ts";
+import { readBugs } from "./command/planted-bugs.ts";
+import { withPlantedMember } from "./command/planted-member.ts";
 
 const deleteCountsTwice: Replacement = {
   path: "core/apply/txn.ts",

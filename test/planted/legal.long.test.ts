@@ -3,9 +3,9 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { bugsFolder, readBugs } from "./command/planted-bugs.ts";
+import { PlantedCopy } from "./command/planted-copy.ts";
 
 test.each(readBugs(join(bugsFolder, "legal")))("a search does not report $name", async (change) => {
   const args = ["--search-s", "20", "--jobs", "1", "--out", temporaryFolder()];

@@ -4,9 +4,9 @@
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../sim/campaign/bugs/planted-copy.ts";
 import { repetitions } from "../kit/repetitions.ts";
+import { bugsFolder, readBugs } from "./command/planted-bugs.ts";
+import { PlantedCopy } from "./command/planted-copy.ts";
 import { runsOf } from "./legal-runs.ts";
 
 const changes = readBugs(join(bugsFolder, "legal"));

@@ -4,9 +4,9 @@
  */
 import { basename, dirname, join } from "node:path";
 import { expect, vi } from "vitest";
-import type { PlantedBug } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { type Command, runDataFile } from "../kit/datadriven.ts";
 import { root } from "../tidy/sources.ts";
+import type { PlantedBug } from "./command/planted-bugs.ts";
 import { loadSources } from "./load-sources.ts";
 
 /** Throws when the reproduction fails. */

@@ -8,9 +8,9 @@ import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { compileFunction } from "node:vm";
 import { transformSync } from "esbuild";
-import { applyCodeChange } from "../../sim/campaign/bugs/code-change.ts";
-import type { PlantedBug } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { root } from "../tidy/sources.ts";
+import { applyCodeChange } from "./command/code-change.ts";
+import type { PlantedBug } from "./command/planted-bugs.ts";
 
 type Compiled = ReturnType<typeof compileFunction>;
 

@@ -5,9 +5,9 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { applyCodeChange } from "../../sim/campaign/bugs/code-change.ts";
-import { bugsFolder, readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
 import { productFolders, root } from "../tidy/sources.ts";
+import { applyCodeChange } from "./command/code-change.ts";
+import { bugsFolder, readBugs } from "./command/planted-bugs.ts";
 
 const bugs = readBugs(join(bugsFolder, "member"));
 const readSource = (path: string): string => readFileSync(join(root, path), "utf8");

@@ -3,7 +3,7 @@
  * a change of the product removes a bug's effect, or when a reproduction no longer covers the code with the bug.
  */
 import { describe, expect, test } from "vitest";
-import { readBugs } from "../../sim/campaign/bugs/planted-bugs.ts";
+import { readBugs } from "./command/planted-bugs.ts";
 import { loadReproduction } from "./load-reproduction.ts";
 
 const bugs = readBugs().map((bug) => {

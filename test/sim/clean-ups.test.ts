@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { cleaningUp } from "../../sim/campaign/bugs/clean-ups.ts";
+import { cleaningUp } from "../planted/command/clean-ups.ts";
 
 test("a signal runs the clean-ups of unfinished work, the newest first, and then ends the process", async () => {
   const events: string[] = [];

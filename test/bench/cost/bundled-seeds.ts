@@ -4,10 +4,10 @@
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { bundle } from "../../../sim/campaign/bugs/bundle.ts";
-import { checkout } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { recordingPlugin } from "../../../sim/campaign/search/recording-plugin.ts";
 import { setV8Flags } from "../../../sim/campaign/v8-flags.ts";
+import { bundle } from "../../planted/command/bundle.ts";
+import { checkout } from "../../planted/command/planted-bugs.ts";
 import type { Bundle } from "./components.ts";
 import type { runSeeds } from "./seeds.ts";
 

@@ -7,7 +7,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { join } from "node:path";
-import { bundle as writeBundle } from "../../../sim/campaign/bugs/bundle.ts";
+import { bundle as writeBundle } from "../../planted/command/bundle.ts";
 import { runLoad } from "../load.ts";
 import { leaderOf, ours, root, type Server, startCluster } from "../servers.ts";
 import { printCosts, sharesOf } from "./components.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type BugReport, markdownOf } from "../../../sim/campaign/bugs/bugs-report.ts";
+import { type BugReport, markdownOf } from "../../planted/command/bugs-report.ts";
 
 const missed: BugReport = {
   bug: "longer-log-wins",

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { applyCodeChange, parseCodeChange } from "../../../sim/campaign/bugs/code-change.ts";
+import { applyCodeChange, parseCodeChange } from "../../planted/command/code-change.ts";
 
 const change = parseCodeChange(`Votes are granted without comparing logs.
 Origin: Raft §5.4.1.

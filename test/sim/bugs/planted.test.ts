@@ -2,8 +2,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { smallScenarioNamed } from "../../../scenarios/catalog/small/index.ts";
-import { applyCodeChange, type CodeChange } from "../../../sim/campaign/bugs/code-change.ts";
-import { bugsFolder, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
+import { applyCodeChange, type CodeChange } from "../../planted/command/code-change.ts";
+import { bugsFolder, readBugs } from "../../planted/command/planted-bugs.ts";
 import { root } from "../../tidy/sources.ts";
 
 const bugs = readBugs();

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { listOf } from "../../../scenarios/shape.ts";
-import { bundle } from "../../../sim/campaign/bugs/bundle.ts";
-import { type PlantedBug, readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
 import { SimRandom } from "../../../sim/random.ts";
+import { bundle } from "../../planted/command/bundle.ts";
+import { type PlantedBug, readBugs } from "../../planted/command/planted-bugs.ts";
 import type * as Entry from "./entry.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-raft-scope-"));

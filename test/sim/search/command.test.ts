@@ -5,11 +5,11 @@ import { loadBundled } from "../../../reports/cli/bundles.ts";
 import { simulatorOfPage } from "../../../reports/page/document.ts";
 import { simulatorScript } from "../../../reports/page/scripts.ts";
 import { smallScopeNames } from "../../../scenarios/plan/step-plan.ts";
-import { readBugs } from "../../../sim/campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../../sim/campaign/bugs/planted-copy.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { run, runAmong } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { readBugs } from "../../planted/command/planted-bugs.ts";
+import { PlantedCopy } from "../../planted/command/planted-copy.ts";
 
 // Only the bundle records coverage points.
 const bundled = await loadBundled("sim", () => import("../../../sim/commands/index.ts"));

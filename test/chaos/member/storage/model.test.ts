@@ -2,9 +2,9 @@
  * The first seeds of the storage model, and the proof that they find a bug that needs a rare layout of pages.
  */
 import { expect, test } from "vitest";
-import { readBugs } from "../../../../sim/campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../../../../sim/campaign/bugs/planted-copy.ts";
 import { waitMsMax } from "../../../kit/wait-until.ts";
+import { readBugs } from "../../../planted/command/planted-bugs.ts";
+import { PlantedCopy } from "../../../planted/command/planted-copy.ts";
 import { checkSeeds } from "./model.ts";
 
 const count = 60;

@@ -5,11 +5,11 @@
 
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import type { RunMode } from "../../scope.ts";
-import { Pool } from "../pool.ts";
-import { GuidedSearch, type SearchOptions } from "../search/guided-search.ts";
-import { shrinkFailure } from "../shrink-failure.ts";
-import type { RunTask } from "../worker.ts";
+import { Pool } from "../../../sim/campaign/pool.ts";
+import { GuidedSearch, type SearchOptions } from "../../../sim/campaign/search/guided-search.ts";
+import { shrinkFailure } from "../../../sim/campaign/shrink-failure.ts";
+import type { RunTask } from "../../../sim/campaign/worker.ts";
+import type { RunMode } from "../../../sim/scope.ts";
 
 /** What `faultline bugs` asks of the program with the planted bug. */
 export interface SearchOrder {

@@ -6,10 +6,10 @@ import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
-import { bundledPackages, bundleForm, bundlePath, writeBytecode } from "../../reports/cli/bundles.ts";
-import { commonOptions, plantingPlugin } from "../campaign/bugs/bundle.ts";
-import { checkout, type PlantedBug } from "../campaign/bugs/planted-bugs.ts";
-import { PlantedCopy } from "../campaign/bugs/planted-copy.ts";
+import { bundledPackages, bundleForm, bundlePath, writeBytecode } from "../../../reports/cli/bundles.ts";
+import { commonOptions, plantingPlugin } from "./bundle.ts";
+import { checkout, type PlantedBug } from "./planted-bugs.ts";
+import { PlantedCopy } from "./planted-copy.ts";
 
 const otherPackages: Plugin = {
   name: "other-packages",

@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
-import type { RunSummary } from "../../scenarios/run.ts";
-import { cleaningUp } from "../campaign/bugs/clean-ups.ts";
-import { checkout, type PlantedBug } from "../campaign/bugs/planted-bugs.ts";
+import type { RunSummary } from "../../../scenarios/run.ts";
+import { cleaningUp } from "./clean-ups.ts";
+import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
 export interface DrilledBug {
   readonly bug: string;

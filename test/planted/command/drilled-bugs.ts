@@ -3,11 +3,11 @@
  */
 
 import { join } from "node:path";
-import { exitCodes } from "../../reports/exit-code.ts";
-import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
-import { type PlantedBug, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
+import { exitCodes } from "../../../reports/exit-code.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { type DrilledBug, searchByDrills, tableOfDrilledBugs } from "./drill-search.ts";
 import { bugsNamed, searchEach } from "./each-bug.ts";
+import { type PlantedBug, readMemberBugs } from "./planted-bugs.ts";
 import { withPlantedMember } from "./planted-member.ts";
 
 interface DrillFlags {

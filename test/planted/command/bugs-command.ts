@@ -7,22 +7,22 @@
 import { availableParallelism, cpus } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
-import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
-import { commitOf } from "../../reports/cli/commit.ts";
-import { applyNoShrink, flag } from "../../reports/cli/flags.ts";
-import { faultlineLine } from "../../reports/command-line.ts";
-import { exitCodes, UsageError } from "../../reports/exit-code.ts";
-import { replaceTextFile, requireWritableDirectory } from "../../reports/files/output.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
-import { exploreExhaustively, noSeeds, searchSeeds, writeBugReport } from "../campaign/bugs/bug-search.ts";
-import { type BugReport, markdownOf } from "../campaign/bugs/bugs-report.ts";
-import { type PlantedBug, readBugs, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
-import type { SearchOrder } from "../campaign/bugs/search-process.ts";
-import { defaultJobs } from "../campaign/default-jobs.ts";
-import { scenarioScope, scopes } from "../scopes.ts";
+import { newCommand, Progress, runVerb, wholeNumber } from "../../../reports/cli/command.ts";
+import { commitOf } from "../../../reports/cli/commit.ts";
+import { applyNoShrink, flag } from "../../../reports/cli/flags.ts";
+import { faultlineLine } from "../../../reports/command-line.ts";
+import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
+import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
+import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
+import { type ScopeName, scopeNames } from "../../../scenarios/plan/step-plan.ts";
+import { defaultJobs } from "../../../sim/campaign/default-jobs.ts";
+import { scenarioScope, scopes } from "../../../sim/scopes.ts";
+import { exploreExhaustively, noSeeds, searchSeeds, writeBugReport } from "./bug-search.ts";
+import { type BugReport, markdownOf } from "./bugs-report.ts";
 import { drillBugs } from "./drilled-bugs.ts";
 import { bugsNamed, searchEach } from "./each-bug.ts";
+import { type PlantedBug, readBugs, readMemberBugs } from "./planted-bugs.ts";
+import type { SearchOrder } from "./search-process.ts";
 
 interface Flags {
   readonly budgetS: number;

@@ -1,10 +1,10 @@
 /*
  * What the searches of `faultline bugs` share: they look up bugs by name, and search for several at a time.
  */
-import { messageOf } from "../../core/text.ts";
-import { UsageError } from "../../reports/exit-code.ts";
-import { didYouMean } from "../../scenarios/similar-names.ts";
-import { bugsFolder, type PlantedBug, readBugs, readMemberBugs } from "../campaign/bugs/planted-bugs.ts";
+import { messageOf } from "../../../core/text.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
+import { didYouMean } from "../../../scenarios/similar-names.ts";
+import { bugsFolder, type PlantedBug, readBugs, readMemberBugs } from "./planted-bugs.ts";
 
 /** @param all the bugs that are searched if none is named @throws UsageError */
 export function bugsNamed(names: readonly string[], all: readonly PlantedBug[]): readonly PlantedBug[] {
