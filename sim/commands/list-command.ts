@@ -4,6 +4,7 @@
  */
 
 import { tableLines } from "../../core/text.ts";
+import { plantedModule } from "../../reports/cli/checkout.ts";
 import { newCommand, runVerb } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
@@ -18,11 +19,11 @@ import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
-import { readBugs, readMemberBugs } from "../../test/planted/command/planted-bugs.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
 import { etcdProfile } from "../guest/world/profile.ts";
 
-interface Row {
+/** One line of a list. */
+export interface Row {
   readonly name: string;
   readonly meaning: string;
   /** The text shows it in brackets. */
@@ -64,7 +65,7 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
     })),
     ...rowsOf(programRules, "programs", "programs: a rule"),
   ],
-  bugs: plantedBugs,
+  bugs: () => plantedModule<{ bugRows(): Row[] }>("bug-rows")?.bugRows() ?? [],
 };
 
 function rowOfScenario(
@@ -105,17 +106,6 @@ function rowsOf(
     note,
     more: { of },
   }));
-}
-
-/** The npm package has no planted bugs. The note is the test that shows a bug. */
-function plantedBugs(): Row[] {
-  const ofCore = readBugs().map(({ name, description: meaning, reproduction: witness }): Row => {
-    return { name, meaning, ...(witness === undefined ? {} : { note: witness, more: { witness } }) };
-  });
-  const ofMember = readMemberBugs().map(({ name, description: meaning }): Row => {
-    return { name, meaning, note: "bugs --by drills", more: { of: "drills" } };
-  });
-  return [...ofCore, ...ofMember];
 }
 
 const help = `

@@ -29,7 +29,6 @@ export interface SmallScope<Setup = unknown, Step = unknown> extends StepChanges
   observationOf?(step: Step): Observation | undefined;
 }
 
-
 /** What the world of a small scope is created from. */
 export interface WorldStart<Setup> {
   readonly setup: Setup;

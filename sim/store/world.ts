@@ -21,7 +21,7 @@ import { ClientKnowledge, Run } from "./context.ts";
 import { generateSteps } from "./generate/steps.ts";
 import { StoreMember } from "./member.ts";
 import { initialState } from "./model/state.ts";
-import { type MemberName, memberNames, type StoreSetup, type StoreStep } from "./plan.ts";
+import { memberNames, type StoreSetup, type StoreStep } from "./plan.ts";
 import { snapshotOf } from "./recording.ts";
 import { fail } from "./rules/expect.ts";
 import { checkState } from "./rules/state.ts";

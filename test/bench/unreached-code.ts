@@ -20,7 +20,7 @@ const folder = mkdtempSync(resolve(".tsbuild", "unreached-"));
 const bundle = join(folder, "search.mjs");
 try {
   await build({
-    entryPoints: ["sim/campaign/bugs/search-process.ts"],
+    entryPoints: ["test/planted/command/search-process.ts"],
     outfile: bundle,
     bundle: true,
     platform: "node",

@@ -42,7 +42,7 @@ export async function searchSeeds(
   onFailure?: (plan: AnyPlan) => Promise<void>,
 ): Promise<SeedResult> {
   let status: SearchStatus = { runs: 0, wallMs: 0, cpuMs: 0 };
-  const { code, errors, wasStopped } = await PlantedCopy.using(bug, "sim/campaign/bugs/search-process.ts", (copy) =>
+  const { code, errors, wasStopped } = await PlantedCopy.using(bug, "test/planted/command/search-process.ts", (copy) =>
     copy.run([JSON.stringify(order)], order.wallMs + order.shrinkMs + graceMs, (line) => {
       status = JSON.parse(line);
       onRuns(status.runs);

@@ -4,13 +4,10 @@
 import { messageOf } from "../../../core/text.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
-import { bugsFolder, type PlantedBug, readBugs, readMemberBugs } from "./planted-bugs.ts";
+import { type PlantedBug, readBugs, readMemberBugs } from "./planted-bugs.ts";
 
 /** @param all the bugs that are searched if none is named @throws UsageError */
 export function bugsNamed(names: readonly string[], all: readonly PlantedBug[]): readonly PlantedBug[] {
-  if (all.length === 0) {
-    throw new UsageError(`there are no planted bugs in ${bugsFolder}: run this command in a source checkout`);
-  }
   if (names.length === 0) return all;
   const known = new Map([...readBugs(), ...readMemberBugs()].map((bug) => [bug.name, bug]));
   return names.map((name) => {

@@ -3,18 +3,13 @@
  * exist in a source checkout only. Nothing in the product can switch one on.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { dirname, join } from "node:path";
 import { type CodeChange, parseCodeChange } from "./code-change.ts";
 
-/** The source checkout: the parent of `sim`, or of `dist` when this file runs compiled. */
-export const checkout =
-  [new URL("../../..", import.meta.url), new URL("../../../..", import.meta.url)]
-    .map((url) => fileURLToPath(url))
-    .find((folder) => existsSync(join(folder, "test", "planted"))) ??
-  fileURLToPath(new URL("../../..", import.meta.url));
+const top = join(import.meta.dirname, "../../..");
+/** The source checkout. This file also runs compiled, below `dist`. */
+export const checkout = existsSync(join(top, "package.json")) ? top : dirname(top);
 
-/** Missing outside a source checkout. */
 export const bugsFolder = join(checkout, "test", "planted");
 
 export interface PlantedBug {

@@ -62,7 +62,7 @@ export class PlantedCopy {
    * @throws Error when the change does not fit the sources
    */
   static using<Result>(bug: PlantedBug, entry: string, use: (copy: PlantedCopy) => Promise<Result>): Promise<Result> {
-    const plugins = entry.startsWith("sim/") ? [recordingPlugin, pageScripts(bug)] : [];
+    const plugins = /^(?:sim|test\/planted\/command)\//.test(entry) ? [recordingPlugin, pageScripts(bug)] : [];
     return PlantedCopy.built((program) => bundle(entry, program, bug, plugins), use);
   }
 

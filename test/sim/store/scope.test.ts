@@ -11,7 +11,7 @@ import { SimRandom } from "../../../sim/random.ts";
 import { runSeed, runSteps } from "../../../sim/steps/run-steps.ts";
 import type { StepOperation, StoreStep } from "../../../sim/store/plan.ts";
 import { storeScope } from "../../../sim/store/scope.ts";
-import { all, call, enableAuthentication, planOf, put } from "./store-kit.ts";
+import { all, call, planOf, put } from "./store-kit.ts";
 
 const seeds = (count: number): number[] => Array.from({ length: count }, (_none, position) => position + 1);
 const txn = (...success: Extract<StepOperation, { op: "txn" }>["success"]): StepOperation => ({
