@@ -20,7 +20,7 @@ interface Command {
 
 const simulator = () => loadBundled("sim", () => import("./sim/commands/index.ts"));
 const real = () => loadBundled("real", () => import("./entry/commands/real-commands.ts"));
-const results = () => loadBundled("reports", () => import("./reports/cli/index.ts"));
+const results = () => loadBundled("reports", () => import("./reports/commands.ts"));
 
 async function member() {
   const { run } = await loadBundled("etcd", () => import("./chaos/etcd.ts"));

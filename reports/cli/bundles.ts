@@ -17,7 +17,7 @@ export const bundledModules = {
   real: "entry/commands/real-commands.js",
   sim: "sim/commands/index.js",
   simWorker: "sim/campaign/worker.js",
-  reports: "reports/cli/index.js",
+  reports: "reports/commands.js",
 } as const;
 export type BundleName = keyof typeof bundledModules;
 

@@ -6,6 +6,7 @@
  * regression test. A later failure of the same rule has another cause, so it gets a directory of its own.
  */
 
+import { type Budget, spending } from "../../reports/campaign/budget.ts";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
@@ -14,7 +15,6 @@ import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
-import { type Budget, spending } from "./budget.ts";
 import { withPresentBuilds } from "./guest-targets.ts";
 import { readPlan } from "./read-plan.ts";
 import { shrinkFailure } from "./shrink-failure.ts";

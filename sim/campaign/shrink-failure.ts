@@ -2,6 +2,7 @@
  * Shrinks the plan of a failed run of any scope, as long as it fails for the same cause.
  */
 
+import { effortOf } from "../../reports/campaign/budget.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { causeOf } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
@@ -10,7 +11,6 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { defaultMode, type RunMode } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
-import { effortOf } from "./budget.ts";
 import type { Pool } from "./pool.ts";
 
 /** The mode in which the failure occurred, and the limit of its shrinking. */

@@ -4,6 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
+import { type Budget, budgetOf, noBudget } from "../../reports/campaign/budget.ts";
 import { defaultOut, refuseKeepGoing } from "../../reports/cli/flags.ts";
 import {
   type ChosenRun,
@@ -24,7 +25,6 @@ import { storeFaults } from "../../scenarios/catalog/search/index.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { namesStore } from "../../scenarios/server/store/store-name.ts";
-import { type Budget, budgetOf, noBudget } from "../campaign/budget.ts";
 import { defaultJobs } from "../campaign/default-jobs.ts";
 import { guestOfTarget, namesGuest } from "../campaign/guest-targets.ts";
 import type { SearchOptions } from "../campaign/search/guided-search.ts";

@@ -4,6 +4,7 @@
  */
 
 import { join } from "node:path";
+import type { Budget } from "../../reports/campaign/budget.ts";
 import type { Progress } from "../../reports/cli/command.ts";
 import { causesOf, groupOf, type ListedRun, linesOfCauses } from "../../reports/explain/campaign/causes.ts";
 import { explanationOf } from "../../reports/explain/explanation.ts";
@@ -17,7 +18,6 @@ import { findingsOf, focusedOn, groupOfCause, toldCausesOf } from "../../scenari
 import { knownCausesOf } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { Budget } from "../campaign/budget.ts";
 import { Pool } from "../campaign/pool.ts";
 import { tryAsDrill } from "../campaign/try-as-drill.ts";
 import { isGuestPlan } from "../guest/world/target.ts";

@@ -4,6 +4,7 @@
  */
 
 import { join } from "node:path";
+import { budgetText } from "../../reports/campaign/budget.ts";
 import { commitOf } from "../../reports/cli/commit.ts";
 import { defaultOut } from "../../reports/cli/flags.ts";
 import { exitCodes } from "../../reports/exit-code.ts";
@@ -20,7 +21,6 @@ import { readShrunk, toolVersion } from "../../reports/files/run-directory.ts";
 import { countText } from "../../reports/html.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
-import { budgetText } from "../campaign/budget.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";

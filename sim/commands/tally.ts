@@ -3,6 +3,7 @@
  */
 
 import { join } from "node:path";
+import type { Budget } from "../../reports/campaign/budget.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../../reports/explain/campaign/totals.ts";
@@ -12,7 +13,6 @@ import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { Budget } from "../campaign/budget.ts";
 import { FailedRuns, type FailedRunsOptions, type ShrinkLimits } from "./failed-runs.ts";
 import { writeRun } from "./write-run-command.ts";
 

@@ -3,6 +3,7 @@
  */
 
 import { join } from "node:path";
+import { type Budget, isEmpty, spending } from "../../reports/campaign/budget.ts";
 import type { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
@@ -11,7 +12,6 @@ import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { type Budget, isEmpty, spending } from "../campaign/budget.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestTarget, isGuestPlan } from "../guest/world/target.ts";

@@ -9,12 +9,12 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { spending } from "../../reports/campaign/budget.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { findingsOf, focusedOn, groupOfCause, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import { callsOf, sizeOf } from "../../scenarios/findings/shrink-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { spending } from "../../sim/campaign/budget.ts";
 import { readPlan } from "../../sim/campaign/read-plan.ts";
 import { showingCauseOf, shrinkFailure } from "../../sim/campaign/shrink-failure.ts";
 import { defaultShrinking } from "../../sim/commands/write-run-command.ts";

@@ -1,7 +1,7 @@
 /*
  * Runs a command of the simulator or of the reports in the test's own process.
  */
-import * as results from "../../reports/cli/index.ts";
+import * as results from "../../reports/commands.ts";
 import * as simulator from "../../sim/commands/index.ts";
 
 type Commands = { readonly [name: string]: (argv: readonly string[]) => Promise<number> };

@@ -10,7 +10,7 @@ import { run as all } from "../../entry/commands/main-job.ts";
 import { compileEtcd, runbook } from "../../entry/commands/real-commands.ts";
 import { run } from "../../entry/commands/run-job.ts";
 import { sharedFlags } from "../../reports/cli/flags.ts";
-import { merge } from "../../reports/cli/index.ts";
+import { merge } from "../../reports/commands.ts";
 import { bugs, replay, shrink, sim } from "../../sim/commands/index.ts";
 import { printedBy } from "../kit/printed.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";

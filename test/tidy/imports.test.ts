@@ -53,10 +53,10 @@ const rules: { readonly [folder: string]: FolderRule } = {
 /** The folders and entry points that implement the command line, or write the files of its runs. */
 const cliPlaces = [
   /^(?:sim|chaos\/(?:cluster|drill|program|runbook))\/commands\//,
-  /^sim\/campaign\/(?!search\/|bugs\/)/,
+  /^sim\/campaign\/(?!search\/)/,
   /^chaos\/(?:ctl|drill\/(?:record|search))\//,
   /^chaos\/(?:etcd-command|member\/main)\.ts$/,
-  /^reports\/cli\//,
+  /^reports\/(?:cli|campaign)\//,
 ];
 const isCli = (file: SourceFile): boolean => cliPlaces.some((place) => place.test(file.path));
 

@@ -2,6 +2,7 @@
  * Shrinks plans for etcd against stand-ins for their runs.
  */
 import { expect, test } from "vitest";
+import { spending } from "../../../reports/campaign/budget.ts";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import { asMade, withRevisionsKept } from "../../../scenarios/findings/made-plan.ts";
 import { callsOf, sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
@@ -13,7 +14,6 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { spending } from "../../../sim/campaign/budget.ts";
 import { shrinkFailure } from "../../../sim/campaign/shrink-failure.ts";
 import { defaultShrinking } from "../../../sim/commands/write-run-command.ts";
 import { putsPlan } from "./puts-plan.ts";

@@ -4,8 +4,8 @@
  */
 
 export const check = async (argv: readonly string[]): Promise<number> =>
-  (await import("./check-command.ts")).runCheck(argv);
+  (await import("./cli/check-command.ts")).runCheck(argv);
 export const report = async (argv: readonly string[]): Promise<number> =>
-  (await import("./report-command.ts")).runReport(argv);
+  (await import("./cli/report-command.ts")).runReport(argv);
 export const merge = async (argv: readonly string[]): Promise<number> =>
-  (await import("./merge-command.ts")).runMerge(argv);
+  (await import("./campaign/merge-command.ts")).runMerge(argv);

@@ -1,8 +1,9 @@
 /*
  * The limit of a search or of shrinking. A limit in runs gives the same result on every machine; one in time does not.
  */
-import { amountText } from "../../reports/html.ts";
+
 import type { RunResult } from "../../scenarios/run.ts";
+import { amountText } from "../html.ts";
 
 /** The work ends at the limit that it reaches first. Each may be infinite. */
 export interface Budget {

@@ -7,6 +7,8 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { testedByAll } from "../../scenarios/history/tested.ts";
 import type { RunCause } from "../../scenarios/run.ts";
+import { newCommand, runVerb } from "../cli/command.ts";
+import { flag } from "../cli/flags.ts";
 import { UsageError } from "../exit-code.ts";
 import { causesOfCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
@@ -20,8 +22,6 @@ import { KnownCauses } from "../files/known-causes.ts";
 import { lineOfFailure, openKnownFailures } from "../files/known-failures.ts";
 import { requireWritableDirectory } from "../files/output.ts";
 import { amountText } from "../html.ts";
-import { newCommand, runVerb } from "./command.ts";
-import { flag } from "./flags.ts";
 
 interface Flags {
   readonly out: string;
