@@ -18,6 +18,15 @@ export class DatagramSocket extends GuestSocket {
   #error = 0;
   #free: (() => void) | undefined;
 
+  /** The datagram that `take` returns next. */
+  get oldest(): Datagram | undefined {
+    return this.#inbox[0];
+  }
+
+  get hasError(): boolean {
+    return this.#error !== 0;
+  }
+
   bind(wanted: Address): number {
     const { network } = this.machine;
     const binding = this.bindingOf(wanted, network.datagramPorts);

@@ -129,6 +129,16 @@ export class Socket implements Channel {
     return first.length <= bytesMax ? first : first.subarray(0, bytesMax);
   }
 
+  /** The bytes that have arrived and are not read yet, the oldest first. */
+  get unread(): readonly Uint8Array[] {
+    return this.#inbox;
+  }
+
+  /** Whether a write would find room in the window. */
+  get hasRoom(): boolean {
+    return this.#peer.#unreadBytes < windowBytes;
+  }
+
   /** Whether no further bytes will arrive. */
   get hasEnded(): boolean {
     return this.#hasEnd || (this.status !== 0 && this.status !== errno.EINPROGRESS);

@@ -19,6 +19,14 @@ export class StreamSocket extends GuestSocket {
   /** Only one call reports a reset. Later reads find the end, and later writes a broken pipe. */
   #hasToldReset = false;
 
+  get connection(): Socket | undefined {
+    return this.#connection;
+  }
+
+  get listener(): Listener | undefined {
+    return this.#listener;
+  }
+
   /** The port of a Unix socket is the number of its name. It is checked when the socket listens. */
   bind(wanted: Address): number {
     if (this.family === families.unix) {
