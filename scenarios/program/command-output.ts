@@ -6,10 +6,10 @@
  */
 
 import type { ProgramEvent } from "../history/history.ts";
+import { goroutinesIn } from "../log/go-stacks.ts";
 import type { TestResult } from "../run.ts";
 import { type GoFailure, GoOutput } from "./go/go-output.ts";
 import { mergedResults, type TestEvent } from "./go/go-tests.ts";
-import { goroutinesIn } from "./go/stacks.ts";
 import type { ProgramCluster } from "./program-cluster.ts";
 import { CommandFailed } from "./run-errors.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import type { HistoryEvent } from "../../history/history.ts";
+import { type Frame, frameText, goroutinesIn, isOfGo, isOwn } from "../../log/go-stacks.ts";
 import type { Transport } from "../calls/transport.ts";
-import { type Frame, frameText, goroutinesIn, isOfGo, isOwn } from "./stacks.ts";
 
 interface PlacesOptions {
   /** It grows. */

@@ -2,8 +2,9 @@
  * Finds in the output of a Go process why it has failed: a test, a panic, or its arguments. The last lines seldom tell
  * that. The output of other programs matches nothing here.
  */
+
+import { type Goroutine, goroutinesIn, ownStacksOf, testOf } from "../../log/go-stacks.ts";
 import { failedTestsIn, GoTests, messageOfTest } from "./go-tests.ts";
-import { type Goroutine, goroutinesIn, ownStacksOf, testOf } from "./stacks.ts";
 
 export interface GoFailure {
   /** The failed tests, the most telling first. */

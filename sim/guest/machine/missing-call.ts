@@ -1,7 +1,7 @@
 /*
  * Describes a call that Linux has and the host lacks. The program is not to blame, so its run has no verdict.
  */
-import type { Frame } from "../../../scenarios/program/go/stacks.ts";
+import type { Frame } from "../../../scenarios/log/go-stacks.ts";
 import { placeOf } from "./stalls.ts";
 
 export interface MissingCall {

@@ -7,8 +7,8 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import { type Frame, frameText } from "../../../scenarios/log/go-stacks.ts";
 import { lastSite } from "../../../scenarios/plan/fault-fields.ts";
-import { type Frame, frameText } from "../../../scenarios/program/go/stacks.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 import { hashName } from "../../random.ts";
 import { nsPerMs, nsPerUs } from "./timeline.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
-import { framesIn } from "../../../scenarios/program/go/stacks.ts";
+import { framesIn } from "../../../scenarios/log/go-stacks.ts";
 import { type Descriptor, Descriptors } from "../machine/descriptors.ts";
 import { errno } from "../machine/errno.ts";
 import type { MissingCall } from "../machine/missing-call.ts";

@@ -2,7 +2,7 @@
  * Describes the goroutines that explain a failure. A server has about a hundred, and nearly all of them wait for work
  * at the same places as just after its start.
  */
-import { countedStacks, type Frame, type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
+import { countedStacks, type Frame, type Goroutine, withoutPath } from "../../../scenarios/log/go-stacks.ts";
 
 const framesMax = 8;
 

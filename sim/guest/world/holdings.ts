@@ -3,7 +3,7 @@
  * and sockets by their port. Its memory and its gauges have no such place.
  */
 import { pathOf } from "../../../scenarios/disk/file-tree.ts";
-import { type Goroutine, withoutPath } from "../../../scenarios/program/go/stacks.ts";
+import { type Goroutine, withoutPath } from "../../../scenarios/log/go-stacks.ts";
 import type { Descriptor } from "../machine/descriptors.ts";
 import { GuestSocket } from "../machine/guest-socket.ts";
 import type { GuestProcess } from "../machine/process.ts";

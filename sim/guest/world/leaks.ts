@@ -7,9 +7,9 @@ import { type CheckResult, resultOf, untestedResult, type Violation } from "../.
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
 import { launch, sleep, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { Goroutine } from "../../../scenarios/program/go/stacks.ts";
 import type { GuestProcess } from "../machine/process.ts";
 import { leakedText } from "./goroutines.ts";
 import { copiesMax, type Holding, type Holdings, holdingsOf, keyOf, memoryHolding } from "./holdings.ts";

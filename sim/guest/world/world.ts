@@ -11,9 +11,9 @@ import { crashReasonIn, crashViolation } from "../../../scenarios/drive/crash-lo
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
+import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { Goroutine } from "../../../scenarios/program/go/stacks.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/network.ts";

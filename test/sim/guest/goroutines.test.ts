@@ -2,7 +2,7 @@
  * What a page shows of a Go server: its blocked goroutines, and the times of its log.
  */
 import { expect, test } from "vitest";
-import { goroutinesIn } from "../../../scenarios/program/go/stacks.ts";
+import { goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
 import { blockedText } from "../../../sim/guest/world/goroutines.ts";
 import { withHistoryTime } from "../../../sim/guest/world/log-time.ts";
 
