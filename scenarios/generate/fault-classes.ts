@@ -1,22 +1,47 @@
 /*
- * A fault class for each row of the table of faults. The values of a fault follow from the shapes of its fields, and its
- * repair from its row. So a new row takes part in the search without further code, unless it is listed here.
+ * The table of fault classes from which every search takes its rows. Each row of the table of faults has a class here,
+ * whose values follow from the shapes of its fields. So a new fault takes part without further code, unless it is listed.
  */
 import { assert, type Random } from "../../core/index.ts";
+import { diskTraps } from "../drive/interrupts.ts";
+import type { Ability } from "../plan/abilities.ts";
 import { type FaultField, milliseconds } from "../plan/fault-fields.ts";
 import { type Fault, type FaultName, faultNames, faultShape, faultTable, repairOf } from "../plan/faults.ts";
+import { type CriticalMoment, isDiskMoment, momentNames } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { anyMagnitude, oneOf, someOf, withProbability } from "../random-values.ts";
-import { oneWayDelays, stalls } from "./host-faults.ts";
+import type { StoreFault } from "../server/store/store.ts";
+import { crashesAtCalls, oneWayDelays, stalls } from "./host-faults.ts";
+import { crashes, crashesAt, isolatedFollowers, laggingMembers, type Outage, repeatedCrashes } from "./outages.ts";
+import type { Feature } from "./recipe.ts";
 import type { Episode, FaultClass } from "./sequence.ts";
 import * as swarm from "./swarm.ts";
+
+/** One class of faults, and the runs that can have it. */
+export interface ClassRow {
+  readonly faults: FaultClass;
+  readonly needs: Ability;
+  /** The promise of a store that covers it. Absent: stores do not get it. */
+  readonly kind?: StoreFault;
+  /** Its frequency among the other classes of a store. Absent: 1. */
+  readonly weight?: number;
+  /** Its fault, if that can make a member lag. */
+  readonly outage?: Outage;
+}
+/** Rows by name. */
+export type ClassRows = { readonly [name: string]: ClassRow };
+
+/** The moments of the disk that need no knowledge of a server's files. */
+export const fileSteps: readonly CriticalMoment[] = momentNames.filter(
+  (moment) => isDiskMoment(moment) && diskTraps[moment].file === "any",
+);
 
 const ofMembership = "it depends on earlier changes; the topics changing-members and leaving-members plan it";
 const ofStateLoss = "a cluster survives it only under conditions; the topic lost-disks plans it";
 const ofReleases = "it needs a second release";
 
-export const slowLinks: FaultClass = {
+const slowLinks: FaultClass = {
   name: "slowLinks",
   generate: ({ fromMs, untilMs }, context) => [
     at(fromMs).slowLinks(swarm.anyMember(context), {
@@ -27,18 +52,25 @@ export const slowLinks: FaultClass = {
   ],
 };
 
-/** Rows for which arbitrary values would break an assumption of the checks: their class, or why they have none. */
-const specialRows: { readonly [Name in FaultName]?: FaultClass | string } = {
-  partition: swarm.partitions,
-  cutOneWay: swarm.oneWayCuts,
-  linkLaw: swarm.badLinks,
-  clockJump: swarm.clockJumps,
-  clockDrift: swarm.clockDrifts,
-  slowDisk: swarm.slowDisks,
-  transferLeader: swarm.transfers,
-  slowLinks,
-  delayLink: oneWayDelays,
-  stall: stalls,
+/** A fault has a class of its own if arbitrary values would break an assumption of the checks. A text says why it has none. */
+const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = {
+  pause: { kind: "pause", weight: 2, outage: "pause" },
+  stall: { kind: "pause", weight: 3, faults: stalls },
+  isolate: { kind: "partition", weight: 4, outage: "isolate" },
+  partition: { kind: "partition", faults: swarm.partitions },
+  cutOneWay: { kind: "partition", faults: swarm.oneWayCuts },
+  linkLaw: { kind: "slowLinks", faults: swarm.badLinks },
+  slowLinks: { kind: "slowLinks", faults: slowLinks },
+  clogLinks: { kind: "slowLinks", outage: "clogLinks" },
+  delayLink: { kind: "slowLinks", faults: oneWayDelays },
+  slowDisk: { kind: "slowDisk", faults: swarm.slowDisks },
+  slowFile: { kind: "slowDisk" },
+  failSync: { kind: "failingDisk" },
+  failFile: { kind: "failingDisk" },
+  fillDisk: { kind: "failingDisk" },
+  clockJump: { kind: "clockJump", faults: swarm.clockJumps },
+  clockDrift: { kind: "clockJump", faults: swarm.clockDrifts },
+  transferLeader: { faults: swarm.transfers },
   shutDown: "its time limit holds only without other faults; the topic graceful-stops plans it",
   flipValue: "a compaction or a snapshot may hide it; the scenario silent-corruption plans it",
   addMember: ofMembership,
@@ -56,20 +88,46 @@ const specialRows: { readonly [Name in FaultName]?: FaultClass | string } = {
   enableDowngrade: ofReleases,
 };
 
-/** Makes the fault with arbitrary values, and repairs it. */
-export const classOfRow = (name: FaultName): FaultClass => ({
-  name,
-  generate: (episode, context) => episodeOf(name, episode, context),
-});
-
-/** The rows that break something and have a class. */
-export const classesOfRows: ReadonlyMap<FaultName, FaultClass> = new Map(
+/** The classes that make one fault and repair it, by the name of the fault. */
+export const singleClasses: ClassRows = Object.fromEntries(
   faultNames.flatMap((name) => {
-    const special = specialRows[name];
-    if (faultTable[name].isRepair === true || typeof special === "string") return [];
-    return [[name, special ?? classOfRow(name)] as const];
+    const [row, { needs, isRepair }] = [ofFaults[name], faultTable[name]];
+    if (isRepair === true || typeof row === "string") return [];
+    const faults: FaultClass = { name, generate: (episode, context) => episodeOf(name, episode, context) };
+    return [[name, { faults, needs, ...row }]];
   }),
 );
+
+const kill = { kind: "kill", needs: "processes" } as const;
+const powerLoss = { kind: "powerLoss", needs: "powerLoss" } as const;
+
+/** The classes that hit several members, follow each other, or wait for a moment. */
+export const sequenceClasses: ClassRows = {
+  kills: { ...kill, faults: crashes("kill"), weight: 3, outage: "kill" },
+  repeatedKills: { ...kill, faults: repeatedCrashes("kill"), weight: 2 },
+  terminations: { ...kill, faults: crashes("terminate") },
+  crashesAtCalls: { ...kill, needs: "goroutines", faults: crashesAtCalls, weight: 2 },
+  crashesAtFileSteps: { ...kill, needs: "fileCalls", faults: crashesAt(fileSteps) },
+  powerLosses: { ...powerLoss, faults: crashes("powerLoss"), weight: 5, outage: "powerLoss" },
+  repeatedPowerLosses: { ...powerLoss, faults: repeatedCrashes("powerLoss"), weight: 2 },
+  isolatedFollowers: { kind: "partition", needs: "cut", faults: isolatedFollowers, weight: 4 },
+  // A store has a topic with the outages that it survives.
+  laggingMembers: { needs: "cut", faults: laggingMembers(["kill", "powerLoss", "pause", "isolate", "clogLinks"]) },
+};
+
+/** Each class as a feature, which adds it to the further faults of a run. */
+export const featuresOfClasses = (rows: ClassRows): { readonly [name: string]: Feature } =>
+  Object.fromEntries(
+    Object.entries(rows).map(([name, { faults, needs }]): [string, Feature] => [
+      name,
+      {
+        needs: [needs],
+        fits: ({ excludesFaults }) => excludesFaults !== true,
+        // An interrupt has hundreds of forms.
+        generate: () => ({ classes: Array.from({ length: name === "interrupt" ? 4 : 1 }, () => faults) }),
+      },
+    ]),
+  );
 
 function episodeOf(name: FaultName, episode: Episode, context: GenerationContext) {
   const { fields, repair, mayStop } = faultTable[name];

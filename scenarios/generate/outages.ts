@@ -9,8 +9,7 @@ import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { anyMagnitude, between, oneOf, someOf, withProbability } from "../random-values.ts";
-import type { Episode, FaultClass } from "./sequence.ts";
-import { electionMsOf } from "./short/dense-faults.ts";
+import { type Episode, electionMsOf, type FaultClass } from "./sequence.ts";
 import { anyMember, anyTarget } from "./swarm.ts";
 
 type Crash = "kill" | "powerLoss";

@@ -21,6 +21,10 @@ export interface FaultClass {
   generate(episode: Episode, context: GenerationContext): readonly PlannedFault[];
 }
 
+/** The shortest election timeout of the cluster. */
+export const electionMsOf = ({ config }: Pick<GenerationContext, "config">): number =>
+  config.tickMs * config.electionTicks;
+
 /** Leaves out each episode with a fault that the world cannot make. */
 export const withinAbilities = ({ name, generate }: FaultClass, abilities: WorldProfile["abilities"]): FaultClass => ({
   name,

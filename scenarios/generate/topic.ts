@@ -8,7 +8,7 @@ import type { ExerciseName } from "../plan/exercises.ts";
 import type { LinkParameters, PlannedFault } from "../plan/faults.ts";
 import type { PlannedContenders } from "../plan/plan.ts";
 import type { Pace } from "../plan/profile.ts";
-import type { GenerationContext, Scenario } from "../plan/scenario.ts";
+import type { GenerationContext, Scenario, Workload } from "../plan/scenario.ts";
 import type { FaultClass } from "./sequence.ts";
 import type { GroupOptions } from "./workload/groups.ts";
 import type { OperationSource } from "./workload/source.ts";
@@ -23,6 +23,8 @@ export interface Topic extends Partial<Pick<Scenario["cluster"], "voters" | "spa
 
   /** Clients and watchers of its own. */
   readonly load?: Partial<GroupOptions>;
+  /** The whole load of a store. */
+  readonly workload?: Workload;
   /** Operations that it adds to the mix of the run. */
   readonly sources?: readonly OperationSource[];
   /** True: users with rights replace the mix of all operations. */
@@ -38,10 +40,14 @@ export interface Topic extends Partial<Pick<Scenario["cluster"], "voters" | "spa
   readonly faults?: (context: GenerationContext) => readonly PlannedFault[];
   /** True: some of its faults, or of the times between them, outlast a timer of the run. */
   readonly hasLongWaits?: true;
+  /** Timers of the server that its settings and calls do not show. */
+  readonly timersMs?: readonly number[];
   /** True: its checks or its membership changes assume that no other faults occur. */
   readonly excludesFaults?: boolean;
   /** Faults that it adds to the sequence of the run. */
   readonly classes?: readonly FaultClass[];
+  /** Stretches that sequence for a server whose elections are slower than those of a searched etcd. Absent: 1. */
+  readonly timeFactor?: number;
   /** Adds or removes faults that depend on each other. */
   readonly editFaults?: (faults: readonly PlannedFault[], context: GenerationContext) => readonly PlannedFault[];
 }

@@ -3,9 +3,9 @@ import { lockServices } from "../../scenarios/catalog/search/applications.ts";
 import { combine, combined } from "../../scenarios/catalog/search/combined.ts";
 import { featureKinds } from "../../scenarios/catalog/search/features.ts";
 import { anyFaults } from "../../scenarios/catalog/search/operations.ts";
-import type { Feature } from "../../scenarios/catalog/search/search-scenario.ts";
 import { mainTopics } from "../../scenarios/catalog/search/topics.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import type { Feature } from "../../scenarios/generate/recipe.ts";
 import { abilityNames } from "../../scenarios/plan/abilities.ts";
 import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -116,7 +116,7 @@ test("leases are checked, except on an etcd whose members may have unequal elect
 });
 
 test("no run with automatic compactions checks watches, because its history lacks those compactions", () => {
-  const plans = Array.from({ length: 600 }, (_, seed) => combine(randomOf(seed), frugal));
+  const plans = Array.from({ length: 600 }, (_, seed) => combined.variant?.(randomOf(seed), frugal) ?? {});
   const compacting = plans.filter(({ cluster }) => "autoCompactionPeriodMs" in (cluster?.config ?? {}));
   expect(compacting).not.toEqual([]);
   expect(compacting.filter(({ checks }) => checks?.includes("watch"))).toEqual([]);

@@ -12,7 +12,7 @@ import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
 import { storeScenario } from "../../scenarios/server/store/store-scenario.ts";
-import { classRowsOf, lastingRows } from "../../scenarios/server/store/store-topics.ts";
+import { storeFeatures } from "../../scenarios/server/store/store-topics.ts";
 import { profileWith } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 
@@ -65,10 +65,9 @@ describe("the plans of a store", () => {
   });
 
   test("use each row of the tables", () => {
-    const rows = [
-      ...Object.keys(classRowsOf(facts)).map((name) => `fault/${name}`),
-      ...Object.keys(lastingRows).map((name) => `lasting/${name}`),
-    ];
+    const rows = Object.entries(storeFeatures(facts)).flatMap(([kind, { features }]) =>
+      Object.keys(features).map((name) => `${kind}/${name}`),
+    );
     expect(simulated.flatMap(({ features = [] }) => features)).toEqual(expect.arrayContaining(rows));
   });
 

@@ -1,14 +1,17 @@
 /*
- * The scenario of the search. Its seed selects a recipe: the load of one topic, the faults of the same or another topic,
- * and a random part of all features. A recipe is cheap, so a search can compare many seeds before it runs one.
- * Source: Groce et al., Swarm Testing (ISSTA 2012).
+ * The scenario of the search for the API of etcd: how its topics meet, and which exercises follow them.
  */
 import type { Random } from "../../../core/index.ts";
-import { longWaits, timersOf, totalOf, withWaits } from "../../generate/long-waits.ts";
-import type { GuidedScenario } from "../../generate/recipe.ts";
-import { inSuccession, withinAbilities } from "../../generate/sequence.ts";
+import {
+  type Recipe as AnyRecipe,
+  faultsOfTopic,
+  featuresFor,
+  fromMenu,
+  type GuidedScenario,
+  isPossibleIn,
+  type Menu,
+} from "../../generate/recipe.ts";
 import { joinTopics, type Topic } from "../../generate/topic.ts";
-import { withVisiblePauses } from "../../generate/visible-pauses.ts";
 import {
   type ExerciseName,
   exerciseNames,
@@ -17,70 +20,37 @@ import {
   procedureNames,
 } from "../../plan/exercises.ts";
 import type { Pace, WorldProfile } from "../../plan/profile.ts";
-import type { GenerationContext, Variant } from "../../plan/scenario.ts";
+import type { Variant } from "../../plan/scenario.ts";
 import { anyMagnitude, oneOf, someOf, withProbability } from "../../random-values.ts";
 import { featureKinds, hasUnrecordedWrites } from "./features.ts";
-import {
-  checksWithoutOrder,
-  type Feature,
-  type NamedTopic,
-  topicMsDefault,
-  unvaried,
-  variantOf,
-} from "./search-scenario.ts";
+import { checksWithoutOrder, type NamedTopic, topicMsDefault, unvaried, variantOf } from "./search-scenario.ts";
 import { mainTopics } from "./topics.ts";
 
-export interface Recipe {
-  readonly load: NamedTopic;
-  readonly faults: NamedTopic;
-  /** By `kind/name`. */
-  readonly features: ReadonlyMap<string, Feature>;
-}
+type Recipe = AnyRecipe<NamedTopic>;
 
 const isTuned = ({ load, faults }: Pick<Recipe, "load" | "faults">): boolean =>
   load === faults && load.hasAnyFaults !== true && load.takes === undefined;
 
-/** @param variant the stream that the scenario's `variant` gets */
-export function recipeOf(variant: Random, { abilities, pace }: WorldProfile): Recipe {
-  // One stream for all choices: a search compares hundreds of recipes for each run.
-  const random = variant.fork("recipe");
-  const isPossible = ({ needs = [] }: Pick<Feature, "needs">): boolean => needs.every((need) => abilities.has(need));
+const choose: Menu<NamedTopic>["choose"] = ({ recipe: random, variant }, profile) => {
   const [first, ...others] = mainTopics;
-  const topics = [first, ...others.filter(isPossible)] as const;
+  const topics = [first, ...others.filter(isPossibleIn(profile))] as const;
   const load = oneOf(random, topics);
   const faults = withProbability(random, load.hasAnyFaults === true ? 30 : 70) ? load : oneOf(random, topics);
-  const features = new Map<string, Feature>();
-  const hasExercises = isExercised({ load, faults }, variant, pace);
-  for (const [kind, { features: rows, percents, tunedPercents }] of Object.entries(featureKinds)) {
-    const percent = oneOf(
-      random,
-      faults.takes?.[kind] ?? load.takes?.[kind] ?? (isTuned({ load, faults }) ? tunedPercents : percents),
-    );
-    for (const [name, feature] of Object.entries(rows)) {
-      const isChosen = withProbability(random, feature.isRare === true ? percent / 4 : percent);
-      if (isChosen && isPossible(feature) && (hasExercises || kind !== "exercise"))
-        features.set(`${kind}/${name}`, feature);
-    }
-  }
-  return { load, faults, features };
-}
+  const both = { load, faults };
+  const ofExercises = isExercised(both, variant, profile.pace) ? {} : ({ exercise: [0] } as const);
+  const takes = { ...load.takes, ...faults.takes, ...ofExercises };
+  return { ...both, takes, isTuned: isTuned(both), turn: turnOf(both, profile.pace) };
+};
 
 const isExercised = ({ load, faults }: Pick<Recipe, "load" | "faults">, variant: Random, pace: Pace): boolean =>
   load.needs?.includes("exercises") === true ||
   withProbability(variant.fork("exercised"), Math.max(pace.exercisedPercent, faults.exercisedPercent ?? 0));
 
-/** The two topics, and then the features. */
-export const namesOf = ({ load, faults, features }: Recipe): string[] => [
-  `load-of/${load.name}`,
-  `faults-of/${faults.name}`,
-  ...features.keys(),
-];
-
 /** All runs that take load and faults from different topics share this name, and this many turns in a round. */
 const crossed = { name: "crossed", share: 7 };
 
 /** A topic without faults of its own has its turn with those of any other. */
-function turnOf({ load, faults }: Recipe, { exercisedPercent }: Pace) {
+function turnOf({ load, faults }: Pick<Recipe, "load" | "faults">, { exercisedPercent }: Pace) {
   const isCostly = exercisedPercent < 100 && load.needs?.includes("exercises") === true;
   // Where every run has exercises, they need no runs of their own.
   const share = load.isMostlyExercises ? (isCostly ? 12 : 1) : isCostly ? 2 : (load.share ?? 1);
@@ -92,22 +62,18 @@ export const combined: GuidedScenario = {
   name: "combined",
   why: "Any load must stay consistent under any faults and settings.",
   worlds: ["sim", "real"],
-  variant: combine,
-  outlineOf(variant, profile) {
-    const recipe = recipeOf(variant, profile);
-    return { names: namesOf(recipe), turn: turnOf(recipe, profile.pace), isTuned: isTuned(recipe) };
-  },
+  ...fromMenu({ kinds: featureKinds, choose, combine }),
   settleMs: 100,
   awaitsRestarts: true,
 };
 
-export function combine(random: Random, profile: WorldProfile, recipe = recipeOf(random, profile)): Variant {
+/** The settings, load, faults and exercises of a recipe. */
+export function combine(random: Random, profile: WorldProfile, recipe: Recipe): Variant {
   const { pace } = profile;
   // The start and the end of a drill are costly, so it always has its full length.
   const isDrill = pace.awaitsRestarts;
   const main = mainTopicOf(recipe, random, profile);
-  const features = [...recipe.features].filter(([, { fits }]) => fits?.(main) ?? true);
-  const added = features.map(([name, { generate }]) => generate(random.fork(name), pace));
+  const { added, names } = featuresFor(main, recipe, random, pace);
   // Without a watcher, the checks often cannot place the further writes that get no answer.
   const isChanged = recipe.load !== recipe.faults || added.some(({ load, classes }) => (load ?? classes) !== undefined);
   if (isChanged && main.load?.isWatched === false && !hasUnrecordedWrites(main))
@@ -118,18 +84,15 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
     profile.abilities.has("exercises") && (isExercised(recipe, random, pace) || hasUnrecordedWrites(topic))
       ? exercisesOf(topic, random.fork("exercises"), profile, exercisePercentsOf(recipe, pace))
       : undefined;
-  const waitsMs = topic.hasLongWaits === true ? longWaits(random.fork("waits"), timersOf(topic), pace) : [];
+  const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
   const complete: Topic = {
     ...topic,
     load: { ...topic.load, sparesUnseen: !hasUnrecordedWrites(topic) && (isChanged || main.load?.isWatched !== false) },
     // Heartbeats would be most of the cost of a long run.
-    config: { ...(totalOf(waitsMs) > topicMsDefault && { tickMs: 60 }), ...topic.config },
+    config: { ...(waitsMs > topicMsDefault && { tickMs: 60 }), ...topic.config },
     durationMs: main.durationMs ?? topicMsDefault,
     flags: [...(topic.flags ?? []), ...flagsFor(exercises)],
-    faults: withWaits(waitsMs, (context) => {
-      const planned = faultsOf(topic, context, profile);
-      return topic.editFaults?.(planned, context) ?? planned;
-    }),
+    faults,
   };
   // A topic is tuned to its length, so it is only shortened when it meets another one.
   const factor = Math.max(
@@ -137,11 +100,11 @@ export function combine(random: Random, profile: WorldProfile, recipe = recipeOf
     isDrill || recipe.load === recipe.faults ? 1 : 0,
   );
   return {
-    ...variantOf(complete, random, pace, factor, totalOf(waitsMs)),
+    ...variantOf(complete, random, pace, factor, waitsMs),
     checks: hasUnrecordedWrites(topic) ? checksWithoutOrder : checksOf(main, profile),
     ...(exercises === undefined ? undefined : { exercises }),
     awaitsFaults: true,
-    features: namesOf({ ...recipe, features: new Map(features) }),
+    features: names,
   };
 }
 
@@ -170,19 +133,6 @@ function mainTopicOf(recipe: Recipe, random: Random, { pace }: WorldProfile): To
     exercises,
     ...(contenders === undefined ? undefined : { contenders }),
   };
-}
-
-/** The faults of the main topic, overlapped by a sequence of the further classes. */
-function faultsOf({ faults, classes = [] }: Topic, context: GenerationContext, { abilities }: WorldProfile) {
-  const own = faults?.(context) ?? [];
-  const [first, ...others] = classes.map((each) => withinAbilities(each, abilities));
-  if (first === undefined) return own;
-  const random = context.random.fork("further");
-  const quietMs = anyMagnitude(random, own.length === 0 ? { min: 100, max: 800 } : { min: 600, max: 3_000 });
-  const lengthMs = anyMagnitude(random, { min: 10, max: 1_500 });
-  const times = { quietMs: { min: quietMs >> 1, max: quietMs }, lengthMs: { min: 1, max: lengthMs } };
-  const all = [...own, ...inSuccession([first, ...others], times)({ ...context, random })];
-  return context.config.leaseReads ? withVisiblePauses(all) : all;
 }
 
 /** The shares of the exercises and of the procedures that follow a run. All together cost more than the run itself. */

@@ -3,8 +3,9 @@
  * Each is a small topic. A new row takes part in the search without further code.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import { classesOfRows } from "../../generate/fault-classes.ts";
+import { featuresOfClasses, sequenceClasses, singleClasses } from "../../generate/fault-classes.ts";
 import { crashesAtCalls, lastingStalls, stalls } from "../../generate/host-faults.ts";
+import { type Feature, type FeatureKinds, waits } from "../../generate/recipe.ts";
 import { mayCheckpoint } from "../../generate/short/topics.ts";
 import type { Topic } from "../../generate/topic.ts";
 import { anyRequests } from "../../generate/workload/any-request.ts";
@@ -20,12 +21,11 @@ import { compareAndSets, comparisons, readOnlyTxns, wideTxns } from "../../gener
 import { usersAndRights } from "../../generate/workload/users.ts";
 import * as watch from "../../generate/workload/watch-kinds.ts";
 import { exerciseNames, exercises } from "../../plan/exercises.ts";
-import { faultTable } from "../../plan/faults.ts";
 import type { Pace } from "../../plan/profile.ts";
 import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
 import { defragmentAtStart } from "../../server/etcd/member-settings.ts";
 import { jobs } from "./jobs.ts";
-import { type Feature, times } from "./search-scenario.ts";
+import { times } from "./search-scenario.ts";
 
 type Features = { readonly [name: string]: Feature };
 
@@ -142,18 +142,6 @@ const watcherKinds: Features = {
   stalledReader: { ...watchers(watch.stalledReader), isRare: true },
 };
 
-const faults: Features = Object.fromEntries(
-  [...classesOfRows].map(([name, faultClass]): [string, Feature] => [
-    name,
-    {
-      needs: [faultTable[name].needs],
-      fits: ({ excludesFaults }) => excludesFaults !== true,
-      // An interrupt has hundreds of forms.
-      generate: () => ({ classes: times(name === "interrupt" ? 4 : 1, () => faultClass) }),
-    },
-  ]),
-);
-
 /** Goroutines are what a simulated program has and a drill lacks, so these come in many of its runs. */
 const schedules: Features = Object.fromEntries(
   Object.entries({
@@ -170,10 +158,6 @@ const schedules: Features = Object.fromEntries(
     },
   ]),
 );
-
-const waits: Features = {
-  longWaits: { generate: () => ({ hasLongWaits: true }) },
-};
 
 const setting = (configOf: (random: Random) => Partial<MemberConfig>): Feature => ({
   generate: (random) => ({ config: configOf(random) }),
@@ -250,21 +234,18 @@ const exercisesBeside: Features = Object.fromEntries(
     ]),
 );
 
-interface FeatureKind {
-  readonly features: Features;
-  /** A run takes one of these as the share of the features that it has, and leaves the others out. */
-  readonly percents: readonly [number, ...number[]];
-  /** The same for a topic with its own faults. Further calls and faults would mostly spoil what it is tuned for. */
-  readonly tunedPercents: readonly [number, ...number[]];
-}
-
-export const featureKinds: { readonly [kind: string]: FeatureKind } = {
+export const featureKinds: FeatureKinds = {
   load: { features: loads, percents: [10, 25, 50], tunedPercents: [0, 0, 8, 15] },
   watch: { features: watcherKinds, percents: [15, 40], tunedPercents: [0, 15] },
   job: { features: jobs, percents: [0, 10, 25], tunedPercents: [0, 0, 10] },
   wait: { features: waits, percents: [25], tunedPercents: [12] },
-  fault: { features: faults, percents: [0, 10, 40], tunedPercents: [0, 0, 0, 0, 0, 0, 0, 10] },
+  fault: {
+    features: featuresOfClasses(singleClasses),
+    percents: [0, 10, 40],
+    tunedPercents: [0, 0, 0, 0, 0, 0, 0, 10],
+  },
   schedule: { features: schedules, percents: [0, 40, 40], tunedPercents: [0, 40, 40] },
   setting: { features: settings, percents: [20, 40, 60], tunedPercents: [0, 15, 35] },
   exercise: { features: exercisesBeside, percents: [30, 60, 90], tunedPercents: [0, 20, 50] },
+  sequence: { features: featuresOfClasses(sequenceClasses), percents: [0, 0, 15], tunedPercents: [0] },
 };

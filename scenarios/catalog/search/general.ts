@@ -17,7 +17,7 @@ import { everydayLoad } from "./operations.ts";
 import { type NamedTopic, times } from "./search-scenario.ts";
 
 /** A wrong answer shows only while the members answer. */
-const fewDisturbances = { schedule: [0, 0, 20], job: [0, 10], fault: [0, 10] } as const;
+const fewDisturbances = { schedule: [0, 0, 20], job: [0, 10], fault: [0, 10], sequence: [0] } as const;
 
 export const everyOption: NamedTopic = {
   name: "every-option",
@@ -69,7 +69,7 @@ export const backgroundJobs: NamedTopic = {
   name: "background-jobs",
   why: "Any two background jobs of a member may overlap, and each may find what a crash has left of its last run.",
   isOnlyCombined: true,
-  takes: { job: [35, 60], fault: [0] },
+  takes: { job: [35, 60], fault: [0], sequence: [0] },
   share: 6,
   generate: (random) => ({
     voters: oneOf(random, [1, 3, 3, 3, 3]),
@@ -85,7 +85,7 @@ export const everyCall: NamedTopic = {
   needs: ["exercises"],
   isOnlyCombined: true,
   isMostlyExercises: true,
-  takes: { load: [0], watch: [0], job: [0], wait: [0], fault: [0], schedule: [0], exercise: [0] },
+  takes: { load: [0], watch: [0], job: [0], wait: [0], fault: [0], sequence: [0], schedule: [0], exercise: [0] },
   generate: (random) => ({
     voters: oneOf(random, [1, 3, 3, 4]),
     config: {
@@ -114,7 +114,7 @@ export const patientClients: NamedTopic = {
   name: "patient-clients",
   why: "A session that is kept alive must survive every fault of one member, also one that outlasts its lease.",
   isOnlyCombined: true,
-  takes: { fault: [0, 0, 15], wait: [100], load: [0, 10], job: [0] },
+  takes: { fault: [0, 0, 15], sequence: [0], wait: [100], load: [0, 10], job: [0] },
   share: 4,
   generate: (random, pace) => {
     // On a simulated etcd, most outages outlast a lease. In the other worlds, they need a long wait for that.

@@ -3,6 +3,7 @@
  * the jobs of a run overlap: each is either nearly always at work, or begins in the same rounds at the same member.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
+import type { Feature } from "../../generate/recipe.ts";
 import { sequence } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import type { Topic } from "../../generate/topic.ts";
@@ -15,7 +16,6 @@ import type { PlannedFault } from "../../plan/faults.ts";
 import { abilitiesAt, type CriticalMoment } from "../../plan/moments.ts";
 import { at } from "../../plan/timeline.ts";
 import { anyMagnitude, between, oneOf, someOf, withProbability } from "../../random-values.ts";
-import type { Feature } from "./search-scenario.ts";
 
 interface Job {
   /** Returns the faults that start the job at that member and time. */

@@ -133,7 +133,7 @@ export const anyFaults: NamedTopic = {
   name: "any-faults",
   why: "A cluster must survive every row of the table of faults, with any values.",
   isOnlyCombined: true,
-  takes: { fault: [20, 50] },
+  takes: { fault: [20, 50], sequence: [20, 50] },
   share: 2,
   generate: (random) => ({ voters: oneOf(random, [1, 2, 3, 3, 3, 5]), load: everydayLoad, durationMs: 6_000 }),
 };

@@ -4,18 +4,16 @@
  * the runs that would show a rare bug in another.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import type { Topic, TopicOf } from "../../generate/topic.ts";
+import type { Feature, MainTopic, Percents } from "../../generate/recipe.ts";
+import type { Topic } from "../../generate/topic.ts";
 import { type ClientGroup, grouped, rateMaxOf } from "../../generate/workload/groups.ts";
-import type { Ability } from "../../plan/abilities.ts";
 import { standardChecks } from "../../plan/checks.ts";
-import type { Facility, Pace } from "../../plan/profile.ts";
+import type { Pace } from "../../plan/profile.ts";
 import type { Scenario, Variant } from "../../plan/scenario.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
 
 /** A topic that can be the main part of a combined run. */
-export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
-  readonly generate: TopicOf;
-  readonly needs?: readonly (Ability | Facility)[];
+export interface NamedTopic extends MainTopic, Pick<Scenario, "why">, Pick<Feature, "needs"> {
   /** Its runs in each round of a search. Absent: 1. */
   readonly share?: number;
   /** True: it is no scenario by itself, because it relies on the features of a combined run, or on rare abilities. */
@@ -27,19 +25,9 @@ export interface NamedTopic extends Pick<Scenario, "name" | "why"> {
   /** The least share of its runs that have exercises. Only those compare the membership, users and leases of members. */
   readonly exercisedPercent?: number;
   /** By kind of feature: a run has one of these percentages of its rows. Absent: those of the kind. */
-  readonly takes?: { readonly [kind: string]: readonly [number, ...number[]] };
+  readonly takes?: { readonly [kind: string]: Percents };
   /** Replaces fields of its scenario. */
   readonly alone?: Partial<Scenario>;
-}
-
-/** A small topic that a combined run can add to its main one. */
-export interface Feature {
-  readonly generate: TopicOf;
-  readonly needs?: readonly (Ability | Facility)[];
-  /** True: it is chosen a quarter as often, because it is costly, or hides other bugs. */
-  readonly isRare?: true;
-  /** Whether the checks still hold with the main topic. Absent: always. */
-  readonly fits?: (main: Topic) => boolean;
 }
 
 const checks = [...standardChecks, "locks", "rights"];

@@ -10,12 +10,8 @@ import type { CriticalMoment } from "../../plan/moments.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
-import { type FaultClass, sequence } from "../sequence.ts";
+import { electionMsOf, type FaultClass, sequence } from "../sequence.ts";
 import { optionalClasses, plainClasses, transfers } from "../swarm.ts";
-
-/** The shortest election timeout of the cluster. */
-export const electionMsOf = ({ config }: Pick<GenerationContext, "config">): number =>
-  config.tickMs * config.electionTicks;
 
 export interface DenseOptions {
   /** Start of the first episode. */

@@ -4,8 +4,8 @@
 
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf } from "../../random-values.ts";
-import type { FaultClass } from "../sequence.ts";
-import { electionMsOf, snapshotMoments } from "./dense-faults.ts";
+import { electionMsOf, type FaultClass } from "../sequence.ts";
+import { snapshotMoments } from "./dense-faults.ts";
 
 /** Each process ends after a few requests, so that answers for it reach its successor. */
 export const crashLoops: FaultClass = {

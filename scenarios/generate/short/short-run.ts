@@ -9,12 +9,13 @@ import type { PlannedFault } from "../../plan/faults.ts";
 import { profiles } from "../../plan/profile.ts";
 import type { GenerationContext, ShortRun, Workload } from "../../plan/scenario.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
+import { electionMsOf } from "../sequence.ts";
 import { joinTopics, type Topic } from "../topic.ts";
 import { generateRareTuning } from "../tuning.ts";
 import { withVisiblePauses } from "../visible-pauses.ts";
 import { combinedMix, combinedSources } from "../workload/combined.ts";
 import { usersAndRights } from "../workload/users.ts";
-import { denseFaults, electionMsOf } from "./dense-faults.ts";
+import { denseFaults } from "./dense-faults.ts";
 import { generateTopics } from "./topics.ts";
 
 export function generateShortRun(random: Random): ShortRun {

@@ -10,6 +10,7 @@ import type { Pace } from "../../plan/profile.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
+import { electionMsOf } from "../sequence.ts";
 import {
   badLinks,
   clockDrifts,
@@ -29,7 +30,7 @@ import { leases } from "../workload/lease.ts";
 import { compactions, rangeDeletes, ranges } from "../workload/range.ts";
 import { gets, puts } from "../workload/register.ts";
 import { readOnlyTxns, wideTxns } from "../workload/txn.ts";
-import { electionMsOf, interruptsAfter, snapshotMoments } from "./dense-faults.ts";
+import { interruptsAfter, snapshotMoments } from "./dense-faults.ts";
 import {
   crashLoops,
   interruptedCatchUps,

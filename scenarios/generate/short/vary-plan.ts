@@ -11,8 +11,9 @@ import type { GenerationContext, Scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
 import { needsOperator } from "../../session/operator.ts";
+import { electionMsOf } from "../sequence.ts";
 import { isolation, powerLosses } from "../swarm.ts";
-import { denseFaults, electionMsOf } from "./dense-faults.ts";
+import { denseFaults } from "./dense-faults.ts";
 
 /**
  * Returns a plan whose run is identical up to and including `atMs`. Its first new fault follows within a few round

@@ -5,6 +5,7 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import { fileSteps } from "../../generate/fault-classes.ts";
 import { memberNames } from "../../generate/generate-plan.ts";
 import { type Fault, type FaultName, isRepair } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
@@ -14,8 +15,8 @@ import { type Pace, profiles } from "../../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
 import { loadOnStore } from "./fit-load.ts";
 import type { StoreFault } from "./store.ts";
-import { canHave, recoveryMsOf, survives } from "./store-scenario.ts";
-import { fileSteps } from "./store-topics.ts";
+import { recoveryMsOf } from "./store-scenario.ts";
+import { canHave, survives } from "./store-topics.ts";
 
 /** A fault without a row needs etcd's API, its files or its log. */
 const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {

@@ -1,102 +1,129 @@
 /*
- * The tables from which the search of a store takes its faults. A new row takes part without further code.
+ * The topics and the features of a store's search. They have only the faults that the store promises to survive.
  */
-import { diskTraps } from "../../drive/interrupts.ts";
-import { classOfRow, slowLinks } from "../../generate/fault-classes.ts";
-import { crashesAtCalls, lastingStalls, oneWayDelays, rareStalls, stalls } from "../../generate/host-faults.ts";
-import { crashes, crashesAt, isolatedFollowers, type Outage, repeatedCrashes } from "../../generate/outages.ts";
-import type { FaultClass } from "../../generate/sequence.ts";
-import { electionMsOf } from "../../generate/short/dense-faults.ts";
-import * as swarm from "../../generate/swarm.ts";
+import type { Random } from "../../../core/index.ts";
+import { times } from "../../catalog/search/search-scenario.ts";
+import {
+  type ClassRow,
+  type ClassRows,
+  featuresOfClasses,
+  sequenceClasses,
+  singleClasses,
+} from "../../generate/fault-classes.ts";
+import { lastingStalls, rareStalls } from "../../generate/host-faults.ts";
+import { crashes, laggingMembers, overlapping } from "../../generate/outages.ts";
+import { type Feature, type FeatureKinds, type MainTopic, waits } from "../../generate/recipe.ts";
+import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
+import { anyMember } from "../../generate/swarm.ts";
 import type { Ability } from "../../plan/abilities.ts";
 import type { DamageKind } from "../../plan/fault-fields.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
-import { type CriticalMoment, isDiskMoment, momentNames } from "../../plan/moments.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import { anyMagnitude, oneOf, someOf, withProbability } from "../../random-values.ts";
 import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
 
-/** The moments of the disk that need no knowledge of a server's files. */
-export const fileSteps: readonly CriticalMoment[] = momentNames.filter(
-  (moment) => isDiskMoment(moment) && diskTraps[moment].file === "any",
-);
+/** A power loss is a kill too. */
+export const survives = ({ exceptFaults = [] }: StoreFacts, kind: StoreFault): boolean =>
+  !exceptFaults.includes(kind) && (kind !== "powerLoss" || !exceptFaults.includes("kill"));
 
-/** A row applies if the store promises to survive its kind, and the world has its ability. */
-export interface Condition {
-  /** Absent: the file itself asks for the row. */
-  readonly kind?: StoreFault;
-  readonly needs: Ability;
+/** A sole node has no links. */
+export const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
+  survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
+
+/** The rows of the common table that apply, and those for the damage and the operations that the file names. */
+function classRowsOf(store: StoreFacts): ClassRows {
+  const { survivesDamage = [], operations = [] } = store;
+  const common = Object.entries({ ...singleClasses, ...sequenceClasses });
+  return Object.fromEntries([
+    ...common.filter(([, { kind }]) => kind !== undefined && canHave(store, kind)),
+    ...survivesDamage.map((how) => [how, { needs: "diskDamage", faults: damages(how), weight: 2 }]),
+    ...operations.map((name) => [`operation/${name}`, { needs: "operations", faults: operationsOf(name), weight: 3 }]),
+  ]);
 }
 
-export interface ClassRow extends Condition {
-  readonly faults: FaultClass;
-  /** The topic that has only this class and its relatives. Absent: it shows nothing without other faults. */
-  readonly topic?: string;
-  /** Its frequency among other classes. Absent: 1. */
-  readonly weight?: number;
-  /** Its fault, if that can make a member lag. */
-  readonly outage?: Outage;
-}
-
-const kill = { kind: "kill", needs: "processes", topic: "kills" } as const;
-const powerLoss = { kind: "powerLoss", needs: "powerLoss", topic: "power-losses" } as const;
-const cut = { kind: "partition", needs: "cut", topic: "partitions" } as const;
-const links = { kind: "slowLinks", topic: "slow-links" } as const;
-const slowDisk = { kind: "slowDisk", topic: "disks" } as const;
-const failingDisk = { kind: "failingDisk", topic: "disks" } as const;
-
-const classRows: { readonly [name: string]: ClassRow } = {
-  kills: { ...kill, faults: crashes("kill"), weight: 3, outage: "kill" },
-  repeatedKills: { ...kill, faults: repeatedCrashes("kill"), weight: 2 },
-  terminations: { ...kill, faults: crashes("terminate") },
-  powerLosses: { ...powerLoss, faults: crashes("powerLoss"), weight: 5, outage: "powerLoss" },
-  repeatedPowerLosses: { ...powerLoss, faults: repeatedCrashes("powerLoss"), weight: 2 },
-  crashesAtCalls: { kind: "kill", needs: "goroutines", topic: "crashes-at-calls", faults: crashesAtCalls, weight: 2 },
-  crashesAtFileSteps: { kind: "kill", needs: "fileCalls", topic: "crashes-at-calls", faults: crashesAt(fileSteps) },
-  pauses: { kind: "pause", needs: "processes", topic: "pauses", faults: swarm.pauses, weight: 2, outage: "pause" },
-  stalls: { kind: "pause", needs: "goroutines", topic: "pauses", faults: stalls, weight: 3 },
-  isolation: { ...cut, faults: swarm.isolation, weight: 4, outage: "isolate" },
-  isolatedFollowers: { ...cut, faults: isolatedFollowers, weight: 4 },
-  partitions: { ...cut, faults: swarm.partitions },
-  oneWayCuts: { ...cut, faults: swarm.oneWayCuts },
-  slowLinks: { ...links, needs: "slowLinks", faults: slowLinks },
-  badLinks: { ...links, needs: "loss", faults: swarm.badLinks },
-  clogs: { ...links, needs: "clog", faults: swarm.clogs, outage: "clogLinks" },
-  oneWayDelays: { ...links, needs: "oneWayDelay", faults: oneWayDelays },
-  slowDisks: { ...slowDisk, needs: "slowSync", faults: swarm.slowDisks },
-  slowFiles: { ...slowDisk, needs: "fileCalls", faults: classOfRow("slowFile") },
-  failedSyncs: { ...failingDisk, needs: "failingSync", faults: swarm.failedSyncs },
-  failedFiles: { ...failingDisk, needs: "fileCalls", faults: classOfRow("failFile") },
-  fullDisks: { ...failingDisk, needs: "fullDisk", faults: swarm.fullDisks },
-  clockJumps: { kind: "clockJump", needs: "clockJump", faults: swarm.clockJumps },
-  clockDrifts: { kind: "clockJump", needs: "clockDrift", faults: swarm.clockDrifts },
+/** The topics that have only related classes, by the kinds of their rows or by what these need. */
+const relatives: { readonly [name: string]: readonly (StoreFault | Ability)[] } = {
+  kills: ["kill"],
+  "power-losses": ["powerLoss"],
+  pauses: ["pause"],
+  partitions: ["partition"],
+  "slow-links": ["slowLinks"],
+  disks: ["slowDisk", "failingDisk"],
+  "damaged-disks": ["diskDamage"],
+  operations: ["operations"],
 };
 
-/** The rows of all stores, and those for the damage and the operations that this one names. */
-export const classRowsOf = ({ survivesDamage = [], operations = [] }: StoreFacts): typeof classRows => ({
-  ...classRows,
-  ...Object.fromEntries(
-    survivesDamage.map((how) => [
-      how,
-      { needs: "diskDamage", topic: "damaged-disks", faults: damages(how), weight: 2 },
-    ]),
-  ),
-  ...Object.fromEntries(
-    operations.map((name) => [
-      `operation/${name}`,
-      { needs: "operations", topic: "operations", faults: operationsOf(name), weight: 3 },
-    ]),
-  ),
-});
+/** The topics of faults, with their runs in each round of a search. Empty if no fault applies. */
+export function storeTopics(store: StoreFacts, { abilities }: WorldProfile): (MainTopic & { share: number })[] {
+  const rows = Object.values(classRowsOf(store)).filter(({ needs }) => abilities.has(needs));
+  const classesOf = (some: readonly ClassRow[]) =>
+    some.flatMap(({ faults, weight = 1 }) => times(weight, () => faults));
+  const topic = (name: string, share: number, choose: (random: Random) => readonly FaultClass[]) => ({
+    name,
+    share,
+    generate: (random: Random) => ({ faults: episodesOf(choose(random).map((it) => withinAbilities(it, abilities))) }),
+  });
+  const pairOf = (random: Random): FaultClass[] => {
+    const [one, ...other] = someOf(random, classesOf(rows), 2);
+    return one === undefined ? [] : [overlapping([one, ...other])];
+  };
+  const [outage, ...outages] = rows.flatMap((row) => row.outage ?? []);
+  if (rows.length === 0) return [];
+  return [
+    // A search begins with the largest share. So a drill, which has few runs, first gets all kinds of faults.
+    topic("any-faults", 4, () => classesOf(rows)),
+    topic("pairs", 3, pairOf),
+    ...(outage && store.nodes > 1 ? [topic("lagging-node", 2, () => [laggingMembers([outage, ...outages])])] : []),
+    ...Object.entries(relatives).flatMap(([name, kinds]) => {
+      const classes = classesOf(rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)));
+      return classes.length === 0 ? [] : topic(name, classes.length > 5 ? 2 : 1, () => classes);
+    }),
+  ];
+}
+
+/** Each episode takes one of the classes. Its times are multiples of the time that the store needs for an election. */
+const episodesOf =
+  ([first, ...others]: readonly FaultClass[]) =>
+  (context: GenerationContext): PlannedFault[] => {
+    if (first === undefined) return [];
+    const [{ random }, electionMs] = [context, electionMsOf(context)];
+    const quietMsMin = Math.ceil(oneOf(random, [0.4, 1]) * electionMs);
+    const quietMs = 500 + anyMagnitude(random, { min: quietMsMin, max: 4 * quietMsMin });
+    const lengthMs = oneOf(random, [
+      { min: electionMs, max: 3 * electionMs },
+      { min: electionMs >> 2, max: 2 * electionMs },
+    ]);
+    return inSuccession([first, ...others], { quietMs: { min: quietMs >> 1, max: quietMs }, lengthMs })(context);
+  };
+
+/** What a run can add to its topic. */
+export function storeFeatures(store: StoreFacts): FeatureKinds {
+  const lasting = Object.entries(lastingRows).filter(([, { kind }]) => canHave(store, kind));
+  const featureOf = (name: string, { needs, generate }: LastingRow): Feature => ({
+    needs: [needs],
+    generate: () => ({
+      editFaults: (planned, context) => [...generate({ ...context, random: context.random.fork(name) }), ...planned],
+    }),
+  });
+  return {
+    fault: { features: featuresOfClasses(classRowsOf(store)), percents: [0, 0, 10, 25] },
+    lasting: {
+      features: Object.fromEntries(lasting.map(([name, row]) => [name, featureOf(name, row)])),
+      percents: [0, 30, 60],
+    },
+    wait: { features: waits, percents: [15] },
+  };
+}
 
 /** Each episode of a run has the same victim, so that the damaged nodes stay a minority. */
 const damages = (how: DamageKind): FaultClass => ({
   name: `damages/${how}`,
   generate: ({ fromMs, untilMs }, context) => {
     const { random } = context;
-    const victim = swarm.anyMember({ ...context, random: random.fork("victim") });
+    const victim = anyMember({ ...context, random: random.fork("victim") });
     const restartMs = fromMs + anyMagnitude(random, { min: 1, max: Math.max(1, untilMs - fromMs) });
     return [at(fromMs).damageDisk(victim, { how, seed: random.below(1_000_000) }), at(restartMs).restart(victim)];
   },
@@ -107,7 +134,7 @@ const operationsOf = (name: string): FaultClass => ({
   name: `operations/${name}`,
   generate: (episode, context) => {
     const { random } = context;
-    const operation = at(episode.fromMs).operation(swarm.anyMember(context), name);
+    const operation = at(episode.fromMs).operation(anyMember(context), name);
     const fromMs = episode.fromMs + anyMagnitude(random, { min: 1, max: 200 });
     const crash = crashes(oneOf(random, ["kill", "powerLoss"]));
     const after = withProbability(random, 50) ? crash.generate({ fromMs, untilMs: fromMs + 500 }, context) : [];
@@ -115,7 +142,7 @@ const operationsOf = (name: string): FaultClass => ({
   },
 });
 
-export interface LastingRow extends Condition {
+interface LastingRow extends Required<Pick<ClassRow, "kind" | "needs">> {
   readonly generate: (context: GenerationContext) => readonly PlannedFault[];
 }
 
@@ -131,7 +158,7 @@ const atFewSites =
   };
 
 /** Faults for a whole run. They lengthen the steps of a server, so that other faults and calls fall between them. */
-export const lastingRows: { readonly [name: string]: LastingRow } = {
+const lastingRows: { readonly [name: string]: LastingRow } = {
   stalls: { kind: "pause", needs: "goroutines", generate: atFewSites(lastingStalls) },
   rareStalls: { kind: "pause", needs: "goroutines", generate: atFewSites(rareStalls) },
   slowDisks: {

@@ -12,7 +12,8 @@ import { finalReadsOf, probeKey } from "../../../../scenarios/server/store/facts
 import { startMsOf } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreFault, StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
-import { storeScenario, survives } from "../../../../scenarios/server/store/store-scenario.ts";
+import { storeScenario } from "../../../../scenarios/server/store/store-scenario.ts";
+import { survives } from "../../../../scenarios/server/store/store-topics.ts";
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { freePorts } from "../../../cluster/link/free-ports.ts";
