@@ -71,6 +71,11 @@ export const aFunction: Shape = (value, place) =>
     ? undefined
     : { place, problem: `${describeValue(value)} is not a function`, remedy: "write a function" };
 
+export const text: Shape<string> = (value, place) =>
+  typeof value === "string"
+    ? undefined
+    : { place, problem: `${describeValue(value)} is not a string`, remedy: "write a string" };
+
 /** A string that is not empty. */
 export const name: Shape<string> = (value, place) =>
   typeof value === "string" && value.length > 0

@@ -3,13 +3,14 @@
  * known failures, and most of them name a test instead of its meaning. A rule about the inside of a member fails before any
  * client suffers, so its harm says what can follow.
  */
+import { storeWorkloads } from "../../scenarios/workload/index.ts";
 
 const rulesByHarm: { readonly [harm: string]: string } = {
-  "stale read": "stale-read set-stale stale-list read-of-deposed-leader",
+  "stale read": "stale-read set-stale read-of-deposed-leader",
   "a read can be stale": `read-not-confirmed answer-without-quorum read-during-recovery read-not-requested read-unasked`,
   "a member went back to older data": "serializable-back",
   "a read shows a write that has not happened": "seen-too-early serializable-future read-beyond-commit never-called",
-  "lost write": "lost-write lost-item set-lost acknowledged-entry-dropped leader-incomplete lost-without-notice",
+  "lost write": "lost-write set-lost acknowledged-entry-dropped leader-incomplete lost-without-notice",
   "a write was lost or misreported": "revision-claimed-twice claimed-twice version-claimed-twice",
   "a crash can lose an acknowledged write": `acknowledged-not-durable commit-not-durable stable-not-durable
     loss-not-durable registration-not-durable log-read-differs state-lost`,
@@ -18,13 +19,8 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
-  "data appeared that no client wrote":
-    "revision-without-author revision-beyond-writes set-unexpected unwritten-value invented-item",
-  "a refused append took effect": "refused-item",
-  "an item disappeared from a list": "vanished-item",
-  "items are in a wrong order": "item-order client-order",
-  "reads of a list disagree": "diverged-lists",
-  "a write took effect twice": "set-duplicate duplicate-item committed-twice",
+  "data appeared that no client wrote": "revision-without-author revision-beyond-writes set-unexpected unwritten-value",
+  "a write took effect twice": "set-duplicate committed-twice",
   "a later call saw an older store": "real-time",
   "a client got a wrong answer": `wrong-answer serializable-state no-order wrong-validation response-malformed
     stream-admitted-wrongly`,
@@ -90,9 +86,10 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "failed command": "CommandFailed",
 };
 
-const harms = new Map(
-  Object.entries(rulesByHarm).flatMap(([harm, rules]) => rules.split(/\s+/).map((rule) => [rule, harm])),
-);
+const harms = new Map([
+  ...Object.entries(rulesByHarm).flatMap(([harm, rules]) => rules.split(/\s+/).map((rule) => [rule, harm] as const)),
+  ...storeWorkloads.flatMap((workload) => Object.entries(workload.harms)),
+]);
 
 /** A rule that a user defined is its own words: `too-slow` becomes "too slow". */
 export const harmOfRule = (rule: string): string => harms.get(rule) ?? rule.replaceAll("-", " ");

@@ -2,15 +2,17 @@
  * All checks. Checks created by one call share what they derive from a history, so that linearizability is decided only
  * once for a run.
  */
+
 import type { HistoryEvent } from "../history/history.ts";
+import { callsOf } from "../history/workload-calls.ts";
 import { type CheckName, checkNames, isCheckName } from "../plan/checks.ts";
+import { byStoreCheck } from "../workload/index.ts";
 import { CheckContext, type CheckOptions, defaultCheckOptions } from "./context.ts";
 import { requireEvidence } from "./evidence.ts";
 import { checkCorruption } from "./guarantees/corruption.ts";
 import { checkDurable } from "./guarantees/durable.ts";
 import { checkLeases } from "./guarantees/leases.ts";
 import { checkLinearizable } from "./guarantees/linearizable.ts";
-import { checkLists } from "./guarantees/lists.ts";
 import { checkLocks } from "./guarantees/locks.ts";
 import { checkProgress } from "./guarantees/progress.ts";
 import { checkDurableValues, checkStaleValues } from "./guarantees/registers.ts";
@@ -20,6 +22,7 @@ import { checkRights } from "./guarantees/rights.ts";
 import { checkSerializable } from "./guarantees/serializable.ts";
 import { checkWatches } from "./guarantees/watch.ts";
 import type { Check, CheckBudget, CheckResult } from "./verdict.ts";
+import { resultOf } from "./verdict.ts";
 
 export type { CheckOptions } from "./context.ts";
 
@@ -77,11 +80,18 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
       "The CORRUPT alarm is raised for every member whose data changed and for no other, and no write is accepted after it.",
     run: checkCorruption,
   },
-  lists: {
-    meaning:
-      "A read of a list returns only appended items, as often, as soon and in the order that the store promises.",
-    run: (context) => checkLists(context.history),
-  },
+  ...byStoreCheck((workload) => ({
+    meaning: workload.texts.meaning,
+    run({ history }: CheckContext) {
+      const { anomalies, judged, detail } = workload.check(callsOf(history, workload));
+      return resultOf(
+        workload.name,
+        anomalies.map((anomaly) => ({ ...anomaly, watches: [] })),
+        judged,
+        detail,
+      );
+    },
+  })),
 };
 
 /** Returns all checks in a fixed order. They share derived data. */

@@ -7,10 +7,12 @@
  * even that if it ended early at a limit of the simulator. The same holds for the leases and watches of a user's program,
  * which may come just before the end of its run.
  */
+
 import type { HistoryEvent } from "../history/history.ts";
 import { crashesIn } from "../history/member-crashes.ts";
 import { answerWrote, type CompactHistory, type Op } from "../history/operations.ts";
 import type { CheckName } from "../plan/checks.ts";
+import { type AnyStoreWorkload, byStoreCheck, isStoreWrite, storeWorkloads, workloadOf } from "../workload/index.ts";
 import { type CheckResult, hasEvidence, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
 
 interface Evidence {
@@ -54,7 +56,7 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
     lack: "no key was read after its last acknowledged write",
     attemptsIn: (history) =>
       unanswered("puts", (op) => op.step.kind === "put")(history) ??
-      unanswered("appends", (op) => op.step.source.op === "append")(history),
+      storeWorkloads.map((it) => unansweredOf(it, "writes")(history)).find((text) => text !== undefined),
   },
   progress: { lack: "the history has no phase after the healing" },
   locks: {
@@ -64,10 +66,7 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
   rights: { lack: "no call of a user was answered" },
   retention: { lack: "there was no automatic compaction" },
   corruption: { lack: "no fault changed a stored value" },
-  lists: {
-    lack: "no read of a list returned an item, or two if their order is promised",
-    attemptsIn: unanswered("reads of a list", (op) => op.step.source.op === "readAll"),
-  },
+  ...byStoreCheck((workload) => ({ lack: workload.texts.lack, attemptsIn: unansweredOf(workload, "reads") })),
 };
 
 export function requireEvidence(name: CheckName, result: CheckResult, history: CompactHistory): CheckResult {
@@ -138,6 +137,12 @@ function unanswered(what: string, isOfKind: (op: Op) => boolean): NonNullable<Ev
     const attempts = ops.some((op) => isOfKind(op) && isAnswered(op)) ? 0 : ops.filter(isOfKind).length;
     return attempts < attemptsMin ? undefined : `none of ${attempts} ${what} was answered`;
   };
+}
+
+function unansweredOf(workload: AnyStoreWorkload, kind: "reads" | "writes") {
+  const isOfKind = ({ step: { source } }: Op) =>
+    workloadOf(source) === workload && isStoreWrite(source) === (kind === "writes");
+  return unanswered(workload.texts[kind], isOfKind);
 }
 
 function isGrant(op: Op): boolean {

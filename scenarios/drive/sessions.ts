@@ -5,13 +5,13 @@
 
 import { assert, unreachable } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
-import { isOfList } from "../history/history.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import { type ClientInput, type ClientOutput, ClientSession } from "../session/client.ts";
 import { requestOf } from "../session/convert.ts";
 import { type FinalReads, FinalSession } from "../session/final.ts";
 import type { Recorder } from "../session/recorder.ts";
 import { type WatchInput, type WatchOutput, WatchSession } from "../session/watch.ts";
+import { isOfStore } from "../workload/index.ts";
 import type { CallerId, SessionLinks, SessionResult } from "./session-links.ts";
 
 type Session = { readonly requireLeader: boolean } & (
@@ -70,10 +70,10 @@ export class PlannedSessions {
     this.#world.wakeAt(this.#addClient(client), this.#world.nowMs());
   }
 
-  beginFinal({ withoutHashes, keyByKey, atLeader, lists }: FinalReads = {}, boundMs?: number): void {
+  beginFinal({ withoutHashes, keyByKey, atLeader }: FinalReads = {}, boundMs?: number): void {
     const isAsked = (member: number): boolean => this.#world.servesClients(member);
     const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser };
-    const session = new FinalSession({ ...options, withoutHashes, keyByKey, atLeader, lists, boundMs });
+    const session = new FinalSession({ ...options, withoutHashes, keyByKey, atLeader, boundMs });
     this.#world.wakeAt(this.#add({ client: 0 }, { kind: "final", requireLeader: false, session }), this.#world.nowMs());
   }
 
@@ -175,7 +175,7 @@ export class PlannedSessions {
           const { callId, operation, member, credential } = output;
           const options = { member, credential, requireLeader };
           if (links.perform?.(caller, callId, operation, options) === true) break;
-          assert(!isOfList(operation), "only a store file has lists");
+          assert(!isOfStore(operation), "only a store file has such calls");
           links.call(caller, callId, requestOf(operation), options);
           break;
         }

@@ -2,10 +2,12 @@
  * The parts of a failed plan, each with an estimate of the probability that the failure needs it. The estimates come
  * from the violation: its calls, their keys, and their times. They decide only which cut is tried first.
  */
+
 import type { Violation } from "../check/verdict.ts";
 import { type CallEvent, type HistoryEvent, isKv } from "../history/history.ts";
 import { type Fault, isRepair, type PlannedFault, repairOf } from "../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedOperation } from "../plan/plan.ts";
+import { isOfStore, isStoreWrite } from "../workload/index.ts";
 import { operationsIn } from "./circumstances.ts";
 import { eventsOfFaults, writtenRevisionsOf } from "./made-plan.ts";
 import { readable } from "./shrink-plan.ts";
@@ -98,7 +100,7 @@ function idleCallsOf(history: readonly HistoryEvent[]): Set<number> {
   const outcomes = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.outcome]] : [])));
   const isIdle = ({ id, operation }: CallEvent): boolean =>
     operation.op === "range" ||
-    operation.op === "readAll" ||
+    (isOfStore(operation) && !isStoreWrite(operation)) ||
     outcomes.get(id) === "failed" ||
     (outcomes.get(id) === "ok" && isKv(operation) && !written.has(id));
   return new Set(history.flatMap((it) => (it.type === "call" && isIdle(it) ? it.id : [])));

@@ -3,8 +3,10 @@
  * and different replicas are different harms, and a user who accepts one has not accepted the others. If they show the
  * same damage, the later ones name the first as their origin.
  */
+
 import type { CheckResult, Violation } from "../check/verdict.ts";
 import { unreported } from "../history/operations.ts";
+import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset } from "./circumstances.ts";
 import { FaultEvidence } from "./fault-evidence.ts";
 
@@ -39,7 +41,8 @@ const damageRules = [
 ];
 
 export function storeFindingsOf(run: CheckedRun): StoreFinding[] {
-  if ([...storeChecks, "lists"].every((name) => violationsOf(run, name).length === 0)) return [];
+  if ([...storeChecks, ...storeWorkloads.map(({ name }) => name)].every((name) => violationsOf(run, name).length === 0))
+    return [];
   const lacksRevisions = run.history.some(
     (it) => it.type === "return" && it.outcome === "ok" && it.revision === unreported,
   );
@@ -89,7 +92,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
     ...violationsOf(run, "replicas")
       .slice(0, 1)
       .map((violation) => own("replicas", violation, "")),
-    ...findingsOfLists(run, faults),
+    ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, faults)),
   ];
 }
 
@@ -97,14 +100,14 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
  * A wrong item stays in its list and shows again after other faults, so only the first violation of a rule is evidence.
  * Its fault lies between the last of its other calls and its read.
  */
-function findingsOfLists(run: CheckedRun, faults: FaultEvidence): StoreFinding[] {
+function findingsOfWorkload(run: CheckedRun, check: string, faults: FaultEvidence): StoreFinding[] {
   const firsts = new Map<string, Violation>();
-  for (const violation of violationsOf(run, "lists")) {
+  for (const violation of violationsOf(run, check)) {
     if (!firsts.has(violation.rule)) firsts.set(violation.rule, violation);
   }
   return [...firsts.values()].map((violation) => {
     const circumstance = faults.ofAnswer({ right: violation.calls.at(-2), wrong: violation.calls.at(-1) });
-    return { check: "lists", violation, circumstance, recordedAs: [] };
+    return { check, violation, circumstance, recordedAs: [] };
   });
 }
 

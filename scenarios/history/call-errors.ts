@@ -6,7 +6,5 @@
 export const connectionRefused = "connection refused";
 export const connectionLost = "connection lost";
 
-export const staleCompare = "not written, but the compared value may be stale";
-
 /** A gRPC status that no refusal of etcd has. */
 export const statusErrorOf = (code: string, text: string): string => `${code}: ${text}`;

@@ -5,7 +5,8 @@
 
 import { unreachable } from "../../core/index.ts";
 import { firstIndex } from "../binary-search.ts";
-import { staleCompare } from "./call-errors.ts";
+import { isOfStore, type StoreRequest } from "../workload/index.ts";
+import { staleCompare } from "../workload/registers/calls.ts";
 import { ColumnBuffer } from "./columns.ts";
 import { placeCompactions } from "./compactions.ts";
 import {
@@ -13,7 +14,6 @@ import {
   type HistoryEvent,
   type HistoryMeta,
   isKv,
-  isOfList,
   type KvOperation,
   type Operation,
   type TxnOperation,
@@ -58,7 +58,7 @@ export function compileHistory(events: readonly HistoryEvent[]): CompactHistory 
         if (open.get(op.id) !== undefined) malformed ??= `call ${op.id} appears twice`;
         open.set(op);
         ops.push(op);
-        if (isOfList(event.operation)) revisioned = false;
+        if (isOfStore(event.operation)) revisioned = false;
         break;
       }
       case "return": {
@@ -325,11 +325,10 @@ class Compiler {
       case "leaseKeepAlive":
       case "look":
       case "login":
-      case "append":
-      case "readAll":
         break;
       default:
-        return unreachable(source);
+        // Their workloads check them.
+        source satisfies StoreRequest;
     }
     return { kind, low, high, value, lease, revision, plain, txn, source };
   }
@@ -392,8 +391,6 @@ function roleOf(operation: Operation): Role {
     case "look":
     case "auth":
     case "login":
-    case "append":
-    case "readAll":
       return "observation";
     case "put":
     case "deleteRange":
@@ -402,7 +399,7 @@ function roleOf(operation: Operation): Role {
     case "leaseRevoke":
       return "ordered";
     default:
-      return unreachable(operation);
+      return isOfStore(operation) ? "observation" : unreachable(operation);
   }
 }
 

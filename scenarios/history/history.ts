@@ -7,6 +7,8 @@
  */
 
 import type { Retention } from "../../core/index.ts";
+import type { StoreAnswer, StoreRequest } from "../workload/index.ts";
+import type { HistoryKeyValue, KvOperation } from "../workload/registers/calls.ts";
 import type { Tested } from "./tested.ts";
 
 /** The first event of a history: its format and the run that it comes from. */
@@ -27,63 +29,16 @@ export interface HistoryMeta {
   readonly startRevision: number;
 }
 
-/** A stored key as an answer or an event reports it. */
-export interface HistoryKeyValue {
-  readonly key: string;
-  readonly value: string;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  /** "0": no lease. */
-  readonly lease: string;
-}
+export type {
+  CompareOperation,
+  DeleteRangeOperation,
+  HistoryKeyValue,
+  KvOperation,
+  PutOperation,
+  RangeOperation,
+  TxnOperation,
+} from "../workload/registers/calls.ts";
 
-export interface RangeOperation {
-  readonly op: "range";
-  readonly key: string;
-  /** Absent: only `key`. "\0": every key ≥ `key`. */
-  readonly rangeEnd?: string;
-  readonly limit?: number;
-  /** Absent: the current revision. */
-  readonly revision?: number;
-  readonly serializable?: boolean;
-  readonly keysOnly?: boolean;
-  readonly countOnly?: boolean;
-  readonly sortOrder?: "ascend" | "descend";
-  readonly sortTarget?: "key" | "version" | "create" | "mod" | "value";
-}
-export interface PutOperation {
-  readonly op: "put";
-  readonly key: string;
-  readonly value: string;
-  readonly lease?: string;
-  readonly prevKv?: boolean;
-  /** The key must exist, and keeps its value or its lease. */
-  readonly ignoreValue?: true;
-  readonly ignoreLease?: true;
-}
-export interface DeleteRangeOperation {
-  readonly op: "deleteRange";
-  readonly key: string;
-  readonly rangeEnd?: string;
-  readonly prevKv?: boolean;
-}
-export interface CompareOperation {
-  readonly target: "version" | "create" | "mod" | "value" | "lease";
-  readonly result: "equal" | "greater" | "less" | "notEqual";
-  readonly key: string;
-  readonly rangeEnd?: string;
-  /** A number for version, create and mod; a string for value and lease (decimal). */
-  readonly operand: number | string;
-}
-export interface TxnOperation {
-  readonly op: "txn";
-  readonly compares: readonly CompareOperation[];
-  readonly success: readonly KvOperation[];
-  readonly failure: readonly KvOperation[];
-}
-/** A request to the key space, alone or inside a transaction. */
-export type KvOperation = RangeOperation | PutOperation | DeleteRangeOperation | TxnOperation;
 /** Enables authentication, or changes users or roles. */
 export type AuthOperation = { readonly op: "auth" } & (
   | { readonly change: "enable" }
@@ -109,32 +64,8 @@ export interface LoginOperation {
   readonly user: string;
   readonly password: string;
 }
-/** What a store promises for a read of a list. */
-export interface ListPromises {
-  /** "client": the items of each connection are in order. "total": all are, alike in each read. Absent: a set. */
-  readonly order?: "client" | "total";
-  /** The read may lack recent items. */
-  readonly stale?: true;
-  /** The read may have an item several times. */
-  readonly duplicates?: true;
-}
-export interface ReadAllOperation extends ListPromises {
-  readonly op: "readAll";
-  readonly list: string;
-}
-/** A call of a log, a queue or a set. Only store files have them. No item is appended twice. */
-export type ListOperation = { readonly op: "append"; readonly list: string; readonly item: string } | ReadAllOperation;
-export type ListAnswer =
-  /** `connection` tells the clients of one member apart. */
-  | { readonly op: "append"; readonly connection: number }
-  | { readonly op: "readAll"; readonly items: readonly string[] };
-
-export const isOfList = <Of extends { readonly op: string }>(
-  item: Of,
-): item is Extract<Of, { op: ListOperation["op"] }> => item.op === "append" || item.op === "readAll";
-
 /** Any request that a history records. */
-export type Operation = EtcdOperation | ListOperation;
+export type Operation = EtcdOperation | StoreRequest;
 /** A request of etcd's API. */
 export type EtcdOperation =
   | KvOperation
@@ -155,7 +86,7 @@ export const isKv = <Of extends { readonly op: string }>(item: Of): item is Extr
 
 /** Bodies of replies. Each inner reply of a transaction has the `revision` of its own header. */
 export type OperationAnswer =
-  | ListAnswer
+  | StoreAnswer
   | { readonly op: "range"; readonly kvs: readonly HistoryKeyValue[]; readonly count: number; readonly more: boolean }
   | { readonly op: "put"; readonly prevKv?: HistoryKeyValue }
   | { readonly op: "deleteRange"; readonly deleted: number; readonly prevKvs?: readonly HistoryKeyValue[] }

@@ -2,8 +2,10 @@
  * Requests, answers and watches of a history as one line of text each, for verdicts, timelines and pages. No program
  * parses these lines.
  */
+import { storeWorkloadOf } from "../workload/index.ts";
+import { staleCompare } from "../workload/registers/calls.ts";
+import { listShownMax, quoteBytes } from "../workload/texts.ts";
 import { authText } from "./auth-text.ts";
-import { staleCompare } from "./call-errors.ts";
 import type {
   CompareOperation,
   HistoryKeyValue,
@@ -14,6 +16,8 @@ import type {
 } from "./history.ts";
 import { type Op, unreported } from "./operations.ts";
 
+export { quoteBytes };
+
 const requestShownMax = 120;
 
 /** Names a call in a verdict, with the beginning of its request. Undefined stands for the expiry of a lease. */
@@ -21,22 +25,6 @@ export function opText(op: Op | undefined): string {
   if (op === undefined) return "the server";
   const request = operationText(op.step.source);
   return `call ${op.id} (${request.length > requestShownMax ? `${request.slice(0, requestShownMax)}…` : request})`;
-}
-
-/**
- * A key or value in quotes. Printable ASCII stays as it is, other bytes become \x1f.
- *
- * @param bytes text with one character for each byte
- * @param shownMax longer ones are cut, and their length is added
- */
-export function quoteBytes(bytes: string, shownMax = 64): string {
-  const shown = bytes.length > shownMax ? bytes.slice(0, shownMax) : bytes;
-  const escaped = shown.replace(/[^ -~]|["\\]/g, (character) =>
-    character === '"' || character === "\\"
-      ? `\\${character}`
-      : `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  );
-  return bytes.length > shownMax ? `"${escaped}…" (${bytes.length} bytes)` : `"${escaped}"`;
 }
 
 /** `"a"`, `["a", "b")`, `keys ≥ "a"`, `all keys`. */
@@ -94,12 +82,9 @@ export function operationText(operation: Operation): string {
       return authText(operation);
     case "login":
       return `login of ${operation.user}`;
-    case "append":
-      return `append ${quoteBytes(operation.item)} to ${quoteBytes(operation.list)}`;
-    case "readAll":
-      return `read all of ${quoteBytes(operation.list)}`;
     default:
-      return JSON.stringify(operation satisfies never);
+      // The calls that only store files have.
+      return storeWorkloadOf(operation).requestText(operation);
   }
 }
 
@@ -147,19 +132,11 @@ function valueBeside(value: string, other: string): string {
   return `${text} with ${quoteBytes(value.slice(same, same + 16))} at byte ${same}`;
 }
 
-const listShownMax = 6;
-
 /** Joins the first few texts, and counts the others. */
 export function listText(texts: readonly string[]): string {
   return texts.length <= listShownMax
     ? texts.join(", ")
     : `${texts.slice(0, listShownMax).join(", ")}, … ${texts.length - listShownMax} more`;
-}
-
-/** Shows the end of a long list, where two reads usually differ. */
-function itemsText(items: readonly string[]): string {
-  const last = items.slice(-listShownMax).map((item) => quoteBytes(item));
-  return items.length > last.length ? `${items.length} items: …, ${last.join(", ")}` : last.join(", ") || "no items";
 }
 
 /** The body of an accepted answer. */
@@ -180,10 +157,7 @@ export function answerText(answer: OperationAnswer): string {
       return `${answer.succeeded ? "then" : "else"}: ${answer.responses.length === 0 ? "nothing" : listText(answer.responses.map(answerText))}`;
     case "compact":
     case "leaseRevoke":
-    case "append":
       return "done";
-    case "readAll":
-      return itemsText(answer.items);
     case "leaseGrant":
       return `lease ${answer.lease}${answer.ttlSeconds === unreported ? "" : `, ${answer.ttlSeconds} s`}`;
     case "leaseKeepAlive":
@@ -199,7 +173,8 @@ export function answerText(answer: OperationAnswer): string {
     case "login":
       return "a token";
     default:
-      return JSON.stringify(answer satisfies never);
+      // The calls that only store files have.
+      return storeWorkloadOf(answer).answerText(answer);
   }
 }
 

@@ -1,8 +1,5 @@
-/*
- * The compact form of a history that all checks read. It has one record for each operation, numbers keys in byte order,
- * and uses positions in the history as times.
- */
 import { unreachable } from "../../core/index.ts";
+import { storeWorkloadOf } from "../workload/index.ts";
 import type {
   CompareOperation,
   HistoryEvent,
@@ -13,8 +10,8 @@ import type {
   WatchReplyEvent,
 } from "./history.ts";
 
-/** Value of a revision or version that a foreign format does not record. It is never compared. Strings use "". */
-export const unreported = -1;
+export { unreported } from "../workload/registers/calls.ts";
+
 /** Return position of a call without a reply or with an unknown outcome. Larger than every position. */
 export const never = 0x3fff_ffff;
 
@@ -175,7 +172,6 @@ export const compareText = (a: string, b: string): number => (a < b ? -1 : a > b
 export function answerWrote(answer: OperationAnswer): boolean | undefined {
   switch (answer.op) {
     case "put":
-    case "append":
       return true;
     case "deleteRange":
       return answer.deleted > 0;
@@ -192,10 +188,10 @@ export function answerWrote(answer: OperationAnswer): boolean | undefined {
     case "leaseKeepAlive":
     case "look":
     case "login":
-    case "readAll":
       return false;
     default:
-      return unreachable(answer);
+      // The calls that only store files have.
+      return storeWorkloadOf(answer).writes(answer);
   }
 }
 

@@ -65,17 +65,8 @@ export function applyKv(state: KvState, operation: Operation): KvResult {
     case "leaseRevoke":
       if (!state.leases.includes(operation.lease)) return { ok: false, refusal: "leaseNotFound" };
       return { ok: true, state: endLease(state, operation.lease), answer: { op: "leaseRevoke" } };
-    case "auth":
-    case "leaseTimeToLive":
-    case "hashKv":
-    case "leaseKeepAlive":
-    case "look":
-    case "login":
-    case "append":
-    case "readAll":
-      throw new Error(`not in this model: ${operation.op}`);
     default:
-      return unreachable(operation);
+      throw new Error(`not in this model: ${operation.op}`);
   }
 }
 

@@ -1,14 +1,16 @@
 /*
  * The names of the checks that a plan can request. check/all.ts describes each one.
  */
+import { type StoreCheck, storeWorkloads } from "../workload/index.ts";
 
 const standard = ["linearizable", "watch", "leases", "serializable", "replicas", "durable", "progress"] as const;
-const names = [...standard, "locks", "rights", "retention", "corruption", "lists"] as const;
+const names = [...standard, "locks", "rights", "retention", "corruption"] as const;
 
-export type CheckName = (typeof names)[number];
+/** A workload of store files adds a check with its own name. */
+export type CheckName = (typeof names)[number] | StoreCheck;
 
 /** All checks, in the order in which they run. */
-export const checkNames: readonly string[] = names;
+export const checkNames: readonly string[] = [...names, ...storeWorkloads.map(({ name }) => name)];
 
 export const isCheckName = (name: string): name is CheckName => checkNames.includes(name);
 

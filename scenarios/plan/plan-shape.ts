@@ -20,6 +20,7 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
+import { storeRequestShapes } from "../workload/index.ts";
 import { checkNames } from "./checks.ts";
 import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
@@ -121,14 +122,7 @@ export const operationShapes: Fields = {
   auth: byTag("change", authShapes),
   login: objectOf({ op, user: name, password: name }),
 };
-const operation = byTag("op", {
-  ...operationShapes,
-  append: objectOf({ op, list: name, item: name }),
-  readAll: objectOf(
-    { op, list: name },
-    { order: oneOfTexts(["client", "total"]), stale: trueOrFalse, duplicates: trueOrFalse },
-  ),
-});
+const operation = byTag("op", { ...operationShapes, ...storeRequestShapes });
 
 // ---- members, clients, the whole -------------------------------------------------------------------------------
 

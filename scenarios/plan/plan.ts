@@ -3,14 +3,14 @@
  * Any part of a plan can be removed and the rest keeps its meaning, which makes shrinking possible.
  */
 
-import {
-  type CompareOperation,
-  type DeleteRangeOperation,
-  isOfList,
-  type Operation,
-  type PutOperation,
-  type RangeOperation,
+import type {
+  CompareOperation,
+  DeleteRangeOperation,
+  Operation,
+  PutOperation,
+  RangeOperation,
 } from "../history/history.ts";
+import { isOffered, storeWorkloads, workloadOf } from "../workload/index.ts";
 import type { PlannedExercises } from "./exercises.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { Situation } from "./situations.ts";
@@ -224,11 +224,12 @@ export interface Plan {
   readonly meets?: readonly Situation[];
 }
 
-/** Only the target of a store file can run such a plan. */
-export const hasLists = ({ clients }: Plan): boolean =>
-  clients.some(({ calls }) => calls.some(({ operation }) => isOfList(operation)));
-
-export const withoutLists = "the plan has calls of lists; give --target a store file with append and readAll";
+/** Returns a problem if the plan has calls that only store files have, and the target lacks their functions. */
+export function missingWorkloadOf({ clients }: Plan, has: readonly string[] = []): string | undefined {
+  const used = new Set(clients.flatMap(({ calls }) => calls.map(({ operation }) => workloadOf(operation))));
+  const missing = storeWorkloads.find((it) => used.has(it) && !isOffered(it, { has }));
+  return missing && `the plan has calls of ${missing.name}; give --target a store file with ${missing.needs}`;
+}
 
 export interface LeftOut {
   readonly kind: "fault" | "check";

@@ -14,14 +14,9 @@ import {
   unreachable,
 } from "../../core/index.ts";
 import { connectionLost, connectionRefused, statusErrorOf } from "../history/call-errors.ts";
-import {
-  isOfList,
-  type ListOperation,
-  type Operation,
-  type OperationAnswer,
-  type ReturnEvent,
-} from "../history/history.ts";
+import type { Operation, OperationAnswer, ReturnEvent } from "../history/history.ts";
 import { unreported } from "../history/operations.ts";
+import { isOfStore, type StoreRequest } from "../workload/index.ts";
 import { answerOf, refusalOfStatus, type UnaryOperation } from "./convert.ts";
 import type { HistoryKeyValues } from "./history-key-values.ts";
 
@@ -54,7 +49,7 @@ export type ClientOutput =
       readonly type: "call";
       readonly callId: number;
       readonly member: number;
-      readonly operation: UnaryOperation | ListOperation;
+      readonly operation: UnaryOperation | StoreRequest;
       readonly credential: Credential | undefined;
     }
   /** Open a keep-alive stream, send this request, pass its first reply to the session and close the stream. */
@@ -124,7 +119,7 @@ function outcomeOfReply(operation: Operation, reply: Reply | KeepAliveReply, key
     return { kind: "ok", revision: header.revision, raftTerm: header.raftTerm, answer };
   }
   if (!reply.ok) return outcomeOfRefusal(refusals[reply.refusal]);
-  if (operation.op === "leaseKeepAlive" || isOfList(operation)) return misfit;
+  if (operation.op === "leaseKeepAlive" || isOfStore(operation)) return misfit;
   const answer = answerOf(operation, reply.answer, keyValues);
   if (answer === undefined) return misfit;
   return { kind: "ok", revision: reply.header.revision, raftTerm: reply.header.raftTerm, answer };

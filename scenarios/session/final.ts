@@ -5,7 +5,7 @@
  * Refused and failed requests are repeated until a time limit. If the revision for the hashes was compacted in the
  * meantime, all steps start again.
  *
- * A store without ranges gets one read of each written key and list through each member or through its leader, and has
+ * A store without ranges gets the final reads of its workloads through each member or through its leader, and has
  * no hashes.
  */
 
@@ -13,10 +13,10 @@ import { refusals } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import { connectionLost, connectionRefused } from "../history/call-errors.ts";
 import { compileHistory } from "../history/compile-history.ts";
-import type { ListPromises, Operation, OperationAnswer, RangeOperation } from "../history/history.ts";
-import { acknowledgedWithout, type ListCalls, listCallsOf } from "../history/list-calls.ts";
-import { never, type Op } from "../history/operations.ts";
-import { RegisterWrites } from "../history/register-writes.ts";
+import type { Operation, OperationAnswer, RangeOperation } from "../history/history.ts";
+import { callsOf } from "../history/workload-calls.ts";
+import { workloadsOf } from "../workload/index.ts";
+import type { FinalRead, Offer } from "../workload/workload.ts";
 import {
   type ClientInput,
   type ClientOutput,
@@ -33,15 +33,10 @@ import { WakeTimer } from "./wake-timer.ts";
 export interface FinalReads {
   /** It cannot hash its keys. */
   readonly withoutHashes?: boolean | undefined;
-  /**
-   * It reads only single keys. "catching-up": a read may be stale, and is repeated until it shows the last write.
-   * "none": it has no read at all.
-   */
-  readonly keyByKey?: "linearizable" | "catching-up" | "stale" | "none" | undefined;
+  /** It is a store, whose workloads say what to read. */
+  readonly keyByKey?: Offer | undefined;
   /** With `keyByKey`: only its leader answers, so each key is read once. After an error the next member is asked. */
   readonly atLeader?: boolean | undefined;
-  /** With `keyByKey`: it has lists. `catchesUp`: a read is repeated until it has all acknowledged items. */
-  readonly lists?: { readonly promises: ListPromises; readonly catchesUp: boolean } | undefined;
 }
 
 export type FinalOutput =
@@ -76,13 +71,12 @@ const roundsMax = 5;
 
 const everyKey: RangeOperation = { op: "range", key: "\0", rangeEnd: "\0" };
 
+type Read = FinalRead<Operation>;
 interface Step {
   readonly kind: "read" | "hash";
   readonly member: number;
   /** Absent: all keys. */
-  readonly key?: string;
-  /** Set if `key` names a list. */
-  readonly list?: ListCalls;
+  readonly read?: Read;
 }
 interface Attempt {
   readonly callId: number;
@@ -102,14 +96,11 @@ export class FinalSession {
   readonly #missing: Violation[] = [];
   /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
   readonly #fallenBack = new Set<number>();
-  readonly #keyByKey: FinalReads["keyByKey"];
-  readonly #lists: FinalReads["lists"];
-  readonly #writes: RegisterWrites | undefined;
   readonly #boundMs: number;
   /** Members that have failed the read of one key. They are not asked for the others. */
   readonly #givenUp = new Set<number>();
-  /** By key and member: the acknowledged call that the last read lacked, after the time to catch up. */
-  readonly #lacking = new Map<string, Map<number, number | undefined>>();
+  /** By read and member: the acknowledged call that the last read lacked, after the time to catch up. */
+  readonly #lacking = new Map<Read, Map<number, number | undefined>>();
   /** The member that is taken for the leader; undefined: each member is read. */
   #leader: number | undefined;
   #catchUpEndsMs: number | undefined;
@@ -150,17 +141,13 @@ export class FinalSession {
     const reads = (this.#leader === undefined ? members : [0]).map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
     const { keyByKey, withoutHashes, recorder } = options;
-    this.#keyByKey = keyByKey;
-    this.#lists = options.lists;
-    const history = keyByKey && compileHistory(recorder.history);
-    this.#writes = history && new RegisterWrites(history);
     this.#boundMs = options.boundMs ?? stepBoundMs;
-    const subjects = history && [
-      ...(keyByKey === "none" ? [] : (this.#writes?.keys ?? [])).map((key) => ({ key })),
-      ...[...listCallsOf(history)].map(([key, list]) => ({ key, list })),
-    ];
+    const history = keyByKey && compileHistory(recorder.history);
+    const ofStore =
+      history &&
+      workloadsOf(keyByKey).flatMap((it): readonly Read[] => it.finalReadsOf(callsOf(history, it), keyByKey));
     this.#steps =
-      subjects?.flatMap((subject) => reads.map((read) => ({ ...read, ...subject }))) ??
+      ofStore?.flatMap((read) => reads.map((step) => ({ ...step, read }))) ??
       (withoutHashes === true ? reads : [...reads, ...hashes]);
   }
 
@@ -202,11 +189,8 @@ export class FinalSession {
     outputs.push(callOutputOf({ callId, member: step.member, operation, credential: certificateOf(this.#user) }));
   }
 
-  #operationOf({ kind, key, list }: Step): Operation {
-    if (kind === "hash") return { op: "hashKv", revision: this.#revision };
-    if (key === undefined) return everyKey;
-    if (list !== undefined) return { op: "readAll", list: key, ...this.#lists?.promises };
-    return this.#keyByKey === "linearizable" ? { op: "range", key } : { op: "range", key, serializable: true };
+  #operationOf({ kind, read }: Step): Operation {
+    return kind === "hash" ? { op: "hashKv", revision: this.#revision } : (read?.request ?? everyKey);
   }
 
   #step(): Step | undefined {
@@ -234,7 +218,7 @@ export class FinalSession {
       this.#recorder.record(returnEventOf(outcome, { id: attempt.callId, client: this.#client, atMs: nowMs }));
       if (outcome.kind === "unknown") this.#client = this.#recorder.freshClient();
     }
-    if (outcome.kind === "ok" && step.key !== undefined) this.#handleValue(step, step.key, outcome.answer, nowMs);
+    if (outcome.kind === "ok" && step.read !== undefined) this.#handleValue(step, step.read, outcome.answer, nowMs);
     else if (outcome.kind === "ok") {
       if (step.kind === "read" && outcome.revision < attempt.seenRevision) this.#fallenBack.add(step.member);
       if (step.kind === "read") this.#revision = Math.max(this.#revision, outcome.revision);
@@ -252,10 +236,10 @@ export class FinalSession {
   }
 
   /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
-  #handleValue(step: Step, key: string, answer: OperationAnswer, nowMs: number): void {
-    const missed = this.#awaitedWrite(step, key, answer);
-    const lacking = (this.#lacking.get(key) ?? new Map()).set(step.member, undefined);
-    this.#lacking.set(key, lacking);
+  #handleValue(step: Step, read: Read, answer: OperationAnswer, nowMs: number): void {
+    const missed = read.awaited(answer);
+    const lacking = (this.#lacking.get(read) ?? new Map()).set(step.member, undefined);
+    this.#lacking.set(read, lacking);
     this.#advance();
     if (missed === undefined) return;
     this.#catchUpEndsMs ??= nowMs + this.#boundMs;
@@ -267,23 +251,14 @@ export class FinalSession {
 
   /** A write that all members lack is lost, which the check `durable` reports. */
   #noteLaggingMembers(): void {
-    for (const [key, lacking] of this.#lacking) {
+    for (const [read, lacking] of this.#lacking) {
       if (new Set(lacking.values()).size === 1) continue;
       for (const [member, id] of lacking) {
-        const step: Step = { kind: "read", member, key };
+        const step: Step = { kind: "read", member, read };
         if (id === undefined || this.#missing.some((noted) => noted.member === this.#nameOf(step))) continue;
         this.#noteMissing(step, `the acknowledged call ${id} is still missing after ${this.#boundMs} ms`, [id]);
       }
     }
-  }
-
-  /** An acknowledged write that a stale read has yet to show. */
-  #awaitedWrite({ list }: Step, key: string, answer: OperationAnswer): Op | undefined {
-    if (list !== undefined && answer.op === "readAll") {
-      return this.#lists?.catchesUp ? acknowledgedWithout(list, answer.items, never)[0] : undefined;
-    }
-    const value = answer.op === "range" ? answer.kvs[0]?.value : undefined;
-    return this.#keyByKey === "catching-up" ? this.#writes?.replacing(key, value) : undefined;
   }
 
   /** A member that lacks the revision for long is read again. The read waits for it, or shows that it has diverged. */
@@ -305,7 +280,7 @@ export class FinalSession {
   #skip(error: string): void {
     const step = this.#step();
     if (step !== undefined && !this.#isStepSkipped()) this.#noteMissing(step, error);
-    if (step?.key !== undefined) this.#givenUp.add(step.member);
+    if (step?.read !== undefined) this.#givenUp.add(step.member);
     this.#advance();
   }
 
@@ -314,7 +289,7 @@ export class FinalSession {
     const member = this.#nameOf(step);
     const text = `${step.kind} through ${member}: ${error}`;
     // The errors of other stores are not known, so a slow machine may explain each.
-    const late = (step.key !== undefined || lateErrors.includes(error)) && ({ isLate: true } as const);
+    const late = (step.read !== undefined || lateErrors.includes(error)) && ({ isLate: true } as const);
     this.#missing.push({ rule: "final-reads", text, calls, watches: [], member, message: error, ...late });
   }
 

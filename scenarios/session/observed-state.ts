@@ -2,6 +2,7 @@
  * What one client has seen of the store. Fills in the placeholders of a plan. The observed state may be out of date; a
  * compare that fails for this reason is as useful a test as one that succeeds.
  */
+
 import { unreachable } from "../../core/index.ts";
 import {
   type CompareOperation,
@@ -9,11 +10,11 @@ import {
   type HistoryKeyValue,
   isKv,
   type KvOperation,
-  type ListOperation,
   type Operation,
   type OperationAnswer,
 } from "../history/history.ts";
 import type { LastSeen, PlannedCompare, PlannedKvOperation, PlannedOperation } from "../plan/plan.ts";
+import type { StoreRequest } from "../workload/index.ts";
 
 interface Seen {
   /** Header revision of the reply. Older replies do not replace newer ones. */
@@ -34,7 +35,7 @@ export class ObservedState {
   // ---- filling in ----------------------------------------------------------------------------------------------
 
   /** Returns the operation with its placeholders filled in. Revisions are at least 1. */
-  resolve(planned: Exclude<PlannedOperation, ListOperation>): EtcdOperation;
+  resolve(planned: Exclude<PlannedOperation, StoreRequest>): EtcdOperation;
   resolve(planned: PlannedOperation): Operation;
   resolve(planned: PlannedOperation): Operation {
     if (planned.op !== "compact") return isKv(planned) ? this.#resolveKv(planned) : planned;

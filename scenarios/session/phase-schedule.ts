@@ -5,11 +5,13 @@
  *
  * Usage: call `wake(nowMs)` at the start and at each `wakeAt`, and carry out the outputs in order.
  */
+
 import { unreachable } from "../../core/index.ts";
 import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../history/history.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
+import { isStoreWrite } from "../workload/index.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";
 
@@ -186,23 +188,20 @@ export class PhaseSchedule {
 }
 
 function mayWrite(operation: Operation): boolean {
-  return (
-    operation.op === "put" || operation.op === "deleteRange" || operation.op === "txn" || operation.op === "append"
-  );
+  return operation.op === "put" || operation.op === "deleteRange" || operation.op === "txn" || isStoreWrite(operation);
 }
 
 /** Returns true if the operation changed the store. Only that proves that a quorum works. */
 function wrote(answer: OperationAnswer): boolean {
   switch (answer.op) {
     case "put":
-    case "append":
       return true;
     case "deleteRange":
       return answer.deleted > 0;
     case "txn":
       return answer.responses.some(wrote);
     default:
-      // All other operations do not write.
-      return false;
+      // The other calls of etcd write no key.
+      return isStoreWrite(answer);
   }
 }

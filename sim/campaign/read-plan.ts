@@ -8,7 +8,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { readJsonFile } from "../../reports/files/text-file.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { hasLists } from "../../scenarios/plan/plan.ts";
+import { missingWorkloadOf } from "../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { scopeOf } from "../scope-of-plan.ts";
@@ -16,10 +16,8 @@ import { scopeOf } from "../scope-of-plan.ts";
 /** @throws UsageError when there is no plan, or when it cannot run */
 export function readPlan(path: string): AnyPlan {
   const { plan, file } = readPlanFile(path);
-  if (!isStepPlan(plan) && plan.store === undefined && hasLists(plan)) {
-    throw new UsageError(
-      `${file}: its calls of lists need its store file; run: faultline drill --plan ${path} --target FILE`,
-    );
+  if (!isStepPlan(plan) && plan.store === undefined && missingWorkloadOf(plan) !== undefined) {
+    throw new UsageError(`${file}: its calls need its store file; run: faultline drill --plan ${path} --target FILE`);
   }
   const issue = scopeOf(plan).issueOf?.(plan);
   if (issue !== undefined) throw new UsageError(`${file}: ${issueText(issue)}`);

@@ -2,8 +2,8 @@
  * The setup and the steps of a run. plan-shape.ts validates them.
  */
 import type { MemberConfig } from "../../core/index.ts";
-import type { ListOperation } from "../../scenarios/history/history.ts";
 import type { PlannedOperation } from "../../scenarios/plan/plan.ts";
+import type { StoreRequest } from "../../scenarios/workload/index.ts";
 import type {
   AlarmChange,
   FilteredRange,
@@ -68,7 +68,7 @@ export interface Fill {
 }
 
 export type StepOperation =
-  | Exclude<PlannedOperation, ListOperation>
+  | Exclude<PlannedOperation, StoreRequest>
   | OperationOf<"compact">
   | Fill
   | FilteredRange

@@ -2,14 +2,16 @@
  * Damages passing histories in ways that a promise forbids. The check of that promise must report each damage. A new check
  * or promise joins by one row in a table below; damage/ has the damages.
  */
+
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checksByNames } from "../../scenarios/check/all.ts";
 import { checksOfPlan } from "../../scenarios/check/of-plan.ts";
 import type { Check } from "../../scenarios/check/verdict.ts";
 import { type CheckName, checkNames } from "../../scenarios/plan/checks.ts";
-import { listPromisesOf } from "../../scenarios/server/store/facts.ts";
-import { keyPromises, listPromises, storePromises } from "../../scenarios/server/store/store.ts";
+import { storePromises } from "../../scenarios/server/store/facts.ts";
+import { listPromisesOf, lists as listWorkload } from "../../scenarios/workload/lists/lists.ts";
+import { registers } from "../../scenarios/workload/registers/registers.ts";
 import * as cluster from "./damage/cluster-damages.ts";
 import { coreRuns } from "./damage/core-runs.ts";
 import * as keys from "./damage/key-damages.ts";
@@ -105,13 +107,13 @@ const subsetsOf = (promises: readonly StorePromise[]): StorePromise[][] =>
   promises.reduce<StorePromise[][]>((sets, promise) => sets.flatMap((set) => [set, [...set, promise]]), [[]]);
 
 const stores = [
-  ...subsetsOf([...keyPromises, "durable"])
+  ...subsetsOf([...registers.promises, "durable"])
     .filter((set) => set.includes("linearizable-writes") || !set.includes("linearizable-reads"))
     .map((promises) => {
       const run = (seed: number) => storeRun(seed, !promises.includes("linearizable-reads"));
       return { kind: "keys", promises, all: keyDamages, run };
     }),
-  ...subsetsOf(listPromises).map((own) => {
+  ...subsetsOf(listWorkload.promises).map((own) => {
     const promises: StorePromise[] = [...own, "durable"];
     const run = (seed: number) => lists.listRun(seed, listPromisesOf({ promises }));
     return { kind: "lists", promises, all: listDamages, run };

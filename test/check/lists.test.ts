@@ -1,15 +1,17 @@
 /*
  * Histories with lists, and with compare-and-sets that may be stale: each rule, its text and its cause.
  */
+
 import { expect, test } from "vitest";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { compareAndSet, foreignMeta, foundAnswer } from "../../scenarios/check/formats/foreign.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
-import type { HistoryEvent, ListPromises, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
+import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import { FinalSession } from "../../scenarios/session/final.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
+import type { ListPromises } from "../../scenarios/workload/lists/calls.ts";
 
 type End = OperationAnswer | "failed" | "unknown";
 /** The events of a part, whose calls get the next ids. */
@@ -116,8 +118,8 @@ test("lists have no evidence without an item, and their order has none with a si
 test("a history with a wrong read of a list is refused", () => {
   const wrong = (from: string, to: string) => () =>
     checkHistory(JSON.parse(JSON.stringify(historyOf([a, log("a")])).replace(from, to)));
-  expect(wrong('["a"]', "[1]")).toThrow('"items" of an answer readAll to be a list of strings');
-  expect(wrong('"total"', '"fifo"')).toThrow('"order" of a readAll to be one of client, total');
+  expect(wrong('["a"]', "[1]")).toThrow("answer.items[0]: 1 is not a string");
+  expect(wrong('"total"', '"fifo"')).toThrow('operation.order: "fifo" is not one of client, total');
 });
 
 test.each<[string, Part[]]>([
@@ -142,8 +144,8 @@ test.each([
   const recorder = new Recorder({ plan: { clients: [], watches: [] } });
   recorder.freshCall();
   for (const event of historyOf([a, final])) recorder.record(event);
-  const lists = { promises: { stale: true }, catchesUp: true } as const;
-  const session = new FinalSession({ members: ["n1", "n2"], recorder, keyByKey: "none", lists, boundMs: 5_000 });
+  const keyByKey = { has: ["append", "readAll"], promises: ["durable"] };
+  const session = new FinalSession({ members: ["n1", "n2"], recorder, keyByKey, boundMs: 5_000 });
   let outputs = session.step({ type: "wake", nowMs: 0 });
   for (let nowMs = 500; outputs[0]?.type !== "finished"; nowMs += 500) {
     const sent = outputs.find((output) => output.type === "call");

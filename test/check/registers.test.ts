@@ -84,7 +84,7 @@ function finalReads(valueAt: (member: number, nowMs: number) => string | undefin
   const session = new FinalSession({
     members: ["n1", "n2"],
     recorder,
-    keyByKey: "catching-up",
+    keyByKey: { has: ["read", "write"], promises: ["durable"] },
     boundMs: 5_000,
     atLeader: leader !== undefined,
   });

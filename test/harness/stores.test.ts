@@ -36,7 +36,7 @@ function drill(subject: StoreSubject, plan: Plan): Promise<RunResult> {
   const facts = factsOfSubject(subject);
   const fitted = fitPlan(plan, {
     name: "flawed",
-    hasLists: facts.has.includes("append"),
+    functions: facts.has,
     fit: (given) => planOnStore(given, facts, seededRandom),
   });
   if ("problem" in fitted) throw new Error(fitted.problem);

@@ -2,11 +2,12 @@
  * Fits a plan to a target, and notes in the plan what it has lost. The run lists that as not tested.
  */
 import { isRepair } from "../../../scenarios/plan/faults.ts";
-import { hasLists, type LeftOut, type Plan, withoutLists } from "../../../scenarios/plan/plan.ts";
+import { type LeftOut, missingWorkloadOf, type Plan } from "../../../scenarios/plan/plan.ts";
 import type { Problem, Target } from "../targets/target.ts";
 
-export function fitPlan(plan: Plan, target: Pick<Target, "name" | "fit" | "hasLists">): Plan | Problem {
-  if (target.hasLists !== true && hasLists(plan)) return { problem: withoutLists };
+export function fitPlan(plan: Plan, target: Pick<Target, "name" | "fit" | "functions">): Plan | Problem {
+  const problem = missingWorkloadOf(plan, target.functions);
+  if (problem !== undefined) return { problem };
   const fitted = target.fit(plan);
   if ("problem" in fitted || fitted === plan) return fitted;
   const lost = (kind: LeftOut["kind"], namesOf: (of: Plan) => readonly string[], reason: string): LeftOut[] => {

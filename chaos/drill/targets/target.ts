@@ -42,8 +42,8 @@ export interface Target {
   readonly prefersNamespaces?: boolean;
   /** What a search runs unless the user names scenarios. Absent: `combined`, which is made for etcd's API. */
   readonly searchScenario?: GuidedScenario;
-  /** Its plans may append to lists and read them. */
-  readonly hasLists?: boolean;
+  /** The names of the functions of its store file. */
+  readonly functions?: readonly string[];
   /** A run without faults that precedes all others, for a target whose client is the user's code. */
   readonly trial?: Trial;
   /** The abilities that targets of its kind can have, on any machine. Absent: a probe lists all. */

@@ -2,7 +2,9 @@
  * Figures of a history: outcomes and latencies by kind of operation, and the longest time without an acknowledged
  * write.
  */
+
 import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
+import { isStoreWrite } from "../../../scenarios/workload/index.ts";
 import { pairOperations, type ShownPair } from "./pairs.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
@@ -38,7 +40,7 @@ export function figuresOf(pairs: readonly ShownPair[]): OperationFigures[] {
 const writes = (operation: Operation): boolean =>
   operation.op === "txn"
     ? [...operation.success, ...operation.failure].some(writes)
-    : operation.op === "put" || operation.op === "deleteRange" || operation.op === "append";
+    : operation.op === "put" || operation.op === "deleteRange" || isStoreWrite(operation);
 
 /** The time of the latest event. */
 export const endMsOf = (history: readonly (HistoryEvent | ShownEvent)[]): number =>

@@ -14,10 +14,11 @@ import type { Workload } from "../../../scenarios/check/jepsen/workload.ts";
 import { type CheckResult, hasEvidence, unknownResult, type VerdictWord } from "../../../scenarios/check/verdict.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
-import { type HistoryEvent, isOfList } from "../../../scenarios/history/history.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
+import { storeWorkloads, workloadOf } from "../../../scenarios/workload/index.ts";
 import { UsageError } from "../../exit-code.ts";
 import { requireHeap } from "./heap.ts";
 import { type History, historyOfText } from "./read-history.ts";
@@ -127,8 +128,8 @@ function resultsOf({ name, contents, format, plan }: History, options: CheckOpti
     );
   }
   if (plan !== undefined) return checkRun(contents.events, plan, budget);
-  const hasLists = contents.events.some((event) => event.type === "call" && isOfList(event.operation));
-  const own = checkNames.filter((check) => check !== "lists" || hasLists);
+  const used = new Set(contents.events.map((event) => event.type === "call" && workloadOf(event.operation)));
+  const own = checkNames.filter((check) => storeWorkloads.every((it) => it.name !== check || used.has(it)));
   const names = format === "faultline" ? own : ["linearizable", "watch"];
   return withLostWritesFirst((checksByNames(names) ?? []).map((one) => one.check(contents.events, budget)));
 }

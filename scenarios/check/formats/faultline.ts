@@ -2,22 +2,16 @@
  * Reads Faultline's own histories: one HistoryEvent a line (scenarios/history/history.ts). Validates all fields that the checks
  * use, so that a damaged file is reported with its line number instead of being checked.
  */
+
 import { unreachable } from "../../../core/index.ts";
-import type { HistoryEvent, Operation, OperationAnswer } from "../../history/history.ts";
+import type { EtcdOperation, HistoryEvent } from "../../history/history.ts";
 import type { Fields } from "../../history/text/json-records.ts";
 import { FormatError } from "../../history/text/records.ts";
 import { upgradedEvent } from "../../history/upgrade.ts";
-import { describeValue, isRecord } from "../../shape.ts";
+import { describeValue, isRecord, issueText, type Fields as Shapes } from "../../shape.ts";
+import { storeAnswerShapes, storeRequestShapes } from "../../workload/index.ts";
 
-type Kind =
-  | "number"
-  | "whole number"
-  | "string"
-  | "decimal string"
-  | "boolean"
-  | "array"
-  | "list of strings"
-  | "object";
+type Kind = "number" | "whole number" | "string" | "decimal string" | "boolean" | "array" | "object";
 /** The name of an optional field ends with "?". */
 type Shape = { readonly [field: string]: Kind };
 
@@ -50,7 +44,7 @@ const kv: Shape = {
   version: "whole number",
   lease: "decimal string",
 };
-const operationShapes: { readonly [Op in Operation["op"]]: Shape } = {
+const operationShapes: { readonly [Op in EtcdOperation["op"]]: Shape } = {
   range: { ...keys, "revision?": "whole number", "limit?": "number" },
   put: { key: "string", value: "string", "lease?": "decimal string" },
   deleteRange: keys,
@@ -64,10 +58,9 @@ const operationShapes: { readonly [Op in Operation["op"]]: Shape } = {
   look: { at: "string" },
   auth: { change: "string" },
   login: { user: "string" },
-  append: { list: "string", item: "string" },
-  readAll: { list: "string", "order?": "string", "stale?": "boolean", "duplicates?": "boolean" },
+  ...Object.fromEntries(Object.keys(storeRequestShapes).map((op) => [op, {}])),
 };
-const answerShapes: { readonly [Op in OperationAnswer["op"]]: Shape } = {
+const answerShapes: { readonly [Op in EtcdOperation["op"]]: Shape } = {
   range: { kvs: "array", count: "number", more: "boolean" },
   put: {},
   deleteRange: { deleted: "number" },
@@ -81,8 +74,7 @@ const answerShapes: { readonly [Op in OperationAnswer["op"]]: Shape } = {
   look: {},
   auth: {},
   login: { token: "string" },
-  append: { connection: "whole number" },
-  readAll: { items: "list of strings" },
+  ...Object.fromEntries(Object.keys(storeAnswerShapes).map((op) => [op, {}])),
 };
 
 interface Field {
@@ -124,7 +116,6 @@ const operations = taggedOf("op", "an operation", operationShapes);
 const answers = taggedOf("op", "an answer", answerShapes);
 const watchEvents = taggedOf("type", "a watch event", { put: {}, delete: {} });
 const compareResults = taggedOf("result", "a compare", { equal: {}, greater: {}, less: {}, notEqual: {} });
-const orders = taggedOf("order", "a readAll", { client: {}, total: {} });
 const compares = taggedOf("target", "a compare", {
   version: keys,
   create: keys,
@@ -177,7 +168,7 @@ class ShapeCheck {
 
   operation(value: unknown): void {
     this.tagged(value, operations);
-    if (value["op"] === "readAll" && value["order"] !== undefined) this.tagged(value, orders);
+    this.#ofStore(value, storeRequestShapes, "operation");
     if (value["op"] !== "txn") return;
     for (const inner of list(value["success"])) this.operation(inner);
     for (const inner of list(value["failure"])) this.operation(inner);
@@ -205,10 +196,16 @@ class ShapeCheck {
 
   #answer(value: unknown): void {
     this.tagged(value, answers);
+    this.#ofStore(value, storeAnswerShapes, "answer");
     for (const row of list(value["kvs"])) this.has(row, forms.kv);
     for (const row of list(value["prevKvs"])) this.has(row, forms.previous);
     if (value["prevKv"] !== undefined) this.has(value["prevKv"], forms.previous);
     for (const response of list(value["responses"])) this.#answer(response);
+  }
+
+  #ofStore(value: Fields, shapes: Shapes, place: string): void {
+    const issue = shapes[String(value["op"])]?.(value, place);
+    if (issue !== undefined) throw new FormatError(this.#line, `a valid ${value["op"]}; ${issueText(issue)}`);
   }
 
   #field(value: unknown, { name, kind }: Field, what: string): void {
@@ -231,8 +228,6 @@ function isOfKind(value: unknown, kind: Kind): boolean {
       return typeof value === "boolean";
     case "array":
       return Array.isArray(value);
-    case "list of strings":
-      return Array.isArray(value) && value.every((item) => typeof item === "string");
     case "object":
       return isRecord(value);
     default:

@@ -2,8 +2,10 @@
  * Converts operations of other formats to history events: one register or map, no members, mostly no revisions. Values
  * that a format does not record are `unreported` and never compared.
  */
-import type { HistoryEvent, HistoryKeyValue, Operation, OperationAnswer } from "../../history/history.ts";
+import type { HistoryEvent, Operation, OperationAnswer } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
+
+export { compareAndSetAnswer, foundAnswer } from "../../workload/registers/calls.ts";
 
 export const foreignMeta = (target: string, startRevision: number): HistoryEvent => ({
   type: "meta",
@@ -39,19 +41,6 @@ export const foreignFailure = (
   error: string,
 ): HistoryEvent => ({ type: "return", id, client, atMs: 0, outcome, error });
 
-/** Returns the answer of a get; `value` undefined: the key was absent. */
-export function foundAnswer(key: string, value: string | undefined, modRevision = unreported): OperationAnswer {
-  const kv: HistoryKeyValue = {
-    key,
-    value: value ?? "",
-    createRevision: unreported,
-    modRevision,
-    version: unreported,
-    lease: "",
-  };
-  return { op: "range", kvs: value === undefined ? [] : [kv], count: value === undefined ? 0 : 1, more: false };
-}
-
 /** Writes the key only if it has the expected value, or only if it is absent when `expected` is undefined. */
 export const compareAndSet = (key: string, expected: string | undefined, value: string): Operation => ({
   op: "txn",
@@ -62,10 +51,4 @@ export const compareAndSet = (key: string, expected: string | undefined, value: 
   ],
   success: [{ op: "put", key, value }],
   failure: [],
-});
-
-export const compareAndSetAnswer = (succeeded: boolean): OperationAnswer => ({
-  op: "txn",
-  succeeded,
-  responses: succeeded ? [{ op: "put", revision: unreported }] : [],
 });

@@ -60,7 +60,7 @@ export function checkDurable(context: CheckContext): CheckResult {
   const kept = [...byId.values()].filter(
     ({ id, answer }) => answer !== undefined && answerWrote(answer) === true && !named.has(id),
   );
-  return resultOfLostWrites(history, { found, kept }, judged);
+  return resultOfLostWrites(history, [{ found, kept, judged, text: `the last acknowledged writes of ${judged} keys` }]);
 }
 
 function lostWrite(history: CompactHistory, key: number, write: LastWrite, read: FinalRead): Violation | undefined {

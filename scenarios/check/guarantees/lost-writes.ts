@@ -2,11 +2,15 @@
  * The result of the check `durable`. One run can lose writes in several ways, so the lost writes are divided into
  * episodes, and the result has the first write of each. findings/fault-evidence.ts finds the fault of an episode.
  */
+
 import type { CompactHistory, Op } from "../../history/operations.ts";
+import type { Anomaly, FinalWrites } from "../../workload/workload.ts";
 import { type CheckResult, resultOf, type Violation, violationsMax } from "../verdict.ts";
 
-export interface LostWrite {
-  readonly write: Op;
+/** A write, as far as episodes need it. */
+type Write = Pick<Op, "id" | "call" | "ret">;
+interface LostWrite {
+  readonly write: Write;
   readonly violation: Violation;
 }
 
@@ -20,24 +24,17 @@ export function textWithLosses({ text, losses }: Violation): string {
   return `${lostWritesText(losses.total)}; ${losses.isFirst ? "the first" : "a later one"}: ${text}`;
 }
 
-/** What the final reads show of the acknowledged writes. */
-export interface FinalWrites {
-  /** A write can occur several times, once for each answer that lacks it. */
-  readonly found: readonly LostWrite[];
-  /** Acknowledged writes that were not lost, in the order of their calls. */
-  readonly kept: readonly Op[];
-}
+type Part = Pick<FinalWrites, "judged" | "text"> & {
+  readonly found: readonly { readonly write: Write; readonly violation: Anomaly }[];
+  readonly kept: readonly Write[];
+};
 
-/**
- * @param keys the number of keys whose last write was compared with a final read
- * @param items the number of acknowledged items of lists that were compared with one
- */
-export function resultOfLostWrites(
-  history: CompactHistory,
-  { found, kept }: FinalWrites,
-  keys: number,
-  items = 0,
-): CheckResult {
+/** @param parts one for each workload */
+export function resultOfLostWrites(history: CompactHistory, parts: readonly Part[]): CheckResult {
+  const found = parts
+    .flatMap((part) => part.found)
+    .map((it) => ({ ...it, violation: { watches: [], ...it.violation } }));
+  const kept = parts.flatMap((part) => part.kept).sort((a, b) => a.call - b.call);
   const byWrite = new Map(found.toReversed().map((it) => [it.write, it]));
   const lost = [...byWrite.values()].sort((a, b) => a.write.ret - b.write.ret);
   const episodes = episodesOf(history, lost, kept);
@@ -48,17 +45,15 @@ export function resultOfLostWrites(
   });
   const others = lost.filter((it) => episodes.every(({ first }) => first !== it)).map(({ violation }) => violation);
   const violations = [...firsts, ...others.slice(0, Math.max(0, violationsMax - firsts.length))];
-  const subjects = [
-    ...(keys > 0 || items === 0 ? [`the last acknowledged writes of ${keys} keys`] : []),
-    ...(items > 0 ? [`${items} acknowledged items`] : []),
-  ];
-  const result = resultOf("durable", violations, keys + items, `${subjects.join(" and ")} are in the final reads`);
+  const judged = parts.reduce((sum, part) => sum + part.judged, 0);
+  const subjects = parts.filter((part, at) => part.judged > 0 || (judged === 0 && at === 0)).map(({ text }) => text);
+  const result = resultOf("durable", violations, judged, `${subjects.join(" and ")} are in the final reads`);
   return firsts[0] === undefined ? result : { ...result, detail: textWithLosses(firsts[0]), violations };
 }
 
 interface Episode {
   readonly first: LostWrite;
-  last: Op;
+  last: Write;
   count: number;
 }
 
@@ -66,9 +61,9 @@ interface Episode {
  * An episode ends where both a fault and a kept write lie between two lost ones. A fault alone does not end it: a
  * store that loses everything in its third crash also loses the writes from before the first two.
  */
-function episodesOf({ clusterEvents }: CompactHistory, lost: readonly LostWrite[], kept: readonly Op[]): Episode[] {
+function episodesOf({ clusterEvents }: CompactHistory, lost: readonly LostWrite[], kept: readonly Write[]): Episode[] {
   const faults = clusterEvents.filter(({ event }) => event.type === "fault" && event.result === "done");
-  const areApart = (earlier: Op, later: Op): boolean =>
+  const areApart = (earlier: Write, later: Write): boolean =>
     faults.some(({ at }) => earlier.ret < at && at < later.call) &&
     kept.some(({ call, ret }) => earlier.ret < call && ret < later.call);
   const episodes: Episode[] = [];

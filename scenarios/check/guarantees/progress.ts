@@ -4,6 +4,7 @@
  */
 
 import { answerWrote, mayWrite } from "../../history/operations.ts";
+import { isStoreWrite } from "../../workload/index.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 
@@ -20,7 +21,7 @@ export function checkProgress(context: CheckContext): CheckResult {
   let firstMs = Number.POSITIVE_INFINITY;
   const waiting: number[] = [];
   for (const op of context.history.ops) {
-    if (!(mayWrite(op.step) || op.step.source.op === "append") || op.callMs > beganMs + boundMs) continue;
+    if (!(mayWrite(op.step) || isStoreWrite(op.step.source)) || op.callMs > beganMs + boundMs) continue;
     if (op.retMs >= 0 && op.retMs < phase.atMs) continue;
     tried++;
     const acknowledged = op.answer !== undefined && answerWrote(op.answer) !== false;

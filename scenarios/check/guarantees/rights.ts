@@ -1,14 +1,3 @@
-/*
- * Checks rights. A call may be accepted only if its user may have had the required rights, and refused for missing
- * rights only if the user may have lacked them. A token becomes invalid when the user's password changes.
- *
- * Only writes and linearizable reads are checked. A serializable read may use the rights that its member last knew,
- * however old they are.
- *
- * A put on a lease also requires write access to the other keys of the lease. The check counts keys that were certainly
- * attached and that no later operation may have detached.
- */
-import { unreachable } from "../../../core/index.ts";
 import { isKv, type KvOperation } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op } from "../../history/operations.ts";
@@ -146,20 +135,9 @@ function changesOf(op: Op): readonly KeyChange[] {
     case "deleteRange":
     case "txn":
       return [{ op, revoked: undefined, written: requiredRights(source).filter(({ bit }) => bit === "write") }];
-    case "auth":
-    case "compact":
-    case "leaseGrant":
-    case "range":
-    case "leaseTimeToLive":
-    case "hashKv":
-    case "leaseKeepAlive":
-    case "look":
-    case "login":
-    case "append":
-    case "readAll":
-      return [];
     default:
-      return unreachable(source);
+      // The other calls change no key.
+      return [];
   }
 }
 

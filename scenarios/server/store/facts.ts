@@ -2,7 +2,6 @@
  * Validates the default export of a store file, and derives the plain data that plans and checks need of it.
  */
 
-import type { ListPromises } from "../../history/history.ts";
 import { damageKinds } from "../../plan/fault-fields.ts";
 import type { FinalReads } from "../../session/final.ts";
 import {
@@ -18,13 +17,16 @@ import {
   trueOrFalse,
   wholeNumber,
 } from "../../shape.ts";
+import { type WorkloadMethod, workloadFields, workloadMethods, workloads, workloadsOf } from "../../workload/index.ts";
+import type { Offer, Probes } from "../../workload/workload.ts";
 import type { Settings } from "./settings.ts";
-import { keyPromises, listPromises, type Store, storeFaults, storePromises } from "./store.ts";
+import { type Store, storeFaults } from "./store.ts";
 
 const storeFunctions = [
-  ...(["prepare", "start", "close", "setUp", "isReady", "isLeader", "restore"] as const),
-  ...(["read", "write", "compareAndSet", "append", "readAll", "remove", "isNotDone"] as const),
+  ...(["prepare", "start", "close", "setUp", "isReady", "isLeader", "restore", "remove", "isNotDone"] as const),
+  ...workloadMethods,
 ];
+export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable"];
 
 /** The data of a store, and the names of its optional functions. */
 export interface StoreFacts extends Omit<Store, "connect" | "operations" | (typeof storeFunctions)[number]> {
@@ -70,7 +72,7 @@ const storeShape = objectOf(
     connect: aFunction,
   },
   {
-    atLeastOnce: trueOrFalse,
+    ...workloadFields,
     needsRestartAfterDiskError: trueOrFalse,
     readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(storeFaults)),
@@ -101,28 +103,12 @@ export function validStore(exported: { readonly default?: Store }, settings: Set
 }
 
 function problemOf(described: Store): string | undefined {
-  const { go, start, ports, promises, read, write, compareAndSet, append } = described;
+  const { go, start, ports } = described;
   if (go !== undefined && start === undefined) return "store.go: no command uses it; add start";
   if (ports.length === 0 || new Set(ports).size < ports.length) {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }
-  const other = faultProblemOf(described) ?? listProblemOf(described);
-  if (other !== undefined) return other;
-  if (write === undefined && compareAndSet === undefined) {
-    if (append === undefined) return "store: it cannot write; add write or compareAndSet, or append for a list";
-    if (read !== undefined) return "store.read: no call writes a key; add write or compareAndSet, or remove read";
-    const ofKeys = keyPromises.find((promise) => promises.includes(promise));
-    return ofKeys && `store.promises: "${ofKeys}" is about keys; for lists, use ${listPromises.join(", ")} or durable`;
-  }
-  const needRead = ["linearizable-reads", ...(append === undefined ? ["durable"] : [])];
-  const unread = promises.find((promise) => needRead.includes(promise) && read === undefined);
-  if (unread !== undefined) return `store.promises: "${unread}" cannot be checked without read; add read`;
-  if (read === undefined && compareAndSet === undefined) {
-    return "store: no call shows whether a write took effect, so no check could fail; add read or compareAndSet";
-  }
-  return promises.includes("linearizable-reads") && !promises.includes("linearizable-writes")
-    ? 'store.promises: "linearizable-reads" needs "linearizable-writes"; add it'
-    : undefined;
+  return faultProblemOf(described) ?? workloadProblemOf(factsOf(described));
 }
 
 function faultProblemOf({ nodes, promises, survivesDamage = [], exceptFaults = [], ...rest }: Store) {
@@ -135,12 +121,18 @@ function faultProblemOf({ nodes, promises, survivesDamage = [], exceptFaults = [
     : undefined;
 }
 
-function listProblemOf({ promises, atLeastOnce, append, readAll }: Store): string | undefined {
-  if (append !== undefined) return readAll ? undefined : "store.append: no call shows its items; add readAll";
-  if (readAll !== undefined) return "store.readAll: no call adds an item; add append";
-  if (atLeastOnce) return "store.atLeastOnce: it is about lists; add append and readAll, or remove it";
-  const promise = listPromises.find((each) => promises.includes(each));
-  return promise && `store.promises: "${promise}" is about lists; add append and readAll, or remove it`;
+function workloadProblemOf(store: StoreFacts): string | undefined {
+  const offered = workloadsOf(store);
+  const problems = workloads.map((workload) => {
+    const own = workload.problemOf(store, offered.length === 1);
+    if (own !== undefined || offered.includes(workload)) return own;
+    const remedy = `about ${workload.name}; add ${workload.needs}, or remove it`;
+    const field = Object.entries(store).find(([key, value]) => value && workload.fields?.[key] !== undefined);
+    const promise = store.promises.find((each) => workload.promises.includes(each));
+    return field ? `store.${field[0]}: it is ${remedy}` : promise && `store.promises: "${promise}" is ${remedy}`;
+  });
+  const choices = workloads.map(({ needs, name }) => `${needs} for ${name}`).join(", or ");
+  return offered.length === 0 ? `store: it cannot write; add ${choices}` : problems.find((it) => it !== undefined);
 }
 
 export function factsOf(described: Store): StoreFacts {
@@ -157,38 +149,21 @@ export function factsOf(described: Store): StoreFacts {
   };
 }
 
-export const hasKeys = ({ has }: Pick<StoreFacts, "has">): boolean =>
-  has.includes("write") || has.includes("compareAndSet");
-
-/** A total order includes that of each client. */
-export function listPromisesOf({ promises, atLeastOnce }: Pick<StoreFacts, "promises" | "atLeastOnce">): ListPromises {
-  const order = (["total", "client"] as const).find((each) => promises.includes(`${each}-order`));
-  return {
-    ...(order && { order }),
-    ...(!promises.includes("fresh-lists") && { stale: true }),
-    ...(atLeastOnce && { duplicates: true }),
-  };
-}
-
-export function finalReadsOf(store: StoreFacts): FinalReads {
-  const { has, promises, readsAt } = store;
-  const isDurable = promises.includes("durable");
-  const reads = promises.includes("linearizable-reads") ? "linearizable" : isDurable ? "catching-up" : "stale";
-  const lists = { promises: listPromisesOf(store), catchesUp: isDurable && !promises.includes("fresh-lists") };
-  return {
-    keyByKey: has.includes("read") ? reads : "none",
-    atLeader: readsAt === "leader",
-    ...(has.includes("append") && { lists }),
-  };
-}
+export const finalReadsOf = (store: StoreFacts): FinalReads => ({
+  keyByKey: store,
+  atLeader: store.readsAt === "leader",
+});
 
 /** No plan uses this key. */
 export const probeKey = "probe";
-/** Many stores have one space of names for keys and lists. */
-export const probeListOf = (key: string): string => `${key}-list`;
 
-/** The call that shows whether a node answers reads, with its key or list. Undefined if the store has none. */
-export function probeReadOf({ has }: Pick<StoreFacts, "has">, key = probeKey) {
-  if (has.includes("read")) return ["read", key] as const;
-  return has.includes("readAll") ? (["readAll", probeListOf(key)] as const) : undefined;
+/** The probes of all workloads, as far as the store has their functions. */
+export function probesOf(store: Offer, key = probeKey): Probes<WorkloadMethod> {
+  const all = workloadsOf(store).map((workload) => workload.probesOf(key, store));
+  const of = (kind: "reads" | "writes" | "rewrites") =>
+    all.flatMap((probes) => probes[kind]).filter(({ method }) => store.has.includes(method));
+  return { keys: all.flatMap(({ keys }) => keys), reads: of("reads"), writes: of("writes"), rewrites: of("rewrites") };
 }
+
+/** The call that shows whether a node answers reads. Undefined if the store has none. */
+export const probeReadOf = (store: Offer, key = probeKey) => probesOf(store, key).reads[0];

@@ -1,21 +1,30 @@
 /*
  * Fits the load of a plan to the calls of a store. Fitting a fitted load changes nothing.
  */
+
 import { defaultMemberConfig, type Random } from "../../../core/index.ts";
 import { memberNames } from "../../generate/generate-plan.ts";
-import { isOfList } from "../../history/history.ts";
 import { firstDifference } from "../../model/first-difference.ts";
+import { checkNames } from "../../plan/checks.ts";
 import {
-  hasLists,
+  missingWorkloadOf,
   type Plan,
   type PlannedCall,
   type PlannedClient,
   type PlannedOperation,
-  withoutLists,
 } from "../../plan/plan.ts";
 import type { Pace } from "../../plan/profile.ts";
+import { someOf } from "../../random-values.ts";
+import {
+  isOffered,
+  isOfStore,
+  type StoreRequest,
+  storeWorkloadOf,
+  storeWorkloads,
+  workloadsOf,
+} from "../../workload/index.ts";
+import { readOf, registers } from "../../workload/registers/registers.ts";
 import type { StoreFacts } from "./facts.ts";
-import { listOperationOf } from "./list-plan.ts";
 import { callsPerSecond, compareAndSet, storeLoad } from "./store-load.ts";
 import { recoveryMsOf } from "./store-scenario.ts";
 
@@ -32,27 +41,48 @@ export function loadOnStore(
   randomOf: RandomOf,
   pace: Pace,
 ): Pick<Plan, "clients" | "checks"> | { readonly problem: string } {
-  if (!store.has.includes("append") && hasLists(plan)) return { problem: withoutLists };
-  const { safetyMs } = plan.phases;
-  const { promises } = store;
+  const problem = missingWorkloadOf(plan, store.has);
+  if (problem !== undefined) return { problem };
+  const clients = clientsOf(plan, store, randomOf, pace);
+  const replaced = storeRequestsOf({ ...plan, clients }, store, randomOf(`${plan.seed}/workloads`));
   const checks = [
-    ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
-    ...(store.has.includes("read") && !promises.includes("linearizable-reads") ? ["serializable"] : []),
-    ...(promises.includes("durable") ? ["durable"] : []),
-    ...(store.has.includes("append") ? ["lists"] : []),
+    ...workloadsOf(store).flatMap((it) => it.checksOf(store)),
+    ...(store.promises.includes("durable") ? ["durable"] : []),
   ];
   return {
-    checks,
-    clients: clientsOf(plan, store, randomOf, pace).map((client) => ({
+    checks: checkNames.filter((name) => checks.includes(name)),
+    clients: clients.map((client) => ({
       ...client,
       home: client.home % store.nodes,
       calls: client.calls.flatMap((call) =>
-        [listOperationOf(call, plan, store) ?? operationOn(call, store, safetyMs)]
+        [replaced.get(call) ?? operationOn(call, store, plan.phases.safetyMs)]
           .flat()
           .map((operation) => ({ ...call, operation })),
       ),
     })),
   };
+}
+
+/** A store that also has keys gives its other workloads one of this many calls. */
+const callsPerStoreCall = 4;
+
+/** The calls of other workloads take the place of calls of keys, so every load and every topic of a search tests them. */
+function storeRequestsOf({ clients, checks }: Plan, store: StoreFacts, random: Random): Map<PlannedCall, StoreRequest> {
+  const offered = storeWorkloads.filter((it) => isOffered(it, store));
+  const planners = offered.map((it) => it.plannerOf(store));
+  // A plan with such a check is already fitted.
+  const isFitted = offered.some(({ name }) => checks.includes(name));
+  const hasKeys = isOffered(registers, store);
+  const requests = new Map<PlannedCall, StoreRequest>();
+  for (const call of clients.flatMap(({ calls }) => calls).sort((a, b) => a.atMs - b.atMs)) {
+    const { id, operation } = call;
+    if (isOfStore(operation)) requests.set(call, storeWorkloadOf(operation).promised(operation, store));
+    else if (!hasKeys || (!isFitted && id % callsPerStoreCall === 0)) {
+      for (const planner of someOf(random, planners, 1))
+        requests.set(call, planner({ id, isRead: operation.op === "range", random }));
+    }
+  }
+  return requests;
 }
 
 /** Keeps a load that has only the calls of stores, and replaces every other. */
@@ -75,7 +105,7 @@ function clientsOf(plan: Plan, store: StoreFacts, randomOf: RandomOf, pace: Pace
 }
 
 function isStoreCall(operation: PlannedOperation): boolean {
-  if (isOfList(operation)) return true;
+  if (isOfStore(operation)) return true;
   const hasOnly = (...fields: string[]) =>
     Object.keys(operation).every((field) => ["op", "key", ...fields].includes(field));
   if (operation.op === "range") return hasOnly("serializable");
@@ -86,18 +116,10 @@ function isStoreCall(operation: PlannedOperation): boolean {
   return equals("absent") || equals("last-seen");
 }
 
-/** A write that the store lacks becomes the other one. A read that may be stale is marked as serializable. */
-function operationOn(
-  { operation, id, atMs }: PlannedCall,
-  { has, promises }: StoreFacts,
-  safetyMs: number,
-): PlannedOperation[] {
-  if (operation.op === "range") {
-    const read = { op: "range", key: operation.key } as const;
-    return has.includes("read")
-      ? [promises.includes("linearizable-reads") ? read : { ...read, serializable: true }]
-      : [];
-  }
+/** A write that the store lacks becomes the other one. */
+function operationOn({ operation, id, atMs }: PlannedCall, store: StoreFacts, safetyMs: number): PlannedOperation[] {
+  const { has } = store;
+  if (operation.op === "range") return has.includes("read") ? [readOf(operation.key, store)] : [];
   if (operation.op === "txn") return has.includes("compareAndSet") ? [operation] : [...operation.success];
   if (operation.op !== "put") return [];
   const { key, value } = operation;

@@ -4,7 +4,7 @@
 
 import type { Cancel } from "../../drive/member-client.ts";
 import type { Later } from "../../later.ts";
-import { probeKey, probeListOf, type StoreFacts } from "./facts.ts";
+import { probeKey, probesOf, type StoreFacts } from "./facts.ts";
 import type { StoreCall, StoreResult } from "./store-calls.ts";
 import { errorText, plainError, type StoreSource } from "./store-error.ts";
 import type { ArgsOf, StoreMethod } from "./store-functions.ts";
@@ -125,10 +125,9 @@ function conditionsOf({ store, names, key = probeKey }: Wait): Condition[] {
     args,
   });
   const atEach = (condition: Condition): Condition[] => all.map((node) => ({ ...condition, nodes: [node] }));
-  const list = probeListOf(key);
-  const reads = [atOne("read", key), atOne("readAll", list)];
+  const probes = probesOf(store, key);
+  const reads = probes.reads.map((read) => ({ ...read, nodes: all }));
   const hint = 'another node answers reads; if only the leader does, add readsAt: "leader" to the file';
-  const written = store.has.includes("write") ? "2" : "3";
   const conditions = [
     ...atEach(atOne("connect")),
     // It may take long, and an abandoned attempt would go on beside the next one.
@@ -136,10 +135,7 @@ function conditionsOf({ store, names, key = probeKey }: Wait): Condition[] {
     ...atEach({ ...atOne("isReady"), ifFalse: "isReady returns false" }),
     ...reads,
     ...(store.readsAt === "leader" || all.length === 1 ? [] : reads.flatMap((read) => atEach({ ...read, hint }))),
-    // Each call must also work with a key that exists. In a run its errors are unknown outcomes, which break no check.
-    ...[atOne("write", key, "1"), atOne("write", key, "2")],
-    ...[atOne("compareAndSet", key, undefined, "3"), atOne("compareAndSet", key, written, "4")],
-    ...[atOne("append", list, "1"), atOne("append", list, "2")],
+    ...probes.writes.map((write) => ({ ...write, nodes: all })),
     ...reads,
     { ...atOne("isLeader"), ifFalse: "isLeader returns false for each node" },
   ];

@@ -1,7 +1,10 @@
 /*
  * The functions of a store file that a world calls: how each is called, and which results it may have.
  */
+
 import { describeValue, requireShape } from "../../shape.ts";
+import { type WorkloadMethod, workloadMethods, workloadResults } from "../../workload/index.ts";
+import { notFalse } from "../../workload/workload.ts";
 import { commandShape } from "./facts.ts";
 import type { Store, StoreNode, StoreNodes } from "./store.ts";
 
@@ -30,25 +33,25 @@ const withClient = <Args extends readonly unknown[], Value>(
 
 const ignored = (): undefined => undefined;
 
+/** A workload says which arguments its functions get. */
+const ofWorkloads = Object.fromEntries(
+  workloadMethods.map((method) => {
+    const invoke = ({ store, client }: Context, ...args: readonly unknown[]): unknown => {
+      const own = store[method];
+      return own && Reflect.apply(own, store, [client, ...args]);
+    };
+    return [method, withClient<readonly unknown[], unknown>(invoke, workloadResults[method])];
+  }),
+) as { readonly [Name in WorkloadMethod]: StoreFunction<readonly unknown[], unknown> };
+
 const rows = {
+  ...ofWorkloads,
   prepare: { ...withClient(({ store, node, nodes }) => store.prepare?.(node, nodes), ignored), needsClient: false },
   start: { ...withClient(({ store, node, nodes }) => store.start?.(node, nodes), commandsOf), needsClient: false },
   connect: withClient(ignored, ignored),
   setUp: withClient(({ store, client, nodes }) => store.setUp?.(client, nodes), ignored),
   isReady: withClient(({ store, client, node, nodes }) => store.isReady?.(client, node, nodes), trueOrFalse),
   isLeader: withClient(({ store, client, node }) => store.isLeader?.(client, node), trueOrFalse),
-  read: withClient(({ store, client }, key: string) => store.read?.(client, key), textOrMissing),
-  write: withClient(({ store, client }, key: string, value: string) => store.write?.(client, key, value), notFalse),
-  compareAndSet: withClient(
-    ({ store, client }, key: string, expected: string | undefined, value: string) =>
-      store.compareAndSet?.(client, key, expected, value),
-    wroteOrNot,
-  ),
-  append: withClient(
-    ({ store, client }, list: string, item: string) => store.append?.(client, list, item),
-    (result, connection) => notFalse(result) ?? connection,
-  ),
-  readAll: withClient(({ store, client }, list: string) => store.readAll?.(client, list), itemsOf),
   operation: withClient(
     ({ store, client, node, nodes }, name: string) => store.operations?.[name]?.(client, node, nodes),
     notFalse,
@@ -76,31 +79,4 @@ function commandsOf(result: unknown): string[][] {
 function trueOrFalse(result: unknown): boolean {
   if (typeof result === "boolean") return result;
   throw new TypeError(`it returned ${describeValue(result)}; return true or false`);
-}
-
-function wroteOrNot(result: unknown): boolean | "stale" {
-  if (typeof result === "boolean" || result === "stale") return result;
-  throw new TypeError(`it returned ${describeValue(result)}; return true or false, or "stale"`);
-}
-
-/** Returns a copy, because the file may change its array later. */
-function itemsOf(result: unknown): string[] {
-  const remedy = "return an array of strings, which is empty for a missing list";
-  if (!Array.isArray(result)) throw new TypeError(`it returned ${describeValue(result)}; ${remedy}`);
-  return Array.from(result, (item: unknown) => {
-    if (typeof item === "string") return item;
-    throw new TypeError(`it returned the item ${describeValue(item)}; ${remedy}`);
-  });
-}
-
-function textOrMissing(result: unknown): string | undefined {
-  const value = result ?? undefined;
-  if (value === undefined || typeof value === "string") return value;
-  throw new TypeError(`it returned ${describeValue(value)}; return a string, or undefined for a missing key`);
-}
-
-/** Some clients report a refusal with false. As an acknowledgement, it would become a lost write. */
-function notFalse(result: unknown): undefined {
-  if (result === false) throw new Error("it returned false");
-  return undefined;
 }

@@ -2,7 +2,10 @@
  * What a store file imports from "faultline": the description of a store that lacks etcd's API
  * (chaos/drill/targets/store/README.md).
  */
+
 import type { DamageKind } from "../../plan/fault-fields.ts";
+import type { WorkloadFile, WorkloadPromise } from "../../workload/index.ts";
+import type { Awaitable } from "../../workload/workload.ts";
 
 /** One node of the store. Its addresses are the same for clients and for other nodes. */
 export interface StoreNode<Port extends string = string> {
@@ -20,11 +23,6 @@ export interface StoreNode<Port extends string = string> {
 /** All nodes of a run, in the order of their ids. */
 export type StoreNodes<Port extends string = string> = readonly [StoreNode<Port>, ...StoreNode<Port>[]];
 
-export const keyPromises = ["linearizable-writes", "linearizable-reads"] as const;
-export const listPromises = ["client-order", "total-order", "fresh-lists"] as const;
-export const storePromises = [...keyPromises, "durable", ...listPromises] as const;
-type StorePromise = (typeof storePromises)[number];
-
 export const storeFaults = [
   "kill",
   "powerLoss",
@@ -37,7 +35,6 @@ export const storeFaults = [
 ] as const;
 export type StoreFault = (typeof storeFaults)[number];
 
-type Awaitable<Value> = Value | PromiseLike<Value>;
 /** A program and its arguments. No shell reads them. */
 export type StoreCommand = readonly (string | number)[];
 
@@ -47,15 +44,13 @@ type Operation<Port extends string, Client> = {
 }["run"];
 
 /** A store, and how to call it. `Client` is whatever `connect` returns; each client has one call at a time. */
-export interface Store<Port extends string = string, Client = unknown> {
+export interface Store<Port extends string = string, Client = unknown> extends WorkloadFile<Client> {
   /** The number of nodes in each run. */
   readonly nodes: number;
   /** A name for each port of a node. Clients use the first. */
   readonly ports: readonly [Port, ...Port[]];
   /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
-  readonly promises: readonly StorePromise[];
-  /** True: `readAll` may return an item several times, for example because `append` retries. */
-  readonly atLeastOnce?: boolean;
+  readonly promises: readonly (WorkloadPromise | "durable")[];
   /** "leader": only one node at a time answers reads. Default: each node must answer them. */
   readonly readsAt?: "each" | "leader";
   /** The faults that the store does not promise to survive. The drill leaves them out. */
@@ -95,24 +90,6 @@ export interface Store<Port extends string = string, Client = unknown> {
   /** Whether this very node believes that it leads. Absent: faults of the leader hit any node. */
   isLeader?(client: Client, node: StoreNode<Port>): Awaitable<boolean>;
 
-  /** Returns undefined or null if the key does not exist. Keys and values are short ASCII texts. */
-  read?(client: Client, key: string): Awaitable<string | undefined | null>;
-  /** Creates or replaces the key. The result false counts as an error. */
-  write?(client: Client, key: string, value: string): Awaitable<unknown>;
-  /**
-   * Writes the key if it has the expected value; undefined: if it does not exist. False: it had another value. "stale":
-   * nothing was written, but the compared value may have been an old one.
-   */
-  compareAndSet?(
-    client: Client,
-    key: string,
-    expected: string | undefined,
-    value: string,
-  ): Awaitable<boolean | "stale">;
-  /** Adds the item to a log, a queue or a set, which may not exist yet. The result false counts as an error. */
-  append?(client: Client, list: string, item: string): Awaitable<unknown>;
-  /** Returns all items, the oldest first, and removes none. A list that does not exist has no items. */
-  readAll?(client: Client, list: string): Awaitable<readonly string[]>;
   /** What an operator does to a node, such as a snapshot or a change of members. A search mixes them with faults. */
   readonly operations?: { readonly [name: string]: Operation<Port, Client> };
   /** Undoes what operations have left at this node, such as its removal. Repeated after the healing until it succeeds. */

@@ -2,10 +2,13 @@
  * Tells a store that no longer answers from a file that no longer asks, for example because it keeps a dead connection
  * in a variable. Both miss the time limits of a run, but only the second recovers in a new process.
  */
+
 import type { Later } from "../../later.ts";
-import { probeKey, probeListOf, type StoreFacts } from "./facts.ts";
+import type { WorkloadMethod } from "../../workload/index.ts";
+import type { Invocation } from "../../workload/workload.ts";
+import { probeKey, probesOf, type StoreFacts } from "./facts.ts";
 import { withTimeLimit } from "./readiness.ts";
-import type { StoreCall, StoreResult } from "./store-calls.ts";
+import type { StoreCall } from "./store-calls.ts";
 
 export interface Comparison {
   readonly store: StoreFacts;
@@ -22,8 +25,7 @@ export interface Comparison {
 }
 
 /** A function that must work at one of these nodes. */
-interface Probe {
-  readonly name: "read" | "readAll" | "write" | "compareAndSet" | "append";
+interface Probe extends Invocation<WorkloadMethod> {
   readonly at: readonly number[];
 }
 
@@ -31,21 +33,17 @@ interface Probe {
 export function findStuckCall(comparison: Comparison, done: (name: string | undefined) => void): void {
   const { store, nodes, key = probeKey, timeoutMs, later, used } = comparison;
   const readers = store.readsAt === "leader" ? [nodes] : nodes.map((node) => [node]);
+  const { reads, rewrites } = probesOf(store, key);
   const probes: readonly Probe[] = [
-    ...readers.flatMap((at) => (["read", "readAll"] as const).map((name) => ({ name, at }))),
-    { name: "append", at: nodes } as const,
-    { name: store.has.includes("write") ? "write" : "compareAndSet", at: nodes } as const,
-  ].filter(({ name, at }) => store.has.includes(name) && at.length > 0);
-  const works = (call: StoreCall, { name, at: [node, ...others] }: Probe, answer: (works: boolean) => void): void => {
+    ...readers.flatMap((at) => reads.map((read) => ({ ...read, at }))),
+    ...rewrites.map((write) => ({ ...write, at: nodes })),
+  ].filter(({ at }) => at.length > 0);
+  const works = (call: StoreCall, probe: Probe, answer: (works: boolean) => void): void => {
+    const [node, ...others] = probe.at;
     if (node === undefined) return void answer(false);
-    const ended = (result: StoreResult) =>
-      "value" in result ? answer(true) : works(call, { name, at: others }, answer);
-    const limited = withTimeLimit(call, later, timeoutMs);
-    if (name === "read") limited(name, node, [key], ended);
-    else if (name === "readAll") limited(name, node, [probeListOf(key)], ended);
-    else if (name === "append") limited(name, node, [probeListOf(key), "5"], ended);
-    else if (name === "write") limited(name, node, [key, "5"], ended);
-    else limited(name, node, [key, undefined, "5"], ended);
+    withTimeLimit(call, later, timeoutMs)(probe.method, node, probe.args, (result) =>
+      "value" in result ? answer(true) : works(call, { ...probe, at: others }, answer),
+    );
   };
   let fresh: StoreCall | undefined;
   // The store may recover between the two calls of one comparison, so only a second difference counts.
@@ -55,7 +53,7 @@ export function findStuckCall(comparison: Comparison, done: (name: string | unde
     const next = () => compare(position + 1, false);
     const tryFresh = (call: StoreCall): void => {
       fresh = call;
-      works(call, probe, (differs) => (!differs ? next() : hasDiffered ? done(probe.name) : compare(position, true)));
+      works(call, probe, (differs) => (!differs ? next() : hasDiffered ? done(probe.method) : compare(position, true)));
     };
     works(used, probe, (isFine) => (isFine ? next() : fresh ? tryFresh(fresh) : comparison.fresh(tryFresh)));
   };

@@ -3,14 +3,17 @@
  * its promises. Every later run would repeat that failure, and blame the faults for it. The trial must also show that
  * each call has its effect, because no check can fail on a store whose reads never see a write.
  */
+
 import { assert } from "../../../core/index.ts";
 import { checkRun } from "../../check/check-run.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
+import { compileHistory } from "../../history/compile-history.ts";
 import type { HistoryEvent } from "../../history/history.ts";
+import { callsOf } from "../../history/workload-calls.ts";
 import type { Plan, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
 import type { Scenario } from "../../plan/scenario.ts";
 import type { RunResult } from "../../run.ts";
-import { missingEffectOf } from "./call-effects.ts";
+import { workloadsOf } from "../../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
 import { compareAndSet, storeLoad } from "./store-load.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
@@ -51,7 +54,8 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
         const details = [broken.detail, ...others.map((other) => `also ${other.name}: ${other.detail}`)];
         return { problem: [problem, ...details].join("\n  ") };
       }
-      const missing = missingEffectOf(history, store);
+      const calls = compileHistory(history);
+      const [missing] = workloadsOf(store).flatMap((it) => it.missingEffectOf(callsOf(calls, it), store) ?? []);
       if (missing !== undefined) return { problem: `${name}: ${missing}`, needsTime: true };
       if (promisesUnseenOrder(store)) {
         return {

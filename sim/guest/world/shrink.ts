@@ -36,6 +36,7 @@ import {
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { isStoreWrite } from "../../../scenarios/workload/index.ts";
 import { leaksCheck } from "./leaks.ts";
 
 /** The expected gain of the last cut of each kind, in calls. */
@@ -252,7 +253,8 @@ class GuestShrinking {
   }
 }
 
-const isWrite = ({ operation: { op } }: PlannedCall): boolean => op === "put" || op === "append" || op === "txn";
+const isWrite = ({ operation }: PlannedCall): boolean =>
+  operation.op === "put" || operation.op === "txn" || isStoreWrite(operation);
 
 /**
  * The writes after the faults that must stay. Without them the check `progress` is undecided, so the plan could not hold

@@ -18,7 +18,6 @@ import { jsonRoutes } from "../../../chaos/member/http/json/routes.ts";
 import { unaryCalls } from "../../../core/wire/calls.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { atOnce } from "../../../scenarios/drive/work.ts";
-import { isOfList } from "../../../scenarios/history/history.ts";
 import { abilityNames } from "../../../scenarios/plan/abilities.ts";
 import { exerciseNames } from "../../../scenarios/plan/exercises.ts";
 import { profiles, type WorldProfile } from "../../../scenarios/plan/profile.ts";
@@ -28,6 +27,7 @@ import type { ExercisedCluster } from "../../../scenarios/server/etcd/exercise/s
 import { askForSettings, defragmentAtStart } from "../../../scenarios/server/etcd/member-settings.ts";
 import { requestOf } from "../../../scenarios/session/convert.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
+import { isOfStore } from "../../../scenarios/workload/index.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { waitMsMax } from "../../kit/wait-until.ts";
 import { sourceFiles } from "../../tidy/sources.ts";
@@ -148,7 +148,7 @@ beforeAll(async () => {
   seen.learnRevision(1_000);
   for (const { operation } of plans.flatMap(({ clients }) => clients.flatMap(({ calls }) => calls))) {
     const resolved = seen.resolve(operation);
-    if (resolved.op === "leaseKeepAlive" || isOfList(resolved)) continue;
+    if (resolved.op === "leaseKeepAlive" || isOfStore(resolved)) continue;
     const request = requestOf(resolved);
     const { path, encodeRequest } = unaryCalls[request.type];
     for (const { input } of methods.filter((each) => each.path === path))

@@ -1,9 +1,11 @@
 /*
  * Histories of a correct log, as a drill records them, and their damages. The log keeps more than its reads promise.
  */
+
 import { foreignAnswer, foreignCall, foreignFailure, foreignMeta } from "../../../scenarios/check/formats/foreign.ts";
-import type { HistoryEvent, ListPromises, OperationAnswer } from "../../../scenarios/history/history.ts";
+import type { HistoryEvent, OperationAnswer } from "../../../scenarios/history/history.ts";
 import { type Op, unreported } from "../../../scenarios/history/operations.ts";
+import type { ListPromises } from "../../../scenarios/workload/lists/calls.ts";
 import { HistoryRandom } from "../generate.ts";
 import { type Damage, damage, inventedValue, ofCall, Subject } from "./subject.ts";
 

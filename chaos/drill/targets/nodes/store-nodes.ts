@@ -32,7 +32,7 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
     ...target,
     trial: trialOf(store, seededRandom),
     possibleAbilities: ["processes", "cut"],
-    hasLists: store.has.includes("append"),
+    functions: store.has,
     fit: (plan) => planOnStore(plan, store, seededRandom),
     tested: async () => ({ program: target.name, flags: [] }),
     open: (options) => open(file, store, nodes, options),

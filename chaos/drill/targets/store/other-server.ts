@@ -21,21 +21,21 @@ export interface EarlyCalls {
 
 /** @throws OptionError */
 export async function callBeforeStart(
-  { file, has }: LoadedStore,
+  store: LoadedStore,
   place: { readonly nodes: StoreNodes; readonly key: string; readonly logFile: string },
 ): Promise<EarlyCalls> {
   const { nodes, key, logFile } = place;
   // Failed calls must not change the variables of the process that makes the run.
-  const host = new StoreProcess(file, logFile);
+  const host = new StoreProcess(store.file, logFile);
   try {
     await host.load(nodes);
     await host.ask(onThisMachine(1_000), "recordDials");
     // A read may fail only because `setUp` has not run yet.
-    const read = has.includes("setUp") ? undefined : probeReadOf({ has }, key);
+    const read = store.has.includes("setUp") ? undefined : probeReadOf(store, key);
     const timeoutMs = onThisMachine(1_000);
     const results = await Promise.all(
       nodes.map((_, node) =>
-        read ? host.ask(timeoutMs, read[0], node, read[1]) : host.ask(timeoutMs, "connect", node),
+        read ? host.ask(timeoutMs, read.method, node, ...read.args) : host.ask(timeoutMs, "connect", node),
       ),
     );
     const recorded = await host.ask(timeoutMs, "dials");

@@ -4,7 +4,7 @@
 import { memberIdOf } from "../../../../core/index.ts";
 import { messageOf } from "../../../../core/text.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
-import { probeKey, probeListOf, probeReadOf, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import { probeKey, probeReadOf, probesOf, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
 import { storeOperations } from "../../../../scenarios/server/store/operations.ts";
 import { attemptMs, type NotReady, untilReady } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
@@ -55,7 +55,7 @@ export class StoreCluster extends Cluster {
     this.#store = store;
     this.#nodes = place.nodes;
     this.#prefix = place.prefix ?? "";
-    if (store.has.includes("append")) this.usedKeys.add(probeListOf(this.#prefix + probeKey));
+    for (const key of probesOf(store, this.#prefix + probeKey).keys) this.usedKeys.add(key);
     this.#signal = options.signal;
     this.#beforeCalls = place.beforeCalls;
     this.#clientLog = options.logFileOf("client");
@@ -98,7 +98,7 @@ export class StoreCluster extends Cluster {
   override async serves(node: number, timeoutMs: number): Promise<boolean> {
     const { host } = this;
     const read = probeReadOf(this.#store, this.#prefix + probeKey);
-    const asked = read ? host.ask(timeoutMs, read[0], node, read[1]) : host.ask(timeoutMs, "connect", node);
+    const asked = read ? host.ask(timeoutMs, read.method, node, ...read.args) : host.ask(timeoutMs, "connect", node);
     return "value" in (await asked);
   }
 

@@ -80,7 +80,7 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
       if (store.go !== undefined && buildGo !== undefined) programs.built = await buildGo(name, store.go);
     },
     abilities: (network) => abilitiesOf(store, network, [...programs.used]),
-    hasLists: store.has.includes("append"),
+    functions: store.has,
     fit: (plan) => planOnStore(plan, store, seededRandom),
     tested: () => testedOnce(),
     open: oneAtATime(

@@ -113,7 +113,7 @@ export class StoreServer implements Server {
     };
     if (open === 0) answer(true);
     for (const position of running) {
-      if (read) this.#ask(read[0], position, [read[1]], note);
+      if (read) this.#ask(read.method, position, read.args, note);
       else this.#ask("connect", position, [], note);
     }
   }

@@ -2,21 +2,27 @@
  * Checks the lists of a store: logs, queues and sets. Each read says what the store promises for it, so a history needs
  * no plan. Each rule takes one pass over the items that were read.
  */
-import { type ListCalls, type ListRead, listCallsOf } from "../../history/list-calls.ts";
-import { opText, quoteBytes } from "../../history/operation-text.ts";
-import type { CompactHistory, Op } from "../../history/operations.ts";
-import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
+
+import { quoteBytes } from "../texts.ts";
+import type { Anomaly } from "../workload.ts";
+import { type ListCall, type ListCalls, type ListHistory, type ListRead, listCallsOf } from "./calls.ts";
 
 /** A read with the first occurrence of each item that a client may have appended. The other items break rules of their own. */
 interface Read extends ListRead {
-  readonly appends: readonly Op[];
+  readonly appends: readonly ListCall[];
 }
 
 /** Reports each rule once for each subject, because all later reads repeat a wrong item. */
-type Report = (rule: string, subject: Op | string, text: string, earlier: readonly Op[], read: Op) => void;
+type Report = (
+  rule: string,
+  subject: ListCall | string,
+  text: string,
+  earlier: readonly ListCall[],
+  read: ListCall,
+) => void;
 
-export function checkLists(history: CompactHistory): CheckResult {
-  const found: { readonly read: Op; readonly violation: Violation }[] = [];
+export function checkLists(history: ListHistory) {
+  const found: { readonly read: ListCall; readonly violation: Anomaly }[] = [];
   let judged = 0;
   for (const list of listCallsOf(history).values()) {
     const reported = new Set<string>();
@@ -24,12 +30,12 @@ export function checkLists(history: CompactHistory): CheckResult {
       const key = `${rule} ${typeof subject === "string" ? subject : subject.id}`;
       if (reported.has(key)) return;
       reported.add(key);
-      found.push({ read, violation: { rule, text, calls: [...earlier, read].map(({ id }) => id), watches: [] } });
+      found.push({ read, violation: { rule, text, calls: [...earlier, read].map(({ id }) => id) } });
     };
     const reads = list.reads.map((read) => checkItems(read, list, report));
-    const lastReads = new Map<Op, Op>();
+    const lastReads = new Map<ListCall, ListCall>();
     for (const { op, appends } of reads) for (const append of appends) lastReads.set(append, op);
-    const isGone = (append: Op, { op }: Read): boolean => (lastReads.get(append)?.ret ?? -1) < op.ret;
+    const isGone = (append: ListCall, { op }: Read): boolean => (lastReads.get(append)?.ret ?? -1) < op.ret;
     checkFreshness(reads, list, { report, isGone });
     checkPrefixes(reads, { report, isGone });
     for (const read of reads) {
@@ -38,24 +44,24 @@ export function checkLists(history: CompactHistory): CheckResult {
     }
     judged += reads.filter(({ asked, appends }) => appends.length >= (asked.order === undefined ? 1 : 2)).length;
   }
-  const violations = found.sort((a, b) => a.read.ret - b.read.ret).map(({ violation }) => violation);
-  return resultOf("lists", violations, judged, `${judged} reads return only appended items, as the store promises`);
+  const anomalies = found.sort((a, b) => a.read.ret - b.read.ret).map(({ violation }) => violation);
+  return { anomalies, judged, detail: `${judged} reads return only appended items, as the store promises` };
 }
 
-const readText = (op: Op): string => `${opText(op)} at ${op.member}`;
-const itemText = ({ step: { source } }: Op): string => quoteBytes(source.op === "append" ? source.item : "");
+const readText = (op: ListCall): string => `${op.text()} at ${op.member}`;
+const itemText = ({ request }: ListCall): string => quoteBytes(request.op === "append" ? request.item : "");
 
 function checkItems(read: ListRead, { appends }: ListCalls, report: Report): Read {
   const { op, items, asked } = read;
-  const seen = new Set<Op>();
+  const seen = new Set<ListCall>();
   for (const item of items) {
     const append = appends.get(item);
-    const wrong = (rule: string, remark: string, ...earlier: Op[]): void =>
+    const wrong = (rule: string, remark: string, ...earlier: ListCall[]): void =>
       report(rule, item, `${readText(op)} returns ${quoteBytes(item)}${remark}`, earlier, op);
     if (append === undefined || append.call > op.ret) {
       wrong("invented-item", ", which no earlier call has appended to that list");
     } else if (append.outcome === "failed") {
-      wrong("refused-item", `, although ${opText(append)} was refused: ${append.error}`, append);
+      wrong("refused-item", `, although ${append.text()} was refused: ${append.error}`, append);
     } else if (!seen.has(append)) seen.add(append);
     else if (asked.duplicates !== true) {
       wrong("duplicate-item", ` more than once, although only call ${append.id} has appended it`, append);
@@ -67,7 +73,7 @@ function checkItems(read: ListRead, { appends }: ListCalls, report: Report): Rea
 interface Comparison {
   readonly report: Report;
   /** True if neither this read nor a later one has the item of that append. */
-  readonly isGone: (append: Op, read: Read) => boolean;
+  readonly isGone: (append: ListCall, read: Read) => boolean;
 }
 
 /** A read that may not be stale has each item that an append or a read had confirmed before its call. */
@@ -77,7 +83,7 @@ function checkFreshness(reads: readonly Read[], { appends }: ListCalls, { report
     for (const append of shown) if (op.ret < (proofs.get(append)?.ret ?? op.ret + 1)) proofs.set(append, op);
   }
   const waiting = [...proofs].sort(([, a], [, b]) => b.ret - a.ret);
-  const known = new Map<Op, Op>();
+  const known = new Map<ListCall, ListCall>();
   for (const read of reads.filter(({ asked }) => asked.stale !== true).sort((a, b) => a.op.call - b.op.call)) {
     for (let next = waiting.at(-1); next !== undefined && next[1].ret < read.op.call; next = waiting.at(-1)) {
       known.set(...next);
@@ -88,7 +94,7 @@ function checkFreshness(reads: readonly Read[], { appends }: ListCalls, { report
       if (present.has(append)) continue;
       // Each item is missed once, so a store that loses everything costs no more time than a correct one.
       known.delete(append);
-      const confirmed = proof === append ? `${opText(proof)} was acknowledged` : `${readText(proof)} had returned it`;
+      const confirmed = proof === append ? `${proof.text()} was acknowledged` : `${readText(proof)} had returned it`;
       const text = `${readText(read.op)} lacks ${itemText(append)}, although ${confirmed} before`;
       if (isGone(append, read)) report("vanished-item", read.op, `${text}; no later read has it`, [proof], read.op);
       else report("stale-list", read.op, text, [proof], read.op);
@@ -100,7 +106,7 @@ function checkFreshness(reads: readonly Read[], { appends }: ListCalls, { report
 function checkPrefixes(reads: readonly Read[], { report, isGone }: Comparison): void {
   let longest: Read | undefined;
   /** For each position of `longest`, the first read that showed its item there. */
-  const firsts: Op[] = [];
+  const firsts: ListCall[] = [];
   for (const read of reads.filter(({ asked }) => asked.order === "total")) {
     const known = longest?.appends ?? [];
     const position = read.appends.findIndex((append, at) => append !== (known[at] ?? append));
@@ -117,10 +123,10 @@ function checkPrefixes(reads: readonly Read[], { report, isGone }: Comparison): 
 }
 
 function checkRealTime({ op, appends }: Read, report: Report): void {
-  let latest: Op | undefined;
+  let latest: ListCall | undefined;
   for (const append of appends) {
     if (latest !== undefined && append.ret < latest.call) {
-      const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although ${opText(append)} was acknowledged before ${opText(latest)} began`;
+      const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although ${append.text()} was acknowledged before ${latest.text()} began`;
       report("item-order", append, text, [append, latest], op);
     }
     if (append.call > (latest?.call ?? -1)) latest = append;
@@ -129,14 +135,14 @@ function checkRealTime({ op, appends }: Read, report: Report): void {
 
 /** Only an answer names its connection. An append without one may take effect at any later time. */
 function checkClientOrder({ op, appends }: Read, report: Report): void {
-  const latests = new Map<string, Op>();
+  const latests = new Map<string, ListCall>();
   for (const append of appends) {
     if (append.answer?.op !== "append") continue;
     const client = `${append.member} ${append.answer.connection}`;
     const latest = latests.get(client);
     if (latest === undefined || latest.call < append.call) latests.set(client, append);
     else {
-      const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although one client of ${append.member} made ${opText(append)} and then ${opText(latest)}`;
+      const text = `${readText(op)} has ${itemText(latest)} before ${itemText(append)}, although one client of ${append.member} made ${append.text()} and then ${latest.text()}`;
       report("client-order", append, text, [append, latest], op);
     }
   }

@@ -1,0 +1,25 @@
+/*
+ * The part of the check `durable` for lists.
+ */
+import type { FinalWrites } from "../workload.ts";
+import { acknowledgedWithout, type ListHistory, listCallsOf } from "./calls.ts";
+
+/** An item is lost if the last read of its list through each member lacks it. The final reads report a member that lags. */
+export function finalItemsOf(history: ListHistory): FinalWrites {
+  const { finalAt } = history;
+  const lists = [...listCallsOf(history).values()].flatMap((list) => {
+    const byMember = new Map(list.reads.filter(({ op }) => op.call > finalAt).map((read) => [read.op.member, read]));
+    const [read] = byMember.values();
+    if (read === undefined) return [];
+    const shown = [...byMember.values()].flatMap(({ items }) => items);
+    const lost = new Set(acknowledgedWithout(list, shown, finalAt));
+    const found = [...lost].map((write) => {
+      const text = `${write.text()} was acknowledged by ${write.member} and is lost: the final ${read.op.text()} lacks it`;
+      return { write, violation: { rule: "lost-item", text, calls: [write.id, read.op.id] } };
+    });
+    return [{ found, kept: acknowledgedWithout(list, [], finalAt).filter((op) => !lost.has(op)) }];
+  });
+  const [found, kept] = [lists.flatMap((it) => it.found), lists.flatMap((it) => it.kept)];
+  const judged = found.length + kept.length;
+  return { found, kept, judged, text: `${judged} acknowledged items` };
+}

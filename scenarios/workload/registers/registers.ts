@@ -1,0 +1,111 @@
+/*
+ * Registers: keys that clients read, write, and compare and set. Plans and histories have them as calls of etcd's API.
+ * The answers have no revisions, so the checks compare only values.
+ */
+import { describeValue } from "../../shape.ts";
+import { type Awaitable, notFalse, type Offer, type Workload } from "../workload.ts";
+import { compareAndSetAnswer, foundAnswer, type RegisterAnswer, type RegisterRequest } from "./calls.ts";
+import { missingEffectOf } from "./effects.ts";
+import { finalValuesOf, RegisterWrites } from "./writes.ts";
+
+export interface RegisterFile<Client> {
+  /** Returns undefined or null if the key does not exist. Keys and values are short ASCII texts. */
+  read?(client: Client, key: string): Awaitable<string | undefined | null>;
+  /** Creates or replaces the key. The result false counts as an error. */
+  write?(client: Client, key: string, value: string): Awaitable<unknown>;
+  /**
+   * Writes the key if it has the expected value; undefined: if it does not exist. False: it had another value. "stale":
+   * nothing was written, but the compared value may have been an old one.
+   */
+  compareAndSet?(
+    client: Client,
+    key: string,
+    expected: string | undefined,
+    value: string,
+  ): Awaitable<boolean | "stale">;
+}
+
+export const registerResults = { read: textOrMissing, write: notFalse, compareAndSet: wroteOrNot };
+
+/** Stands for the empty value of a client that has seen none, which many stores would take for a missing key. */
+const neverWritten = "none";
+const staleAnswer: RegisterAnswer = { op: "txn", succeeded: false, isStale: true, responses: [] };
+
+export const registers = {
+  name: "keys",
+  writers: ["write", "compareAndSet"],
+  needs: "write or compareAndSet",
+  promises: ["linearizable-writes", "linearizable-reads"],
+  problemOf({ has, promises }, isAlone) {
+    const canRead = has.includes("read");
+    if (!has.includes("write") && !has.includes("compareAndSet")) {
+      return canRead ? "store.read: no call writes a key; add write or compareAndSet, or remove read" : undefined;
+    }
+    const unread = promises.find((it) => !canRead && (it === "linearizable-reads" || (it === "durable" && isAlone)));
+    if (unread !== undefined) return `store.promises: "${unread}" cannot be checked without read; add read`;
+    if (!canRead && !has.includes("compareAndSet")) {
+      return "store: no call shows whether a write took effect, so no check could fail; add read or compareAndSet";
+    }
+    return promises.includes("linearizable-reads") && !promises.includes("linearizable-writes")
+      ? 'store.promises: "linearizable-reads" needs "linearizable-writes"; add it'
+      : undefined;
+  },
+  checksOf: ({ has, promises }) => [
+    ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
+    ...(has.includes("read") && !promises.includes("linearizable-reads") ? ["serializable"] : []),
+  ],
+  invocationOf(request, keyOf) {
+    if (request.op === "range") {
+      const { key } = request;
+      return { method: "read", args: [keyOf(key)], answerOf: (value: string | undefined) => foundAnswer(key, value) };
+    }
+    const put = request.op === "put" ? request : request.success[0];
+    if (put?.op !== "put") throw new Error("a compare-and-set has one put");
+    const [key, value] = [keyOf(put.key), put.value];
+    if (request.op === "put") return { method: "write", args: [key, value], answerOf: () => ({ op: "put" }) };
+    const [compare] = request.compares;
+    return {
+      method: "compareAndSet",
+      args: [key, compare?.target === "value" ? String(compare.operand) || neverWritten : undefined, value],
+      answerOf: (result: boolean | "stale") => (result === "stale" ? staleAnswer : compareAndSetAnswer(result)),
+    };
+  },
+  probesOf(key, { has }) {
+    const write = (value: string) => ({ method: "write", args: [key, value] }) as const;
+    const swap = (old: string | undefined, value: string) =>
+      ({ method: "compareAndSet", args: [key, old, value] }) as const;
+    const canWrite = has.includes("write");
+    return {
+      keys: [key],
+      reads: [{ method: "read", args: [key] }],
+      writes: [write("1"), write("2"), swap(undefined, "3"), swap(canWrite ? "2" : "3", "4")],
+      rewrites: [canWrite ? write("5") : swap(undefined, "5")],
+    };
+  },
+  finalReadsOf(history, store) {
+    const writes = new RegisterWrites(history);
+    const catchesUp = store.promises.includes("durable") && !store.promises.includes("linearizable-reads");
+    return (store.has.includes("read") ? writes.keys : []).map((key) => ({
+      request: readOf(key, store),
+      awaited: (answer) =>
+        catchesUp && answer.op === "range" ? writes.replacing(key, answer.kvs[0]?.value) : undefined,
+    }));
+  },
+  finalWritesOf: finalValuesOf,
+  missingEffectOf,
+} as const satisfies Workload<RegisterRequest, RegisterAnswer, keyof typeof registerResults>;
+
+/** A read that may be stale is marked as serializable. */
+export const readOf = (key: string, { promises }: Offer) =>
+  ({ op: "range", key, ...(!promises.includes("linearizable-reads") && { serializable: true }) }) as const;
+
+function wroteOrNot(result: unknown): boolean | "stale" {
+  if (typeof result === "boolean" || result === "stale") return result;
+  throw new TypeError(`it returned ${describeValue(result)}; return true or false, or "stale"`);
+}
+
+function textOrMissing(result: unknown): string | undefined {
+  const value = result ?? undefined;
+  if (value === undefined || typeof value === "string") return value;
+  throw new TypeError(`it returned ${describeValue(value)}; return a string, or undefined for a missing key`);
+}

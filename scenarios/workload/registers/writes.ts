@@ -1,0 +1,100 @@
+/*
+ * The writes of a history without revisions, by key. Each write has a value of its own, so a value names its write. The
+ * final reads and the checks of such a history use this to recognise a value that an acknowledged write has replaced.
+ */
+import { quoteBytes } from "../texts.ts";
+import type { Call, Calls, FinalWrites } from "../workload.ts";
+import type { RegisterAnswer, RegisterRequest } from "./calls.ts";
+
+export type RegisterCall = Call<RegisterRequest, RegisterAnswer>;
+export type RegisterHistory = Calls<RegisterRequest, RegisterAnswer>;
+
+interface Write {
+  readonly op: RegisterCall;
+  readonly value: string;
+  /** The value that a compare-and-set replaces. */
+  readonly expected: string | number | undefined;
+}
+
+export class RegisterWrites {
+  /** The writes that may have taken effect. */
+  readonly #byKey = new Map<string, Write[]>();
+  readonly finalAt: number;
+
+  constructor(history: RegisterHistory) {
+    this.finalAt = history.finalAt;
+    for (const op of history.calls) {
+      const { request } = op;
+      const put = request.op === "txn" ? request.success[0] : request;
+      if (put?.op !== "put") continue;
+      const writes = this.#byKey.get(put.key) ?? [];
+      this.#byKey.set(put.key, writes);
+      if (op.outcome === "failed" || (op.answer?.op === "txn" && !op.answer.succeeded)) continue;
+      writes.push({ op, value: put.value, expected: request.op === "txn" ? request.compares[0]?.operand : undefined });
+    }
+  }
+
+  /** All keys that a client has tried to write. */
+  get keys(): string[] {
+    return [...this.#byKey.keys()];
+  }
+
+  /** The call that may have stored this value; undefined if there is none. */
+  writerOf(key: string, value: string): RegisterCall | undefined {
+    return this.#byKey.get(key)?.findLast((write) => write.value === value)?.op;
+  }
+
+  /** The writes of the key that were acknowledged before the final phase. */
+  acknowledged(key: string): readonly Write[] {
+    return (this.#byKey.get(key) ?? []).filter(({ op }) => op.outcome === "ok" && op.ret < this.finalAt);
+  }
+
+  /**
+   * Returns the last acknowledged write that certainly came after this value. Undefined if the value can be the newest.
+   *
+   * @param value undefined: the key is absent
+   */
+  replacing(key: string, value: string | undefined): RegisterCall | undefined {
+    const writtenAt = (value === undefined ? undefined : this.writerOf(key, value)?.ret) ?? -1;
+    const isLater = (write: Write): boolean =>
+      write.value !== value && (write.op.call > writtenAt || (value !== undefined && write.expected === value));
+    return this.acknowledged(key).findLast(isLater)?.op;
+  }
+}
+
+/** A write is lost if the last read of its key through each member shows an earlier value. One such member may only lag. */
+export function finalValuesOf(history: RegisterHistory): FinalWrites {
+  const writes = new RegisterWrites(history);
+  const lastReads = new Map<string, Map<string, { readonly op: Call; readonly value: string | undefined }>>();
+  for (const op of history.calls) {
+    const { request, answer } = op;
+    if (
+      op.call <= history.finalAt ||
+      answer?.op !== "range" ||
+      request.op !== "range" ||
+      request.rangeEnd !== undefined
+    )
+      continue;
+    lastReads.set(
+      request.key,
+      (lastReads.get(request.key) ?? new Map()).set(op.member, { op, value: answer.kvs[0]?.value }),
+    );
+  }
+  const judged = [...lastReads].filter(([key]) => writes.acknowledged(key).length > 0);
+  const kept: Call[] = [];
+  const found = judged.flatMap(([key, byMember]) => {
+    const reads = [...byMember.values()];
+    const [read] = reads;
+    const lost = read && writes.replacing(key, read.value);
+    const newest = reads.find(({ value }) => writes.replacing(key, value) === undefined);
+    if (read === undefined || lost === undefined || newest !== undefined) {
+      const writer = newest?.value === undefined ? undefined : writes.writerOf(key, newest.value);
+      if (writer?.outcome === "ok") kept.push(writer);
+      return [];
+    }
+    const shown = read.value === undefined ? "no such key" : `the earlier value ${quoteBytes(read.value)}`;
+    const text = `${lost.text()} was acknowledged by ${lost.member} and is lost: the final ${read.op.text()} shows ${shown}`;
+    return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id] } }];
+  });
+  return { found, kept, judged: judged.length, text: `the last acknowledged writes of ${judged.length} keys` };
+}

@@ -1,0 +1,147 @@
+/*
+ * A workload is one value: the functions of a store file that it calls, its final reads, its check and its texts. It
+ * knows no plan, history or world, and sees only its own calls.
+ */
+import type { Random } from "../../core/index.ts";
+import type { Fields } from "../shape.ts";
+
+export type Awaitable<Value> = Value | PromiseLike<Value>;
+
+/** A request or its answer. Both have the same `op`. */
+export interface Tagged {
+  readonly op: string;
+}
+
+/** What a store file offers: the names of its functions, and its promises. */
+export interface Offer {
+  readonly has: readonly string[];
+  readonly promises: readonly string[];
+}
+
+export interface Call<Request = Tagged, Answer = Tagged> {
+  readonly id: number;
+  readonly member: string;
+  readonly request: Request;
+  readonly answer: Answer | undefined;
+  readonly outcome: "ok" | "failed" | "unknown";
+  /** The text of a refusal. */
+  readonly error: string;
+  /** Positions in the history. The return of an unknown outcome follows all others. */
+  readonly call: number;
+  readonly ret: number;
+  /** Names the call in a verdict. */
+  text(): string;
+}
+
+/** The calls of one workload in a history. */
+export interface Calls<Request, Answer> {
+  /** In the order in which they were made. */
+  readonly calls: readonly Call<Request, Answer>[];
+  /** The position at which the final reads begin. */
+  readonly finalAt: number;
+}
+
+/** A broken rule, and the ids of the calls that show it. */
+export interface Anomaly {
+  readonly rule: string;
+  readonly text: string;
+  readonly calls: readonly number[];
+}
+
+/** What the final reads show of the acknowledged writes. */
+export interface FinalWrites {
+  /** A write can occur several times, once for each answer that lacks it. */
+  readonly found: readonly { readonly write: Call; readonly violation: Anomaly }[];
+  readonly kept: readonly Call[];
+  /** The number of things that were compared with a final read, and their description. */
+  readonly judged: number;
+  readonly text: string;
+}
+
+export interface FinalRead<Request = Tagged, Answer = Tagged> {
+  readonly request: Request;
+  /** Returns an acknowledged write that a stale answer has yet to show. The read is then repeated. */
+  awaited(answer: Answer): Call | undefined;
+}
+
+/** A function of the file, with the arguments that follow its client. */
+export interface Invocation<Method extends string = string> {
+  readonly method: Method;
+  readonly args: readonly unknown[];
+}
+
+/** Calls that must all work before a run begins. No plan uses their key. */
+export interface Probes<Method extends string> {
+  readonly keys: readonly string[];
+  readonly reads: readonly Invocation<Method>[];
+  /** In a run, their errors would be unknown outcomes, which break no check. Some must meet a key that exists. */
+  readonly writes: readonly Invocation<Method>[];
+  /** Writes for a test after the run. */
+  readonly rewrites: readonly Invocation<Method>[];
+}
+
+export interface Workload<Request extends Tagged, Answer extends Tagged, Method extends string> {
+  /** In the plural, for messages. */
+  readonly name: string;
+  /** A file has the workload if it has one of these functions. */
+  readonly writers: readonly Method[];
+  /** The functions that it needs, for messages. */
+  readonly needs: string;
+  readonly promises: readonly string[];
+  /** Its further fields of a store file. */
+  readonly fields?: Fields;
+  /** Returns what the file lacks, with the remedy. `isAlone`: it has no other workload. */
+  problemOf(store: Offer, isAlone: boolean): string | undefined;
+  checksOf(store: Offer): readonly string[];
+  /** `keyOf` returns the store's name for a key of the plan. `answerOf` takes the validated result. */
+  invocationOf(
+    request: Request,
+    keyOf: (key: string) => string,
+  ): Invocation<Method> & { answerOf(value: unknown): Answer };
+  /** Those of missing functions are left out later. */
+  probesOf(key: string, store: Offer): Probes<Method>;
+  finalReadsOf(history: Calls<Request, Answer>, store: Offer): readonly FinalRead<Request, Answer>[];
+  finalWritesOf(history: Calls<Request, Answer>): FinalWrites;
+  /** Returns a problem if a run without faults does not show the effect of each function. No check could then fail. */
+  missingEffectOf(history: Calls<Request, Answer>, store: Offer): string | undefined;
+}
+
+/** A call of a general load, in whose place a workload makes its own. */
+export interface Slot {
+  readonly id: number;
+  readonly isRead: boolean;
+  readonly random: Random;
+}
+
+/** A workload whose calls etcd's API lacks. Plans and histories record them as it says, and its check has its name. */
+export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Method extends string>
+  extends Workload<Request, Answer, Method> {
+  /** By `op`. */
+  readonly requestShapes: Fields;
+  readonly answerShapes: Fields;
+  /** Returns the requests of one plan. It gets the slots in the order of their times. */
+  plannerOf(store: Offer): (slot: Slot) => Request;
+  /** A request says what the store promises for it, so that a history needs no plan. */
+  promised(request: Request, store: Offer): Request;
+  writes(item: Request | Answer): boolean;
+  requestText(request: Request): string;
+  answerText(answer: Answer): string;
+  /** `judged` counts the calls that could have broken the check. `detail` says what holds. */
+  check(history: Calls<Request, Answer>): { anomalies: readonly Anomaly[]; judged: number; detail: string };
+  readonly texts: {
+    /** What holds if the check passes, and what a history lacks in which it could not have failed. */
+    readonly meaning: string;
+    readonly lack: string;
+    /** Its calls, in the plural. */
+    readonly reads: string;
+    readonly writes: string;
+  };
+  /** By the name of a rule: what a user suffers if it is broken. */
+  readonly harms: { readonly [rule: string]: string };
+}
+
+/** Some clients report a refusal with false. As an acknowledgement, it would become a lost write. */
+export function notFalse(result: unknown): undefined {
+  if (result === false) throw new Error("it returned false");
+  return undefined;
+}
