@@ -6,6 +6,3 @@
 /** Matches the last log message of such a member. */
 export const prematureJoin =
   /error validating peerURLs|cannot fetch cluster info from peer urls|incompatible with current running cluster$/;
-/** A new member is started again for about 15 s, which is the time limit of a final read. */
-export const joinAttemptsMax = 30;
-export const joinPauseMs = 500;

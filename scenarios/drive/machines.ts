@@ -100,6 +100,8 @@ export interface Operator {
   /** False: membership changes wait only for each other, because one may need a repair that follows it in the plan. */
   readonly delaysFaults: boolean;
   change(change: MemberChange, leader: string | undefined): Work<FaultResult>;
+  /** Starts a new member again that has tried to join too early. Returns false if that has happened too often. */
+  repeatJoin(name: string): boolean;
   /** Disarms the alarms of a full disk for some seconds. */
   disarm(how: { readonly isHealing: boolean }): void;
   /** Ends when the member has finished, so that the next fault of the plan follows directly. */

@@ -4,78 +4,52 @@
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import type { Random } from "../../../core/index.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
-import { shutdownResultOf } from "../../../scenarios/drive/faults.ts";
-import type { Later } from "../../../scenarios/later.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { ExerciseRun } from "../../../scenarios/server/etcd/exercise/exercise-run.ts";
 import type { ExercisedCluster } from "../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import { runProgram } from "../../cluster/process/run-program.ts";
 import { basicEnvironment, faultlineCommand } from "../../cluster/programs.ts";
-import { promiseOf, workOf } from "../load/promises.ts";
+import { workOf } from "../load/promises.ts";
 import type { OpenTarget, Target } from "../targets/target.ts";
 import { linkTo } from "./member-link.ts";
 
 type Processes = NonNullable<OpenTarget["processes"]>;
 
-export interface DrillExercises extends Pick<ExerciseRun, "untested"> {
-  /** See {@link ExerciseRun.endFaults}. */
-  endFaults(): void;
-  /** See {@link ExerciseRun.finish}. */
-  finish(): Promise<void>;
-  /** Ends all calls, and returns the check. */
-  close(): Promise<CheckResult>;
-}
-
-interface Options {
+interface Options extends Pick<ExercisedCluster, "makeFault"> {
+  readonly operator: ExercisedCluster["operator"] | undefined;
   readonly facilities: Target["facilities"];
   readonly random: Random;
   /** The time of the history. */
   readonly nowMs: () => number;
   readonly signal: AbortSignal;
-  readonly defragment: (member: string) => Promise<void>;
 }
 
 /** Returns undefined if the plan has none, the drill did not start the members, or they are not etcd's or Faultline's. */
-export function beginExercises(plan: Plan, target: OpenTarget, options: Options): DrillExercises | undefined {
-  const [{ exercises }, { cluster, processes }, { facilities, random, signal }] = [plan, target, options];
-  if (exercises === undefined || processes === undefined || !facilities.includes("exercises")) return undefined;
+export function beginExercises(plan: Plan, target: OpenTarget, options: Options): ExerciseRun | undefined {
+  const [{ exercises }, { cluster, processes }, { facilities, random, signal, nowMs, operator, makeFault }] = [
+    plan,
+    target,
+    options,
+  ];
+  if (!exercises || !processes || !operator || !facilities.includes("exercises")) return undefined;
   const { names } = cluster;
   const certificates = processes.certificates?.ofUser.get("root") ?? processes.certificates;
-  const timers = new Set<NodeJS.Timeout>();
-  const later: Later = (delayMs, work) => {
-    const timer = setTimeout(() => timers.delete(timer) && work(), delayMs);
-    timers.add(timer);
-  };
   const exercised: ExercisedCluster = {
     ...realHost,
     ...controlOf(processes),
-    nowMs: options.nowMs,
-    later,
+    ...{ nowMs, later: cluster.later, operator, makeFault },
     links: processes.addresses.map((member) => linkTo(member, certificates)),
     hasCertificates: certificates !== undefined,
     isOwn: facilities.includes("ownMember"),
     running: () =>
       names.filter((name) => processes.stateOf(name) === "running" && processes.membershipOf(name) === "now"),
     isVoter: (name) => cluster.servesClients(names.indexOf(name)),
-    defragment: (name) => workOf(() => options.defragment(name)),
-    stopDisarming: () => workOf(() => cluster.stopDisarming()),
   };
   const run = new ExerciseRun({ plan: { ...plan, exercises }, cluster: exercised, random });
-  signal.addEventListener("abort", run.interrupt);
+  signal.addEventListener("abort", run.interrupt, { signal: cluster.closing });
   if (signal.aborted) run.interrupt();
-  run.begin();
-  return {
-    untested: run.untested,
-    endFaults: run.endFaults,
-    finish: () => promiseOf(run.finish()),
-    async close() {
-      signal.removeEventListener("abort", run.interrupt);
-      await promiseOf(run.close()).finally(() => timers.forEach(clearTimeout));
-      return run.check;
-    },
-  };
+  return run.begin();
 }
 
 const onLoopback = (url: string): boolean => url.includes("//127.0.0.1:");
@@ -112,10 +86,7 @@ function controlOf(processes: Processes) {
   };
   return {
     kill: (name) => workOf(() => processes.kill(name)),
-    *shutDown(name, withinMs) {
-      const end = yield* workOf(() => processes.shutDown(name, withinMs));
-      return shutdownResultOf(name, end, { target: name, withinMs });
-    },
+    shutDown: (name, withinMs) => workOf(() => processes.shutDown(name, withinMs)),
     start: (name, flags) => workOf(() => processes.startMember(name, undefined, flags)),
     writeFile: (name, text) => workOf(() => write(name, text)),
     *movedPeerUrl(name) {

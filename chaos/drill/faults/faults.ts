@@ -6,15 +6,15 @@ import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { type FaultResult, faultEventOf, type Outcome, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
 import { Faults } from "../../../scenarios/drive/faults.ts";
-import { joinAttemptsMax, joinPauseMs } from "../../../scenarios/drive/join-rules.ts";
 import type { ObservedRun } from "../../../scenarios/drive/observed-effect.ts";
 import { isCrash } from "../../../scenarios/drive/process-exit.ts";
 import { atOnce, ready, type Work } from "../../../scenarios/drive/work.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
+import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import { workOf } from "../load/promises.ts";
-import { hasWaited, Timers } from "../load/timers.ts";
+import { Timers } from "../load/timers.ts";
 import { type Capabilities, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
@@ -41,11 +41,11 @@ export interface FaultOptions {
 
 export class DrillFaults {
   readonly log: FaultLog;
+  readonly operator: EtcdOperator | undefined;
   readonly #options: FaultOptions;
   readonly #table: Faults | undefined;
   readonly #background = new Background();
   readonly #timers = new Timers();
-  readonly #joinAttempts = new Map<string, number>();
 
   constructor(options: FaultOptions) {
     const { target, capabilities, nowMs, record, makeLater } = options;
@@ -59,6 +59,7 @@ export class DrillFaults {
       ...{ cluster, processes, background, record: log.record, makeFault: makeLater },
       notice: (moment, member) => this.#table?.notice(moment, { member }),
     });
+    this.operator = machines.operator;
     this.#table = new Faults(machines, log, {
       nowMs,
       later: this.#timers.later,
@@ -92,23 +93,12 @@ export class DrillFaults {
     if (processes === undefined) return false;
     const reason = processes.reasonOf(end);
     this.#table?.noticeEnd(end.name, reason);
-    return reason === "prematureJoin" ? this.#repeatJoin(end.name, processes) : !isCrash(reason);
+    return reason === "prematureJoin" ? this.operator?.repeatJoin(end.name) === true : !isCrash(reason);
   }
 
   endPhase = (): void => this.#table?.endPhase();
   isDamaged = (name: string): boolean => this.#table?.isDamaged(name) === true;
   refusesDamage = (name: string): boolean => this.#table?.refusesDamage(name) === true;
-
-  #repeatJoin(target: string, processes: MemberProcesses): boolean {
-    const attempts = (this.#joinAttempts.get(target) ?? 0) + 1;
-    if (attempts > joinAttemptsMax) return false;
-    this.#joinAttempts.set(target, attempts);
-    processes.renewJoin(target);
-    void this.#background.run(async (signal) => {
-      if (await hasWaited(joinPauseMs, signal)) await this.#options.makeLater({ fault: "restart", target });
-    });
-    return true;
-  }
 
   /** Ends all waits for a moment, and drops the repairs of their faults. @throws the error of any fault */
   close(): Promise<void> {

@@ -8,6 +8,7 @@ import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts
 import type { Machines } from "../../../scenarios/drive/machines.ts";
 import type { Interrupt } from "../../../scenarios/plan/faults.ts";
 import { isDiskMoment, isLogMoment } from "../../../scenarios/plan/moments.ts";
+import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
 import { workOf } from "../load/promises.ts";
 import { type Capabilities, whyNotPossible } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
@@ -17,9 +18,13 @@ import type { FaultContext } from "./fault-context.ts";
 import { followLog } from "./log-moments.ts";
 import { operatorOf, replaceWiped } from "./operator.ts";
 
-export function localMachines(capabilities: Capabilities, context: FaultContext): Machines {
+export function localMachines(
+  capabilities: Capabilities,
+  context: FaultContext,
+): Machines & { readonly operator: EtcdOperator | undefined } {
   const { cluster, processes, background } = context;
   const { names, links, disks, points } = processes;
+  const operator = operatorOf(context);
   /** Each ends the wait for a moment, and lets a held call go on. Bounded by the faults of the plan. */
   const releases: (() => Promise<void>)[] = [];
   const silence = async (name: string) => {
@@ -43,7 +48,9 @@ export function localMachines(capabilities: Capabilities, context: FaultContext)
     shutDown: (name, withinMs) => workOf(() => processes.shutDown(name, withinMs)),
     start: (down, how) =>
       workOf(() =>
-        Promise.all(down.map((name) => processes.startMember(name))).then(() => replaceWiped(down, context, how)),
+        Promise.all(down.map((name) => processes.startMember(name))).then(() =>
+          operator ? replaceWiped(down, context, operator, how) : [],
+        ),
       ),
     pause: (name) => processes.pause(name),
     resume: (name) => processes.resume(name),
@@ -85,7 +92,7 @@ export function localMachines(capabilities: Capabilities, context: FaultContext)
       ),
 
     restartsAfterDiskError: cluster.restartsAfterDiskError,
-    operator: cluster.clients.length === 0 ? undefined : operatorOf(context),
+    operator,
     operations: cluster.operations,
     own: {
       ...etcdDiskFaults(context),

@@ -1,60 +1,74 @@
 /*
- * The faults of a drill that need etcd's API. The operator session decides what a membership change requests
- * (scenarios/session/operator.ts). This file carries that out, and starts the processes of new members. A removed
- * member's process ends by itself, or keeps running and is never started again.
+ * The processes of a drill, as etcd's operator changes them. A removed member's process ends by itself, or keeps running
+ * and is never started again.
  */
-
 import { setTimeout as pause } from "node:timers/promises";
-import { type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import type { Operator } from "../../../scenarios/drive/machines.ts";
-import { defragmentResultOf } from "../../../scenarios/server/etcd/operator-results.ts";
-import {
-  joiningOf,
-  type MemberChange,
-  namesOf,
-  type OperatorOutput,
-  OperatorSession,
-  objectionTo,
-} from "../../../scenarios/session/operator.ts";
-import { workOf } from "../load/promises.ts";
-import { driveOperator } from "../members/operator-driver.ts";
+import { terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
+import type { Cancel } from "../../../scenarios/drive/member-client.ts";
+import { EtcdOperator, type OperatedMember, type Release } from "../../../scenarios/server/etcd/operator.ts";
+import { joiningOf, type MemberChange } from "../../../scenarios/session/operator.ts";
+import type { EtcdClient, Pending } from "../../client/client.ts";
+import { Transport } from "../../client/transport.ts";
+import { promiseOf, workOf } from "../load/promises.ts";
 import type { FaultContext } from "./fault-context.ts";
-import { changeRelease, enableDowngrade } from "./releases.ts";
-
-type Finished = Pick<Extract<OperatorOutput, { type: "finished" }>, "detail" | "problem">;
 
 const listedWithinMs = 20_000;
 const leftWithinMs = 3_000;
 const answerMs = 3_000;
-const majorityAnswersMs = 1_000;
+const quickAnswerMs = 1_000;
 
-export function operatorOf(context: FaultContext): Operator {
-  const { cluster } = context;
+/** Returns undefined if the members lack etcd's API. */
+export function operatorOf(context: FaultContext): EtcdOperator | undefined {
+  const { cluster, processes, background, notice } = context;
+  if (cluster.clients.length === 0) return undefined;
+  return new EtcdOperator({
+    ...{ nowMs: () => performance.now(), later: cluster.later, launch: background.launch },
+    ...{ delaysFaults: true, mayRaiseAlarms: true, releaseFlag: "--release" },
+    members: cluster.clients.map((client, position) => memberOf(cluster.names[position] ?? "", client, context)),
+    notice: (name, moment) => notice(moment, name),
+    expectEnds(names, areExpected) {
+      for (const name of names) processes.expectEnd(name, areExpected);
+    },
+    apply: (change) => workOf(() => apply(change, context)),
+    releases: () => workOf(() => releasesOf(context)),
+  });
+}
+
+function memberOf(name: string, client: EtcdClient, { processes, makeFault }: FaultContext): OperatedMember {
+  const follow = <Result>({ result, cancel }: Pending<Result>, done: (result: Result) => void): Cancel => {
+    void result.then(done);
+    return cancel;
+  };
   return {
-    delaysFaults: true,
-    change: (change) => workOf(() => changeMembers(change, context)),
-    disarm: () => cluster.disarm(),
-    defragment: (name) => workOf(() => defragment(name, context)),
-    enableDowngrade: (name, version) => workOf(() => enableDowngrade(name, version, cluster)),
-    changeRelease: (name, version) => workOf(() => changeRelease(name, version, context)),
+    name,
+    peerUrl: processes.peerUrlOf(name),
+    client: {
+      call: (request, metadata, done) => follow(client.call(request, metadata), done),
+      callBytes: (path, request, metadata, done) => follow(client.callBytes(path, request, metadata), done),
+    },
+    membership: () => processes.membershipOf(name),
+    isRunning: () => processes.stateOf(name) === "running",
+    askVersions(answer) {
+      const { caFile: cacert, certFile: cert, keyFile: key } = processes.certificates ?? {};
+      const transport = new Transport({ cacert, cert, key, insecureTransport: true, insecureSkipTlsVerify: false });
+      const body = transport.get(processes.addressOf(name).clientUrl, "/version", quickAnswerMs).then(JSON.parse);
+      body.then(answer, () => answer(undefined));
+      return () => undefined;
+    },
+    *rejoin() {
+      processes.renewJoin(name);
+      yield* workOf(() => makeFault({ fault: "restart", target: name }));
+    },
   };
 }
 
-async function defragment(name: string, { cluster, notice }: FaultContext): Promise<FaultResult> {
-  const client = cluster.clients[cluster.names.indexOf(name)];
-  const call = client?.callBytes("/etcdserverpb.Maintenance/Defragment", new Uint8Array(), { timeoutMs: answerMs });
-  notice("defragmentStarted", name);
-  const answer = await call?.result;
-  if (answer?.type === "bytes") notice("defragmentFinished", name);
-  return defragmentResultOf(name, answer);
-}
-
-async function changeMembers(change: MemberChange, context: FaultContext): Promise<FaultResult> {
-  const { processes } = context;
-  const objection = objectionTo(change, (name) => processes.membershipOf(name));
-  if (objection !== undefined) return skipped(`${objection.member} ${objection.text}`, [objection.member]);
-  const { detail, problem } = await carryOut(change, context);
-  return problem ? skipped(detail, namesOf(change)) : { members: namesOf(change), detail };
+async function releasesOf({ processes }: FaultContext): Promise<readonly Release[]> {
+  return ((await processes.setup.releases?.()) ?? []).map(({ version, launcher }) => ({
+    version,
+    isRunBy: (name) => processes.launcherOf(name) === launcher,
+    restart: (name) =>
+      workOf(() => processes.stop(name, terminateWithinMs).then(() => processes.startMember(name, launcher))),
+  }));
 }
 
 /**
@@ -64,6 +78,7 @@ async function changeMembers(change: MemberChange, context: FaultContext): Promi
 export async function replaceWiped(
   started: readonly string[],
   context: FaultContext,
+  operator: EtcdOperator,
   { isHealing }: { readonly isHealing: boolean },
 ): Promise<readonly string[]> {
   const { processes } = context;
@@ -74,73 +89,31 @@ export async function replaceWiped(
       refused.push(`${name} refused to start on an empty disk; without a majority it cannot be replaced yet`);
       continue;
     }
-    const replaced = await replaceMember(name, context);
-    const came = replaced.problem ? `could not be replaced (${replaced.detail})` : "was removed and added again";
+    const replaced = await promiseOf(operator.replace(name));
+    const came = replaced.skipped ? `could not be replaced (${replaced.detail})` : "was removed and added again";
     refused.push(`${name} refused to start on an empty disk and ${came}`);
   }
   return refused;
-}
-
-/**
- * Removes a member that lost its disk, adds it again under the same address and starts its process, as the etcd operations
- * guide describes. After a failure it can be called again: a removal that succeeded is not repeated.
- */
-async function replaceMember(name: string, context: FaultContext): Promise<Finished> {
-  const none = { add: [], addLearners: [], remove: [], promote: [], demote: [], transferTo: [] };
-  const removed = await request({ ...none, fault: "removeMember", remove: [name] }, context);
-  if (removed.problem) return removed;
-  return carryOut({ ...none, fault: "addMember", add: [name] }, context);
 }
 
 /** Whether members could be changed now, because some member reaches a majority. */
 async function hasMajority({ cluster, processes }: FaultContext): Promise<boolean> {
   // A read of a key, because members up to etcd 3.4 answer the member list from their local state.
   const answers = cluster.names.map(
-    (name, member) => canAnswer(name, processes) && cluster.serves(member, majorityAnswersMs),
+    (name, member) => canAnswer(name, processes) && cluster.serves(member, quickAnswerMs),
   );
   return (await Promise.all(answers)).includes(true);
 }
 
-/** Makes the change and applies it to the processes. */
-async function carryOut(change: MemberChange, context: FaultContext): Promise<Finished> {
+async function apply(change: MemberChange, context: FaultContext): Promise<void> {
   const { processes } = context;
-  // A removed member ends as soon as it learns of its removal, which can be before the operator knows the outcome.
-  for (const name of change.remove) processes.expectEnd(name, true);
-  const finished = await request(change, context);
-  if (finished.problem) {
-    for (const name of change.remove) processes.expectEnd(name, false);
-    return finished;
-  }
   for (const name of change.remove) processes.leave(name);
   for (const name of change.promote) processes.promote(name);
   for (const name of change.demote) processes.demote(name);
   const joining = joiningOf(change);
-  if (joining.length === 0) return finished;
+  if (joining.length === 0) return;
   const among = await listedMembers(change, context);
   for (const name of joining) await processes.join(name, { among, asLearner: change.addLearners.includes(name) });
-  return finished;
-}
-
-/** Requests the change until it took effect or the operator gives up. */
-async function request(change: MemberChange, { cluster, processes }: FaultContext): Promise<Finished> {
-  const session = new OperatorSession({
-    change,
-    members: processes.names.map((name) => ({ name, peerUrl: processes.peerUrlOf(name) })),
-    canAnswer: (member) => canAnswer(processes.names[member] ?? "", processes),
-    formerIds: processes.formerIds,
-  });
-  let finished: Finished | undefined;
-  await driveOperator(session, {
-    clients: cluster.clients,
-    signal: cluster.closing,
-    handle: (output) => {
-      if (output.type !== "finished") return;
-      finished = output;
-      for (const memberId of output.removedIds) processes.formerIds.add(memberId);
-    },
-    isOver: () => finished !== undefined,
-  });
-  return finished ?? { detail: "the drill was interrupted", problem: true };
 }
 
 /**

@@ -9,15 +9,14 @@ import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { Operations } from "../../../scenarios/drive/machines.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
-import { AlarmDisarmer } from "../../../scenarios/session/alarm-disarmer.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
 import type { PlanClient } from "../../client/with-callbacks.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../cluster/process/supervisor.ts";
+import { Timers } from "../load/timers.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import type { MembershipStatus } from "./member-processes.ts";
-import { driveOperator } from "./operator-driver.ts";
 
 /** A linearizable read that touches no key of an operator. */
 export const emptyRead = { ...plainRange, key: Buffer.from("/faultline-drill/"), countOnly: true };
@@ -62,9 +61,10 @@ export class Cluster {
   readonly #connections: Connections;
   readonly #options: ClusterOptions;
   readonly #clientsOfUser = new Map<string, readonly EtcdClient[]>();
-  readonly #alarms: AlarmDisarmer;
+  readonly #timers = new Timers();
+  /** Its timers end with the cluster. */
+  readonly later = this.#timers.later;
   readonly #closing = new AbortController();
-  #disarming: Promise<void> | undefined;
   #followersChosen = 0;
 
   constructor(members: KnownMembers, connections: Connections, options: ClusterOptions) {
@@ -74,8 +74,6 @@ export class Cluster {
     this.#members = members;
     this.#connections = connections;
     this.#options = options;
-    const canAnswer = (member: number): boolean => this.stateOf(this.names[member] ?? "") === "running";
-    this.#alarms = new AlarmDisarmer({ members: this.names.length, canAnswer });
   }
 
   /** The clients that make the calls of a plan as that user. */
@@ -158,25 +156,6 @@ export class Cluster {
     return answer.header.revision;
   }
 
-  /** Disarms NOSPACE alarms for some seconds. */
-  disarm(): void {
-    this.#alarms.begin(performance.now());
-    this.#disarming ??= driveOperator(this.#alarms, {
-      clients: this.clients,
-      signal: this.closing,
-      // Nothing is defragmented: a drill's members never come near their quota.
-      isOver: () => this.#alarms.isIdle(performance.now()),
-    }).finally(() => {
-      this.#disarming = undefined;
-    });
-  }
-
-  /** Resolves when the drill no longer disarms alarms. */
-  async stopDisarming(): Promise<void> {
-    this.#alarms.begin(Number.NEGATIVE_INFINITY);
-    await this.#disarming;
-  }
-
   /** Aborts when the cluster closes. */
   get closing(): AbortSignal {
     return this.#closing.signal;
@@ -184,7 +163,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#disarming;
+    this.#timers.close();
     for (const client of [this.clients, ...this.#clientsOfUser.values()].flat()) client.close();
   }
 

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import type { MemberId, Random } from "../../../core/index.ts";
+import type { Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/crash-log.ts";
@@ -104,8 +104,6 @@ export class MemberProcesses extends LocalMembers {
   #randomFaults = 0;
   readonly #membership = new Map<string, MembershipStatus>();
   readonly #learners = new Set<string>();
-  /** Ids of removed members. A replaced member has a new id and its old address. */
-  readonly formerIds = new Set<MemberId>();
   /** For members that joined later: the members listed when they first started. */
   readonly #joinedAmong = new Map<string, readonly string[]>();
   /** Disk copies by label. */

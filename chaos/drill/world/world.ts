@@ -21,14 +21,16 @@ import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import type { ExerciseRun } from "../../../scenarios/server/etcd/exercise/exercise-run.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
-import { beginExercises, type DrillExercises } from "../exercise/drill-exercises.ts";
+import { beginExercises } from "../exercise/drill-exercises.ts";
 import { DrillFaults } from "../faults/faults.ts";
 import { withoutUnpromised } from "../faults/unpromised.ts";
 import { Contenders } from "../load/contenders.ts";
 import { type PlanOutcome, runPlan } from "../load/plan-runner.ts";
+import { promiseOf, workOf } from "../load/promises.ts";
 import type { Ability, Machine } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { SettingNote } from "../members/cluster-options.ts";
@@ -96,7 +98,7 @@ class DrillRun {
   readonly #quorumLost = new AbortController();
   readonly #settings = new Map<string, SettingNote>();
   #recordedSettings = 0;
-  #exercises: DrillExercises | undefined;
+  #exercises: ExerciseRun | undefined;
   /** The history is complete. Exercises stop and start members afterwards. */
   #isRecorded = false;
   readonly #closing = new AbortController();
@@ -161,7 +163,8 @@ class DrillRun {
     this.#logs?.endCalm();
     this.#roles?.close();
     const endWork = async (): Promise<void> => {
-      if (this.#exercises !== undefined) this.#liveChecks.push(await this.#exercises.close());
+      if (this.#exercises !== undefined) await promiseOf(this.#exercises.end({ isHealthy: false }));
+      this.#liveChecks.push(...(this.#exercises?.checks() ?? []));
       await this.#faults?.close();
     };
     return endWork().then(open.close, (error: unknown) => open.close().then(() => Promise.reject(error)));
@@ -240,7 +243,8 @@ class DrillRun {
       nowMs: this.#nowMs,
       random: this.#options.random.fork("exercises"),
       signal: this.#options.signal,
-      defragment: (member) => makeFault({ fault: "defragment", target: member }),
+      operator: this.#faults.operator,
+      makeFault: (fault) => workOf(() => makeFault(fault)),
     });
     const outcome = await runPlan({
       plan: rest ?? this.#plan,
@@ -271,7 +275,7 @@ class DrillRun {
     if (allAnswer && this.#exercises !== undefined) {
       this.#roles.close();
       this.#isRecorded = true;
-      await this.#exercises.finish();
+      await promiseOf(this.#exercises.end({ isHealthy: true }));
     }
     const { history } = this.#recorder;
     this.#faultChecks = await this.#faults.conclude({ history, isDurable: this.#plan.checks.includes("durable") });

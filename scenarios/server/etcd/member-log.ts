@@ -52,6 +52,13 @@ export const rolesIn = (text: string): { readonly memberId: bigint; readonly bel
     return role === undefined ? [] : [{ memberId: BigInt(`0x${id}`), belief: { role, term: Number(term) } }];
   });
 
+/** Whether the line says that the member begins to serve clients. */
+export const showsServing = (line: string): boolean => line.includes('"ready to serve client requests"');
+
+/** The peer URL of the member whose removal the line reports. */
+export const removedPeerIn = (line: string): string | undefined =>
+  /"msg":"removed member".*"removed-remote-peer-urls":\["([^"]+)"/.exec(line)?.[1];
+
 /** A panic that ends the process is found by the check members-stay-up. */
 export const alarmingLines = [
   { rule: "survived-panic", pattern: /^.*(?:"msg":"unexpected error"|http2?: panic serving).*$/m },

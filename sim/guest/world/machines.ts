@@ -134,13 +134,7 @@ class GuestMachines implements Machines {
     for (const name of names) this.#node(name).kill({ powerLoss: false });
   }
 
-  shutDown(name: string, withinMs: number): Work<Shutdown | undefined> {
-    return waitFor((done) =>
-      this.#node(name).shutDown(withinMs, (exit) =>
-        done(exit && { how: `exit code ${exit.code}`, status: exit.code, reason: exit.reason, log: exit.lines }),
-      ),
-    );
-  }
+  shutDown = (name: string, withinMs: number) => shutDown(this.#node(name), withinMs);
 
   *start(names: readonly string[]): Work<readonly string[]> {
     for (const name of names) this.#node(name).start();
@@ -238,3 +232,11 @@ class GuestMachines implements Machines {
     return node;
   }
 }
+
+/** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */
+export const shutDown = (node: GuestNode, withinMs: number): Work<Shutdown | undefined> =>
+  waitFor((done) =>
+    node.shutDown(withinMs, (exit) =>
+      done(exit && { how: `exit code ${exit.code}`, status: exit.code, reason: exit.reason, log: exit.lines }),
+    ),
+  );

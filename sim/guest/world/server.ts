@@ -4,6 +4,7 @@
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { Operations, Operator } from "../../../scenarios/drive/machines.ts";
 import type { MemberClient } from "../../../scenarios/drive/member-client.ts";
+import type { Work } from "../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { DamageKind } from "../../../scenarios/plan/fault-fields.ts";
@@ -20,13 +21,13 @@ export interface ServerKind<Made extends Server = Server> {
   create(stage: Stage): Made;
 }
 
-export type MakeFault = (fault: Fault, done: () => void) => void;
+export type MakeFault = (fault: Fault) => Work<unknown>;
 
 /** Calls that the history does not record. */
 export interface BesideLoad {
   /** The history is complete. It may stop and start the nodes. */
-  end(cluster: EndOfLoad, done: () => void): void;
-  check(): CheckResult;
+  end(cluster: EndOfLoad): Work;
+  checks(): readonly CheckResult[];
   readonly untested: readonly Untested[];
 }
 
@@ -34,7 +35,7 @@ interface EndOfLoad {
   /** All nodes have answered the final reads. */
   readonly isHealthy: boolean;
   /** Runs before the first node is stopped. It may reset the connections of all clients. */
-  readonly beforeRestarts?: (done: () => void) => void;
+  readonly beforeRestarts?: Work;
 }
 
 export interface Server {

@@ -9,6 +9,7 @@ import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
 import { Assertions } from "../../../scenarios/drive/assertions.ts";
 import { crashReasonIn, crashViolation } from "../../../scenarios/drive/crash-log.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
+import { launch, waitFor } from "../../../scenarios/drive/work.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
@@ -150,7 +151,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
 
   /** Runs the clients and faults of a plan, and the final reads. */
   run(plan: Plan): void {
-    const beside = this.server.besideLoad?.(this.faults.make, 0);
+    const beside = this.server.besideLoad?.((fault) => this.faults.table.make(fault), 0);
     const ended = (outcome: PlanOutcome): void => this.#endHistory(outcome, beside);
     this.#carryOut({ plan, recorder: this.recorder, nowMs: this.nowMs, ended });
     if (this.#untilMs === undefined) return;
@@ -200,7 +201,8 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     this.faults.conclude(this.recorder.history);
     const isHealthy = outcome.missing.length === 0;
     // The calls of a node that does not serve pile up, which is no leak. A failed exercise may leave it in any state.
-    const mayCompare = (): boolean => isHealthy && this.#crashes.length === 0 && beside?.check().verdict !== "violated";
+    const mayCompare = (): boolean =>
+      isHealthy && this.#crashes.length === 0 && !beside?.checks().some(({ verdict }) => verdict === "violated");
     const beforeRestarts = (done: () => void): void =>
       this.#leaks !== undefined && mayCompare() ? this.#leaks.countOnly(done) : done();
     const end = (): void => {
@@ -209,7 +211,7 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     };
     this.#isHistoryComplete = beside !== undefined;
     if (beside === undefined) end();
-    else beside.end({ isHealthy, beforeRestarts }, end);
+    else launch(beside.end({ isHealthy, beforeRestarts: waitFor(beforeRestarts) }), end);
   }
 
   #seekLeaks(): void {
@@ -223,9 +225,9 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
 
   readonly #repeat = (plan: Plan, repetition: number, done: () => void): void => {
     const zeroMs = this.nowMs();
-    const beside = this.server.besideLoad?.(this.faults.make, repetition);
+    const beside = this.server.besideLoad?.((fault) => this.faults.table.make(fault), repetition);
     const ended = ({ missing }: PlanOutcome): void =>
-      beside === undefined ? done() : beside.end({ isHealthy: missing.length === 0 }, done);
+      beside === undefined ? done() : launch(beside.end({ isHealthy: missing.length === 0 }), done);
     this.#carryOut({ plan, recorder: new Recorder({ plan }), nowMs: () => this.nowMs() - zeroMs, ended });
   };
 

@@ -167,8 +167,8 @@ beforeAll(async () => {
     isOwn: true,
     running: () => cluster.members.map(({ name }) => name),
     isVoter: () => true,
-    stopDisarming: atOnce,
-    ...{ kill: unsupported, shutDown: unsupported, start: unsupported, defragment: unsupported },
+    operator: { stopDisarming: atOnce },
+    ...{ kill: unsupported, shutDown: unsupported, start: unsupported, makeFault: unsupported },
     ...{ writeFile: unsupported, movedPeerUrl: unsupported, restore: unsupported },
   });
   const isComplete = () =>
@@ -188,9 +188,8 @@ beforeAll(async () => {
       random: new SimRandom(round),
       onRequest: note,
     });
-    await promiseOf(run.finish());
-    await promiseOf(run.close());
-    expect(run.check).toMatchObject({ verdict: "holds" });
+    await promiseOf(run.end({ isHealthy: true }));
+    expect(run.checks()).toMatchObject([{ verdict: "holds" }]);
   }
 });
 

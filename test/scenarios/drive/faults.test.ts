@@ -105,7 +105,7 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
 
   test("a role names the member that has it now, and only a role makes the world ask", () => {
     const unused = (): never => expect.fail("no fault of this test needs the operator");
-    const methods = { change: unused, disarm: unused, defragment: unused, enableDowngrade: unused };
+    const methods = { change: unused, disarm: unused, defragment: unused, enableDowngrade: unused, repeatJoin: unused };
     const { make, calls } = worldOf(3, () => ({ operator: { ...methods, changeRelease: unused, delaysFaults: true } }));
     expect(make(now.pause("follower"), now.kill("follower"), now.kill("leader"), now.kill("leader"))).toEqual([
       "pause n2 done: SIGSTOP to the follower",
@@ -280,7 +280,13 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
   ])("a healing %s does not end the later operations, transfers and shutdowns", (_when, healing) => {
     const { make } = worldOf(3, ({ slow }) => {
       const unused = (): never => expect.fail("the plan has no such fault");
-      const others = { disarm() {}, defragment: unused, enableDowngrade: unused, changeRelease: unused };
+      const others = {
+        disarm() {},
+        defragment: unused,
+        enableDowngrade: unused,
+        repeatJoin: unused,
+        changeRelease: unused,
+      };
       return {
         operations: { run: (detail, name) => slow({ members: [name], detail }, 10), afterHealing: () => atOnce() },
         operator: { delaysFaults: false, change: () => slow({ members: [], detail: "moved" }, 10), ...others },
@@ -334,7 +340,13 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     const { make } = worldOf(3, ({ slow }) => {
       const unused = (): never => expect.fail("the plan has no such fault");
       const change: Operator["change"] = ({ remove }) => slow({ members: remove, detail: "removed" }, 1_000);
-      const others = { disarm: unused, defragment: unused, enableDowngrade: unused, changeRelease: unused };
+      const others = {
+        disarm: unused,
+        defragment: unused,
+        enableDowngrade: unused,
+        repeatJoin: unused,
+        changeRelease: unused,
+      };
       return { operator: { delaysFaults, change, ...others } };
     });
     const events = make(now.removeMember("follower"), now.kill("n3"));
@@ -345,7 +357,13 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
   test("a leadership transfer delays the next fault, but not the repair of a cut", () => {
     const { make } = worldOf(3, ({ slow }) => {
       const unused = (): never => expect.fail("the plan has no such fault");
-      const others = { disarm: unused, defragment: unused, enableDowngrade: unused, changeRelease: unused };
+      const others = {
+        disarm: unused,
+        defragment: unused,
+        enableDowngrade: unused,
+        repeatJoin: unused,
+        changeRelease: unused,
+      };
       return { operator: { delaysFaults: true, change: () => slow({ members: [], detail: "" }, 1_000), ...others } };
     });
     const orderOf = (...planned: PlannedFault[]) => make(...planned).map((event) => event.split(" ")[0]);

@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { type EndedProcess, type ExitReason, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
-import { defragmentResultOf } from "../../../scenarios/server/etcd/operator-results.ts";
 import { virtualClock } from "./virtual-clock.ts";
 
 const ended: EndedProcess = {
@@ -62,15 +61,4 @@ test("a disk reports the calls that really fail, but not those of a killed proce
   faults.detach("n1", false);
   run();
   expect(uses).toEqual(["delayedAtMs"]);
-});
-
-test.each<[Parameters<typeof defragmentResultOf>[1], boolean]>([
-  [{ type: "bytes", bytes: new Uint8Array() }, true],
-  [undefined, true],
-  [{ type: "status", code: "DEADLINE_EXCEEDED", text: "late" }, true],
-  [{ type: "connectionLost" }, true],
-  [{ type: "connectionRefused" }, false],
-  [{ type: "status", code: "UNIMPLEMENTED", text: "unknown method" }, false],
-])("a defragmentation with the answer %j is made: %s", (answer, isMade) => {
-  expect(defragmentResultOf("n1", answer).skipped !== true).toBe(isMade);
 });

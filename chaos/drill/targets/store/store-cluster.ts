@@ -92,9 +92,6 @@ export class StoreCluster extends Cluster {
     return unreported;
   }
 
-  /** A store has no alarms. */
-  override disarm(): void {}
-
   override async serves(node: number, timeoutMs: number): Promise<boolean> {
     const { host } = this;
     const read = probeReadOf(this.#store, this.#prefix + probeKey);

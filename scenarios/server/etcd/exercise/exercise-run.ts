@@ -110,7 +110,7 @@ export class ExerciseRun {
   }
 
   /** Starts the exercises that run beside the load. They end with the faults. */
-  begin(): void {
+  begin(): this {
     const { during, pauseMs } = this.#options.plan.exercises;
     this.#options.cluster.later(this.#options.plan.phases.safetyMs, this.endFaults);
     const mayWrite = during.some((name) => exercises[name].beside === "unordered");
@@ -121,17 +121,34 @@ export class ExerciseRun {
     };
     for (const name of during) this.#inBackground(this.#repeat(name, exerciseOf[name], phase));
     if (during.length > 0) this.#inBackground(this.#repeat("facts", verifyOne, phase));
+    return this;
   }
 
   /** Call this if the fault phase ends before its limit. */
   readonly endFaults = (): void => this.#faultsOver.abort();
 
-  /** Call this when the history is complete and the cluster is healthy. It stops at the first violation. */
-  *finish(beforeProcedures?: Work): Work {
+  /**
+   * Call this when the history is complete. It ends all calls, and throws the error of a background task.
+   *
+   * @param load.isHealthy false: the exercises for the healed cluster do not run
+   * @param load.beforeRestarts runs before the first procedure
+   */
+  *end({ isHealthy, beforeRestarts }: { readonly isHealthy: boolean; readonly beforeRestarts?: Work }): Work {
+    try {
+      if (isHealthy) yield* this.#finish(beforeRestarts);
+    } finally {
+      this.#closing.abort();
+      for (const { link } of this.#sessions) link.close();
+    }
+    yield* Task.join(this.#running);
+  }
+
+  /** It stops at the first violation. */
+  *#finish(beforeProcedures: Work | undefined): Work {
     const { plan, cluster } = this.#options;
     const { during, after, procedures } = plan.exercises;
     const phase = this.#phaseOf({ isCalm: true, mayWrite: true, pauseMs: 0 }, this.#closing);
-    yield* all([Task.join(this.#running), cluster.stopDisarming()]);
+    yield* all([Task.join(this.#running), cluster.operator.stopDisarming()]);
     yield* this.#notePromotions();
     const tell = (name: ExerciseName) => this.#mustSucceed(name, exerciseOf[name], phase);
     const verifyFacts = () =>
@@ -166,23 +183,12 @@ export class ExerciseRun {
     if ([...during, ...after].includes("keys")) yield* this.#mustSucceed("keys", refusedRead, phase);
   }
 
-  /** Ends the stories early, so that `finish` returns soon. */
+  /** Ends the stories early, so that `end` returns soon. */
   readonly interrupt = this.#closing.abort;
 
-  /** Ends all calls, and throws the error of a background task. */
-  *close(): Work {
-    this.#closing.abort();
-    for (const { link } of this.#sessions) link.close();
-    yield* Task.join(this.#running);
-  }
-
-  get check(): CheckResult {
-    return resultOf(
-      "exercises",
-      this.#violations,
-      this.#finished,
-      `${this.#finished} sequences of calls beside the history had the expected answers`,
-    );
+  checks(): readonly CheckResult[] {
+    const holds = `${this.#finished} sequences of calls beside the history had the expected answers`;
+    return [resultOf("exercises", this.#violations, this.#finished, holds)];
   }
 
   #phaseOf(kind: Pick<Stage, "isCalm" | "mayWrite" | "pauseMs">, signal: Signal): Phase {
@@ -214,7 +220,10 @@ export class ExerciseRun {
     const task: Exercise = function* (story) {
       const member = story.anyMember();
       if (withProbability(story.random, 30)) yield* download(member, 0);
-      else yield* phase.isCalm ? member.call(Maintenance.method.defragment, {}) : phase.cluster.defragment(member.name);
+      else
+        yield* phase.isCalm
+          ? member.call(Maintenance.method.defragment, {})
+          : phase.cluster.makeFault({ fault: "defragment", target: member.name });
     };
     this.#inBackground(this.#attempt("disturbance", task, phase));
   }

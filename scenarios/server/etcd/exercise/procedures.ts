@@ -4,6 +4,8 @@
  */
 
 import { Cluster, KV, Maintenance, Watch } from "../../../../core/wire/gen/etcdserverpb/rpc_pb.ts";
+import type { FaultResult } from "../../../drive/fault-effect.ts";
+import { shutdownResultOf } from "../../../drive/faults.ts";
 import { all, atOnce, readUntil, type Work } from "../../../drive/work.ts";
 import { type Procedure, procedures } from "../../../plan/exercises.ts";
 import { compaction, idOf, moveLeader } from "./administration.ts";
@@ -139,7 +141,7 @@ function* stopInOrder(story: Story, cluster: ExercisedCluster, name: string): Wo
   const { isOwn, config } = story.stage;
   // A leader waits for its transfer up to a request timeout, which is 5 s and two election timeouts.
   const transferMs = isOwn ? 5_000 + 2 * config.tickMs * config.electionTicks : 0;
-  const { brokenRule, detail } = yield* cluster.shutDown(name, endsWithinMs + transferMs);
+  const { brokenRule, detail } = yield* shutDown(cluster, name, endsWithinMs + transferMs);
   if (brokenRule !== undefined && isOwn) throw failedShutdown(brokenRule, `${name} got ${detail}`);
 }
 
@@ -153,7 +155,7 @@ function* stopWithoutQuorum(story: Story, cluster: ExercisedCluster, member: Mem
   // etcd answers no request before it has a quorum.
   if (story.stage.isOwn) yield* story.eventually(() => member.http("GET", "/version"), servesWithinMs);
   yield* story.pause(story.upTo(1_000));
-  const { brokenRule, detail } = yield* cluster.shutDown(member.name, endsWithinMs);
+  const { brokenRule, detail } = yield* shutDown(cluster, member.name, endsWithinMs);
   // etcd promises no exit code for a start that is interrupted.
   if (brokenRule === "shutdown-late" || (brokenRule !== undefined && story.stage.isOwn))
     throw failedShutdown(brokenRule, `${member.name} has no quorum, and got ${detail}`);
@@ -323,4 +325,8 @@ function* compareAround(name: Procedure, story: Story, cluster: ExercisedCluster
       [keys.hashed.compactRevision, keys.hashed.hash],
     );
   }
+}
+
+function* shutDown(cluster: ExercisedCluster, name: string, withinMs: number): Work<FaultResult> {
+  return shutdownResultOf(name, yield* cluster.shutDown(name, withinMs), { target: name, withinMs });
 }

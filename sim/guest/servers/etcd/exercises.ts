@@ -3,21 +3,21 @@
  */
 import { createHash } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
-import { shutdownResultOf } from "../../../../scenarios/drive/faults.ts";
 import type { GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
-import { atOnce, start, type Work, waitFor } from "../../../../scenarios/drive/work.ts";
+import { atOnce, ready } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ExerciseName } from "../../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { ExerciseRun } from "../../../../scenarios/server/etcd/exercise/exercise-run.ts";
 import type { ExercisedCluster } from "../../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
+import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/network.ts";
+import { shutDown } from "../../world/machines.ts";
 import type { BesideLoad, MakeFault } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { peerPort } from "./addresses.ts";
 import { linkOf } from "./exercise-link.ts";
 import type { EtcdMember } from "./member.ts";
-import type { EtcdOperator } from "./operator.ts";
 import { hasUsers, storeFile } from "./users.ts";
 
 interface Etcd {
@@ -57,20 +57,7 @@ export function beginExercises(
   };
   const cluster = clusterOf(stage, etcd, makeFault);
   const random = stage.random.fork("exercises");
-  const run = new ExerciseRun({ plan: { ...plan, exercises }, cluster, random, repetition });
-  function* end(isHealthy: boolean, beforeProcedures: Work): Work {
-    if (isHealthy) yield* run.finish(beforeProcedures);
-    yield* run.close();
-  }
-  run.begin();
-  return {
-    check: () => run.check,
-    untested: run.untested,
-    end: ({ isHealthy, beforeRestarts = (next) => next() }, done) =>
-      start(end(isHealthy, waitFor(beforeRestarts)), done, (error) => {
-        throw error;
-      }),
-  };
+  return new ExerciseRun({ plan: { ...plan, exercises }, cluster, random, repetition }).begin();
 }
 
 function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault): ExercisedCluster {
@@ -91,35 +78,23 @@ function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault)
     running: () =>
       nodes.filter((it) => it.isRunning && it.membership === "now" && !it.isRemoved).map(({ name }) => name),
     isVoter: (name) => !named(name).isLearner,
-    defragment: (target) => waitFor((done) => makeFault({ fault: "defragment", target }, done)),
-    stopDisarming: () => waitFor((done) => operator.stopDisarming(done)),
+    makeFault,
+    operator,
     skipTime: (byMs) => {
       for (const node of nodes) node.skipTime(byMs);
     },
     kill: (name) => atOnce(() => named(name).kill({ powerLoss: false })),
-    shutDown: (name, withinMs) =>
-      waitFor((done) =>
-        named(name).shutDown(withinMs, (exit) => {
-          const end = exit && {
-            how: `exit code ${exit.code}`,
-            status: exit.code,
-            reason: exit.reason,
-            log: exit.lines,
-          };
-          done(shutdownResultOf(name, end, { target: name, withinMs }));
-        }),
-      ),
+    shutDown: (name, withinMs) => shutDown(named(name), withinMs),
     start: (name, flags = []) => atOnce(() => named(name).startWith(flags)),
-    writeFile: (name, text) =>
-      waitFor((done) => {
-        for (const { machine } of nodes) storeFile(machine.disk.tree, { name, text });
-        done(`/${name}`);
-      }),
+    *writeFile(name, text) {
+      for (const { machine } of nodes) storeFile(machine.disk.tree, { name, text });
+      return `/${name}`;
+    },
     aliasOf: (url) => {
       const member = nodes.find(({ peerUrl }) => peerUrl === url);
       return member && `http://${member.name}:${peerPort}`;
     },
-    movedPeerUrl: (name) => waitFor((done) => done(`http://${ipText(named(name).machine.ip)}:${peerPort + 2}`)),
+    movedPeerUrl: (name) => ready(`http://${ipText(named(name).machine.ip)}:${peerPort + 2}`),
     restore: () => {
       throw new Error("the simulator leaves out the procedure restore");
     },

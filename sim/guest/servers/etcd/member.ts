@@ -4,7 +4,7 @@
 import { type MemberId, memberIdOf } from "../../../../core/index.ts";
 import { logMessageOf } from "../../../../scenarios/drive/crash-log.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
-import { logMomentNames, momentFinder, rolesIn } from "../../../../scenarios/server/etcd/member-log.ts";
+import { logMomentNames, momentFinder, rolesIn, showsServing } from "../../../../scenarios/server/etcd/member-log.ts";
 import type { MemberSettings } from "../../../../scenarios/server/etcd/member-settings.ts";
 import { ipText } from "../../machine/network.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
@@ -86,7 +86,7 @@ export class EtcdMember extends GuestNode {
   protected read(line: string): void {
     this.stage.log(this.name, logLineOf(line));
     this.#observer.line(this, line);
-    if (line.includes('"ready to serve client requests"')) this.#servingProcess = this.process;
+    if (showsServing(line)) this.#servingProcess = this.process;
     for (const { memberId, belief } of rolesIn(line)) {
       this.loggedId = memberIdOf(memberId);
       this.believe(belief);

@@ -5,7 +5,8 @@ import { type CheckResult, resultOf, type Violation } from "../../../../scenario
 import { shortened } from "../../../../scenarios/drive/crash-log.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
-import { alarmingLines } from "../../../../scenarios/server/etcd/member-log.ts";
+import { alarmingLines, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
+import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/network.ts";
 import type { GuestNode } from "../../world/node.ts";
 import type { BesideLoad, MakeFault, Server, ServerKind } from "../../world/server.ts";
@@ -16,7 +17,7 @@ import { targetNameOf, testedOf } from "./builds.ts";
 import { dialOf } from "./dial.ts";
 import { beginExercises, untestedExercises } from "./exercises.ts";
 import { EtcdMember } from "./member.ts";
-import { EtcdOperator } from "./operator.ts";
+import { operatorOf } from "./operator.ts";
 import { messagesOf } from "./peer-streams.ts";
 import { isRoutine, raftMessageLabel } from "./raft-message.ts";
 import { hasUsers, UserClient } from "./users.ts";
@@ -43,7 +44,7 @@ export class EtcdServer implements Server {
     const observer = { started: this.#recordSettings, line: this.#read };
     this.#stage = stage;
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
-    this.operator = new EtcdOperator(stage, this.nodes, this.clientsOf(undefined));
+    this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
   }
 
   get origin(): Server["origin"] {
@@ -106,14 +107,14 @@ export class EtcdServer implements Server {
   }
 
   handlesExit(node: GuestNode, { reason }: Exit): boolean {
-    return reason === "removal" || (reason === "prematureJoin" && this.operator.repeatJoin(node));
+    return reason === "removal" || (reason === "prematureJoin" && this.operator.repeatJoin(node.name));
   }
 
   checks(): readonly CheckResult[] {
     const quiet = "no member logged a panic or a rejected frame, or sent a malformed response";
     return [
       resultOf("member-logs", [...this.#alarms.values()], this.nodes.length, quiet),
-      ...(this.#exercises === undefined ? [] : [this.#exercises.check()]),
+      ...(this.#exercises?.checks() ?? []),
     ];
   }
 
@@ -152,10 +153,6 @@ export class EtcdServer implements Server {
     if (!this.#alarms.has(key)) this.#alarms.set(key, { rule, text, calls: [], watches: [], member });
   }
 }
-
-/** The peer URL of the member whose removal this line reports. */
-const removedPeerIn = (line: string): string | undefined =>
-  /"msg":"removed member".*"removed-remote-peer-urls":\["([^"]+)"/.exec(line)?.[1];
 
 const raftMessagesOf: Decoder = ({ request, response }) =>
   [...messagesOf({ request: Buffer.concat(request), response: Buffer.concat(response) })].map(

@@ -1,9 +1,10 @@
 /*
  * What exercises need from a world: its time, a link to each member, and an operator's control of the processes.
  */
-import type { FaultResult } from "../../../../drive/fault-effect.ts";
+import type { Shutdown } from "../../../../drive/machines.ts";
 import type { Source, Work } from "../../../../drive/work.ts";
 import type { Later } from "../../../../later.ts";
+import type { Fault } from "../../../../plan/faults.ts";
 
 export interface ExercisedCluster {
   readonly nowMs: () => number;
@@ -21,15 +22,14 @@ export interface ExercisedCluster {
   running(): readonly string[];
   /** As far as the world knows. It may have missed a promotion. */
   isVoter(name: string): boolean;
-  /** Makes the fault `defragment`, so that the history shows it. */
-  defragment(name: string): Work;
-  /** The world must no longer disarm alarms by itself. */
-  stopDisarming(): Work;
+  /** Makes a fault that the history shows. */
+  makeFault(fault: Fault): Work<unknown>;
+  readonly operator: { stopDisarming(): Work };
   /** Advances the clocks of all members. Absent: the world has real time. */
   readonly skipTime?: (byMs: number) => void;
   kill(name: string): Work<unknown>;
-  /** Kills a member that is late. The result has a broken rule then, and also if it ends with an error. */
-  shutDown(name: string, withinMs: number): Work<FaultResult>;
+  /** Returns undefined if the member had to be killed after that time. */
+  shutDown(name: string, withinMs: number): Work<Shutdown | undefined>;
   /** @param flags for this start only */
   start(name: string, flags?: readonly string[]): Work;
   /** Returns the path at which every member finds the file. */
