@@ -23,7 +23,18 @@ import type { Settings } from "./settings.ts";
 import { type Store, storeFaults } from "./store.ts";
 
 const storeFunctions = [
-  ...(["prepare", "start", "close", "setUp", "isReady", "isLeader", "restore", "remove", "isNotDone"] as const),
+  ...([
+    "prepare",
+    "initialize",
+    "start",
+    "close",
+    "setUp",
+    "isReady",
+    "isLeader",
+    "restore",
+    "remove",
+    "isNotDone",
+  ] as const),
   ...workloadMethods,
 ];
 export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable"];

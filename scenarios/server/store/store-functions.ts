@@ -47,6 +47,13 @@ const ofWorkloads = Object.fromEntries(
 const rows = {
   ...ofWorkloads,
   prepare: { ...withClient(({ store, node, nodes }) => store.prepare?.(node, nodes), ignored), needsClient: false },
+  initialize: {
+    ...withClient(
+      ({ store, node, nodes }) => store.initialize?.(node, nodes),
+      (result) => (result === undefined ? [] : commandsOf(result)),
+    ),
+    needsClient: false,
+  },
   start: { ...withClient(({ store, node, nodes }) => store.start?.(node, nodes), commandsOf), needsClient: false },
   connect: withClient(ignored, ignored),
   setUp: withClient(({ store, client, nodes }) => store.setUp?.(client, nodes), ignored),

@@ -76,6 +76,14 @@ export interface Store<Port extends string = string, Client = unknown> extends W
   /** Fills the node's directory before its first start. These files count as synced. */
   prepare?(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;
   /**
+   * Returns commands such as `initdb`, which run one after the other between `prepare` and the first start. They reach no
+   * other node. Their files count as synced.
+   */
+  initialize?(
+    node: StoreNode<Port>,
+    nodes: StoreNodes<Port>,
+  ): Awaitable<StoreCommand | readonly StoreCommand[] | undefined>;
+  /**
    * Returns the command that runs the node in the foreground, or one for each of its processes. Only a file for your own
    * nodes may lack it.
    */

@@ -1,10 +1,12 @@
 /*
  * The programs that the nodes of a store run: those that Faultline compiles from the file's `go`, and installed ones.
  */
+
 import { mkdirSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import { programOf } from "../../../../scenarios/server/store/command.ts";
+import { startMsOf } from "../../../../scenarios/server/store/readiness.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../../cluster/process/run-program.ts";
@@ -28,6 +30,8 @@ export interface BuiltProgram {
  * @throws an error for the user
  */
 export type BuildGo = (target: string, go: NonNullable<LoadedStore["go"]>) => Promise<readonly BuiltProgram[]>;
+
+const initializeMs = 60_000;
 
 export class StorePrograms {
   /** The paths of all that the nodes have run. */
@@ -70,6 +74,22 @@ export class StorePrograms {
     const remedy = install === undefined ? "install it, or give its whole path in start" : `run: ${install}`;
     const other = go?.[program] === undefined ? "name its package in go, or " : "leave --installed out, or ";
     throw new OptionError(`${file.name}: the program ${program} is not installed; ${go ? other : ""}${remedy}`);
+  }
+
+  /** Runs the commands of the file's `initialize`. @throws OptionError if one fails */
+  async initialize(commands: readonly (readonly string[])[]): Promise<void> {
+    for (const words of commands) {
+      this.note(words);
+      const [program = "", ...args] = words;
+      const signal = AbortSignal.timeout(onThisMachine(Math.max(initializeMs, startMsOf(this.#store))));
+      const { exitCode, stdout, stderr } = await runProgram([this.#builtPathOf(program) ?? program, ...args], {
+        signal,
+      });
+      if (exitCode === 0) continue;
+      const problem = signal.aborted ? "did not end in time; raise startMs" : "failed; correct the command";
+      const output = logExcerpt(`${stdout}\n${stderr}`.split("\n"));
+      throw new OptionError(`${this.#store.file.name}: initialize: ${programOf(words)} ${problem}\n${output}`);
+    }
   }
 
   /** @throws OptionError if the server is missing */

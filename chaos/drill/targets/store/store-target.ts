@@ -230,6 +230,7 @@ async function prepare(
     await processes.changeFiles(name, { kills: false }, async (directory) => {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       await cluster.host.require(Math.max(loadMs, startMsOf(store)), "prepare", position);
+      await known.programs.initialize(await cluster.host.require(loadMs, "initialize", position));
     });
   }
   if (known.programs.built.length === 0 || known.hasFiles !== undefined) return;
