@@ -56,6 +56,14 @@ export class FileContent {
     return this.#cached.pageAt(offset);
   }
 
+  /** Whether all pages of that range were written before. */
+  isStored(offset: number, length: number): boolean {
+    for (let at = offset - (offset % pageBytes); at < offset + length; at += pageBytes) {
+      if (this.pageAt(at) === undefined) return false;
+    }
+    return true;
+  }
+
   /** The page that begins at this offset reaches the disk now, before older changes. */
   writeBack(offset: number): void {
     const page = this.pageAt(offset);

@@ -9,12 +9,15 @@ import type { Random } from "../../core/index.ts";
 import { FileContent } from "./file-content.ts";
 
 /**
- * Which sync makes a created, renamed or removed name durable. "posix": only a sync of its directory. "ext4": any
- * sync, because it commits the journal that all names share. Under "ext4", a rename that replaces a file also takes the
- * content with it (`auto_da_alloc` in ext4(5)).
+ * Which sync makes a created, renamed or removed name durable. "posix": only a sync of its directory. "ext4": each sync
+ * that commits the journal, which all names share. Only fdatasync(2) after mere overwrites does not. Under "ext4", a
+ * rename that replaces a file also takes the content with it (`auto_da_alloc` in ext4(5)).
  */
 export const fileSystemKinds = ["posix", "ext4"] as const;
 export type FileSystemKind = (typeof fileSystemKinds)[number];
+
+/** The size of a block of ext4. */
+export const usualBlockBytes = 4_096;
 
 interface Attributes {
   readonly inode: number;
@@ -64,6 +67,8 @@ export type TreeError = "ENOENT" | "EEXIST" | "EISDIR" | "ENOTDIR" | "ENOTEMPTY"
 
 export interface TreeOptions {
   readonly kind: FileSystemKind;
+  /** A file takes its space in such units. Absent: 1. */
+  readonly blockBytes?: number | undefined;
   /** The wall clock, for the times of files. */
   readonly nowMs: () => number;
   /** Returns numbers that are unique among all trees of a mount. */
@@ -81,6 +86,11 @@ export class FileTree {
   readonly #options: TreeOptions;
   /** Oldest first. */
   #unsyncedNames: NameChange[] = [];
+  /** The entry of the journal in which each node has last got a name, another size or a new block. */
+  readonly #journaled = new WeakMap<TreeNode, number>();
+  #journalEntries = 0;
+  /** The journal is durable up to this entry. */
+  #committed = 0;
   /** Infinite unless the disk was filled. */
   freeBytes = Number.POSITIVE_INFINITY;
 
@@ -148,8 +158,11 @@ export class FileTree {
     for (const { directory, name, node } of change.names) {
       const old = directory.entries.get(name);
       if (old !== undefined) old.links -= 1;
-      if (old?.type === "file" && old.links === 0) this.freeBytes += old.content.size;
-      if (node !== undefined) node.place = { directory, name };
+      if (old?.type === "file" && old.links === 0) this.freeBytes += this.#spaceOf(old.content.size);
+      if (node !== undefined) {
+        node.place = { directory, name };
+        this.#journal(node);
+      }
       this.#touch(directory);
     }
     applyNames(change, "entries");
@@ -158,13 +171,14 @@ export class FileTree {
 
   write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
     if (!this.#allocate(file, Math.max(file.content.size, offset + bytes.length))) return "ENOSPC";
+    if (!file.content.isStored(offset, bytes.length)) this.#journal(file);
     file.content.write(offset, bytes);
     return undefined;
   }
 
   /** How many of these bytes a write takes. A full disk takes the part that fits, and refuses only the next write. */
   fittingBytes(file: FileNode, offset: number, length: number): number {
-    const room = file.content.size + this.freeBytes - offset;
+    const room = this.#spaceOf(file.content.size) + this.freeBytes - offset;
     return room > 0 ? Math.min(length, room) : length;
   }
 
@@ -176,22 +190,38 @@ export class FileTree {
 
   /** Takes or frees the space for a new size of the file. Returns false if the disk is too full. */
   #allocate(file: FileNode, size: number): boolean {
-    if (size - file.content.size > this.freeBytes) return false;
-    this.freeBytes -= size - file.content.size;
+    const neededBytes = this.#spaceOf(size) - this.#spaceOf(file.content.size);
+    if (neededBytes > this.freeBytes) return false;
+    this.freeBytes -= neededBytes;
+    if (size !== file.content.size) this.#journal(file);
     this.#touch(file);
     return true;
+  }
+
+  #spaceOf(sizeBytes: number): number {
+    const { blockBytes = 1 } = this.#options;
+    return Math.ceil(sizeBytes / blockBytes) * blockBytes;
+  }
+
+  #journal(node: TreeNode): void {
+    this.#journaled.set(node, ++this.#journalEntries);
   }
 
   /**
    * Returns the function that ends the sync. It covers only the changes before its beginning. A failed sync drops the
    * file's unsynced writes, and leaves the names unsynced.
+   *
+   * @param how.isDataOnly as fdatasync(2)
    */
-  beginSync(node: TreeNode): (outcome?: "failed") => void {
+  beginSync(node: TreeNode, how?: { readonly isDataOnly: boolean }): (outcome?: "failed") => void {
     const endData = node.type === "file" ? node.content.beginSync() : undefined;
-    const covered = new Set(this.#options.kind === "ext4" ? this.#unsyncedNames : this.#changesOf(node));
+    const isOverwritten = node.type === "file" && (this.#journaled.get(node) ?? 0) <= this.#committed;
+    const commits = this.#options.kind === "ext4" && !(how?.isDataOnly && isOverwritten);
+    const [covered, entries] = [new Set(commits ? this.#unsyncedNames : this.#changesOf(node)), this.#journalEntries];
     return (outcome) => {
       endData?.(outcome);
       if (outcome === "failed") return;
+      if (commits) this.#committed = Math.max(this.#committed, entries);
       for (const change of this.#unsyncedNames) if (covered.has(change)) makeDurable(change);
       this.#unsyncedNames = this.#unsyncedNames.filter((change) => !covered.has(change));
     };
@@ -210,6 +240,7 @@ export class FileTree {
 
   /** Makes everything durable, as sync(2) does. */
   syncAll(): void {
+    this.#committed = this.#journalEntries;
     for (const change of this.#unsyncedNames.splice(0)) makeDurable(change);
     for (const node of nodesBelow(this.root)) if (node.type === "file") node.content.beginSync()();
   }
@@ -217,6 +248,7 @@ export class FileTree {
   /** Half of all power losses undo everything that was not synced. The others keep a random part. */
   losePower(random: Pick<Random, "below">): PowerLoss {
     const losesAll = random.below(2) === 0;
+    this.#committed = this.#journalEntries;
     const unsynced = this.#unsyncedNames.splice(0);
     const kept = unsynced.slice(0, losesAll ? 0 : random.below(unsynced.length + 1));
     for (const change of kept) makeDurable(change);

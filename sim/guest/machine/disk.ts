@@ -6,12 +6,15 @@ import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../.
 import {
   type DirectoryNode,
   type FileNode,
+  type FileSystemKind,
   FileTree,
   type Place,
   pathOf,
   type TreeError,
   type TreeNode,
+  usualBlockBytes,
 } from "../../../scenarios/disk/file-tree.ts";
+import type { Hazard } from "../../../scenarios/plan/hazards.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
@@ -25,6 +28,9 @@ export interface DiskOptions {
   readonly faults: CallFaults;
   readonly syncMs: { readonly min: number; readonly max: number };
   readonly random: Random;
+  /** Absent: ext4. */
+  readonly fileSystem?: FileSystemKind | undefined;
+  readonly hazards?: readonly Hazard[] | undefined;
 }
 
 export interface Change {
@@ -75,7 +81,13 @@ export class Disk {
     this.#options = options;
     this.#syncRandom = options.random.fork("sync");
     const nowMs = (): number => Math.floor(options.clock.wallUs / 1_000);
-    this.tree = new FileTree({ kind: "ext4", nowMs, nextInode: () => ++this.#inodes });
+    const blockBytes = options.hazards?.includes("tornAppends") ? usualBlockBytes : undefined;
+    this.tree = new FileTree({
+      kind: options.fileSystem ?? "ext4",
+      blockBytes,
+      nowMs,
+      nextInode: () => ++this.#inodes,
+    });
     this.tree.add({ directory: this.tree.root, name: "tmp" }, this.tree.newDirectory(0o1777));
     this.tree.add({ directory: this.tree.root, name: "dev" }, this.tree.newDirectory(0o755));
     this.tree.syncAll();
@@ -95,6 +107,11 @@ export class Disk {
   read(file: FileNode, offset: number, target: Uint8Array): number {
     this.mappings?.beforeUse(file, offset, offset + target.length);
     return file.content.readInto(target, offset);
+  }
+
+  /** The number of these bytes that a write takes now, unless it fails. */
+  fittingBytes(file: FileNode, offset: number, length: number): number {
+    return this.#options.hazards?.includes("tornAppends") ? this.tree.fittingBytes(file, offset, length) : length;
   }
 
   write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
@@ -119,10 +136,16 @@ export class Disk {
     this.tree.write(file, offset, bytes);
   }
 
-  /** The change that makes durable what the node has now, also from its mappings. */
-  syncOf(node: TreeNode): Change {
+  /**
+   * The change that makes durable what the node has now, also from its mappings.
+   *
+   * @param isDataOnly as fdatasync(2)
+   */
+  syncOf(node: TreeNode, isDataOnly = false): Change {
     if (node.type === "file") this.mappings?.beforeSync(node);
-    const end = this.tree.beginSync(node);
+    const end = this.tree.beginSync(node, {
+      isDataOnly: isDataOnly && this.#options.hazards?.includes("narrowSyncs") === true,
+    });
     const call = node.type === "file" ? "sync" : "directorySync";
     return { call, path: pathOf(node), apply: () => void end(), fail: () => end("failed") };
   }

@@ -10,7 +10,7 @@ import type { Channel } from "./socket.ts";
 /** The numbers of Go's package syscall for WebAssembly. */
 export const families = { unix: 1, ipv4: 2, ipv6: 3 } as const;
 /** Each has the level and the number of the option. */
-export const options = { error: "1/4", linger: "1/13", reusePort: "1/15", onlyIpv6: "41/1" } as const;
+export const options = { error: "1/4", keepAlive: "1/9", linger: "1/13", reusePort: "1/15", onlyIpv6: "41/1" } as const;
 const defaultOptions = [
   ["1/7", 212_992], // SO_SNDBUF
   ["1/8", 212_992], // SO_RCVBUF

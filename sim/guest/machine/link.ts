@@ -1,7 +1,7 @@
 /*
  * One direction between two machines, with its own delays and its own stream of random numbers. A clogged link holds its
- * packets, as if TCP sent them again. A cut link loses them, so each connection that has sent on it is reset when it heals,
- * as in a drill.
+ * packets, as if TCP sent them again. A cut link loses them, so each connection that has sent on it is reset when it heals.
+ * With the hazard `lateBytes`, TCP sends those again too.
  */
 import type { Random } from "../../../core/index.ts";
 import { nsPerUs, type Timeline } from "./timeline.ts";
@@ -22,57 +22,100 @@ const reorderFactor = 10;
 const retransmissionNs = 200_000 * nsPerUs;
 /** After a slow link is healed, its waiting bytes are sent within this time. */
 const backlogNsMax = 1_000_000 * nsPerUs;
+/** TCP doubles its pause between two attempts. A longer one would count against the server's time for a recovery. */
+const backoffNsMax = 1_000_000 * nsPerUs;
 
 export type Blockage = "clogged" | "cut";
 
 /** The packets of one connection that wait at a link. */
-interface HeldPackets {
-  deliver(): void;
+export interface HeldPackets {
+  /** Absent: a datagram. */
+  readonly connection?: { readonly name: string; readonly openedNs: number };
+  readonly deliver: () => void;
   lose(): void;
   /** They arrive at this time at the latest. */
   hurry(atNs: number): void;
+  /** They arrive at this time at the earliest. */
+  postpone?(atNs: number): void;
+}
+
+interface LinkOptions {
+  readonly timeline: Timeline;
+  readonly random: Random;
+  readonly settings: LinkSettings;
+  readonly hasLateBytes: boolean;
 }
 
 export class Link {
   settings: LinkSettings;
-  /** How often a cut has stopped packets. */
+  /** How often a cut or a lag has stopped packets. */
   stoppedPackets = 0;
+  readonly #options: LinkOptions;
   readonly #random: Random;
   #state: "open" | Blockage = "open";
-  readonly #held = new Set<HeldPackets>();
+  /** With the time since which they wait. */
+  readonly #held = new Map<HeldPackets, number>();
+  /** Each tells whether it holds that connection back. */
+  #lags: ((connection: NonNullable<HeldPackets["connection"]>) => boolean)[] = [];
+  #isReceiverOff = false;
   /** The connections that have sent at a limited rate. */
   readonly #queued = new Set<HeldPackets>();
   #busyUntilNs = 0;
 
-  constructor(settings: LinkSettings, random: Random) {
-    this.settings = settings;
-    this.#random = random;
-  }
-
-  get isBlocked(): boolean {
-    return this.#state !== "open";
+  constructor(options: LinkOptions) {
+    this.#options = options;
+    this.settings = options.settings;
+    this.#random = options.random;
   }
 
   block(how: Blockage): void {
     if (this.#state !== "cut") this.#state = how;
   }
 
+  /** Holds back that share of the connections that are open now, until the link heals. */
+  lag(percent: number): void {
+    const sinceNs = this.#options.timeline.nowNs;
+    const random = this.#random.fork(`lag/${sinceNs}`);
+    this.#lags.push(({ name, openedNs }) => openedNs < sinceNs && random.fork(name).below(100) < percent);
+  }
+
+  /** A receiver without power gets no datagrams. TCP repeats its packets until the power is back. */
+  setReceiverPower(isOn: boolean): void {
+    this.#isReceiverOff = !isOn;
+    if (isOn && this.#state === "open") this.#release();
+  }
+
   /** The held packets arrive in later events. So does a long backlog of a limited rate, which could take minutes. */
-  heal(timeline: Timeline): void {
-    for (const { deliver, lose } of this.#held) {
-      if (this.#state === "cut") lose();
-      else timeline.at(this.arrivalNs(timeline.nowNs, 0), deliver);
-    }
+  heal(): void {
+    const { timeline } = this.#options;
+    this.#release();
     this.#state = "open";
-    this.#held.clear();
-    for (const { hurry } of this.#queued) hurry(timeline.nowNs + backlogNsMax);
+    this.#lags = [];
+    for (const packets of this.#queued) packets.hurry(timeline.nowNs + backlogNsMax);
     this.#queued.clear();
     this.#busyUntilNs = Math.min(this.#busyUntilNs, timeline.nowNs + backlogNsMax);
   }
 
-  hold(packets: HeldPackets): void {
-    if (this.#state === "cut") this.stoppedPackets += 1;
-    this.#held.add(packets);
+  #release(): void {
+    const { timeline, hasLateBytes } = this.#options;
+    const { nowNs } = timeline;
+    for (const [packets, sinceNs] of this.#held) {
+      if (this.#state !== "cut") timeline.at(this.arrivalNs(nowNs, 0), packets.deliver);
+      else if (hasLateBytes)
+        packets.postpone?.(nowNs + this.#random.below(Math.min(nowNs - sinceNs, backoffNsMax) + 1));
+      else packets.lose();
+    }
+    this.#held.clear();
+  }
+
+  /** Returns true if the packets must wait. The link then delivers or loses them later. */
+  holds(packets: HeldPackets): boolean {
+    const { connection } = packets;
+    const lags = connection !== undefined && this.#lags.some((holdsBack) => holdsBack(connection));
+    if (this.#state === "open" && !this.#isReceiverOff && !lags) return false;
+    if (this.#state === "cut" || lags) this.stoppedPackets += 1;
+    if (!this.#held.has(packets)) this.#held.set(packets, this.#options.timeline.nowNs);
+    return true;
   }
 
   noteSent(packets: HeldPackets): void {
@@ -97,9 +140,10 @@ export class Link {
 
   /** Delivers a datagram now if the link is open, or after its clog. */
   pass(deliver: () => void): void {
-    if (this.#state === "open") deliver();
-    else if (this.#state === "cut") this.stoppedPackets += 1;
-    else this.hold({ deliver: () => this.pass(deliver), lose: () => undefined, hurry: () => undefined });
+    if (this.#state === "cut") this.stoppedPackets += 1;
+    else if (this.#isReceiverOff) return;
+    else if (this.#state === "open") deliver();
+    else this.holds({ deliver: () => this.pass(deliver), lose: () => undefined, hurry: () => undefined });
   }
 
   /** Returns the time at which the last byte leaves. */

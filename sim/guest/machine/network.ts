@@ -2,16 +2,17 @@
  * TCP and UDP between simulated machines, the Unix sockets of each, and their names.
  */
 import type { Random } from "../../../core/index.ts";
+import type { Hazard } from "../../../scenarios/plan/hazards.ts";
 import { type Address, anyIp, type Binding, ipText, isLoopback, loopback, loopback6, Ports } from "./addresses.ts";
 import { errno } from "./errno.ts";
+import { Flow, loopbackNs, type Tap } from "./flow.ts";
 import { Link, type LinkSettings } from "./link.ts";
-import { type Arrival, type Carrier, readable, Socket } from "./socket.ts";
-import { nsPerUs, type Timeline } from "./timeline.ts";
+import { type End, readable, Socket } from "./socket.ts";
+import type { Timeline } from "./timeline.ts";
 
 export type { Blockage, Link, LinkSettings } from "./link.ts";
-export { ipText };
+export { ipText, type Tap };
 
-const loopbackNs = 20 * nsPerUs;
 const firstFreePort = 32_768;
 const freePorts = 65_536 - firstFreePort;
 
@@ -29,17 +30,12 @@ export interface Listener {
   close(isSilent?: boolean): void;
 }
 
-/** Observes one direction of a connection. */
-export interface Tap {
-  sent(bytes: Uint8Array): void;
-  /** The bytes have reached an open socket. */
-  arrived(count: number): void;
-}
-
 export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
   readonly settings: LinkSettings;
+  /** They affect only what a machine with a name receives, because a test's own clients are not under test. */
+  readonly hazards?: readonly Hazard[] | undefined;
   /**
    * True: if a machine has not bound a port of its loopback address or a Unix socket, the first other one that has gets the
    * packets. Free ports then differ between all machines.
@@ -96,9 +92,18 @@ export class Network {
     this.#ofClients ??= [];
   }
 
+  /** With the hazard `silentPowerLoss`, a machine without power answers no other machine with a name. */
+  setPower(machine: number, isOn: boolean): void {
+    if (!this.#has("silentPowerLoss")) return;
+    for (const from of this.#hosts) this.#linkOf(from, machine)?.setReceiverPower(isOn);
+  }
+
   link({ from, to }: { readonly from: number; readonly to: number }): Link {
     const name = `${from}>${to}`;
-    const link = this.#links.get(name) ?? new Link(this.#options.settings, this.#options.random.fork(name));
+    const { timeline, settings, random } = this.#options;
+    const link =
+      this.#links.get(name) ??
+      new Link({ timeline, settings, random: random.fork(name), hasLateBytes: this.#has("lateBytes") });
     this.#links.set(name, link);
     return link;
   }
@@ -120,14 +125,19 @@ export class Network {
     const client = this.sourceOf(machine, server, bound);
     const taps = this.#options.tapsOf?.(client, server);
     const name = `${client.ip}:${client.port}`;
-    const { later } = this.#options.timeline;
+    const { timeline, random } = this.#options;
     const onLoss = (): void => near.abort();
-    const [out, back] = [this.#linkOf(machine, target), this.#linkOf(target, machine)];
+    const endOf = (address: Address, name: string, [from, to]: readonly [number, number], tap?: Tap): End => ({
+      ...{ address, later: timeline.later },
+      carry: new Flow({ timeline, name, link: this.#linkOf(from, to), tap, onLoss }).carry,
+      splits: this.#has("shortReads") && this.#hosts.has(to) ? random.fork(`splits/${name}`) : undefined,
+      awaitsProbes: this.#has("silentPowerLoss") && this.#hosts.has(to),
+    });
     const isClient = !this.#hosts.has(machine);
     const isAdmitted = !isClient || this.#ofClients !== undefined;
     const near = Socket.connect(
-      { address: client, later, carry: this.#carrierOf(`${name}>`, out, taps?.request, onLoss) },
-      { address: server, later, carry: this.#carrierOf(`${name}<`, back, taps?.response, onLoss) },
+      endOf(client, `${name}>`, [machine, target], taps?.request),
+      endOf(server, `${name}<`, [target, machine], taps?.response),
       (socket) => isAdmitted && offer(socket, this.listeners.find(target, server)?.owner),
     );
     if (isClient) this.#ofClients?.push(near);
@@ -194,43 +204,8 @@ export class Network {
         timeline.at(atNs, () => link.pass(deliver));
   }
 
-  /** @param link undefined within a machine */
-  #carrierOf(name: string, link: Link | undefined, tap: Tap | undefined, onLoss: () => void): Carrier {
-    const { timeline } = this.#options;
-    const packets: { atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
-    let lastNs = 0;
-    const deliver = (): void => {
-      if (link?.isBlocked) {
-        if (packets.length > 0) link.hold(held);
-        return;
-      }
-      for (let next = packets[0]; next !== undefined && next.atNs <= timeline.nowNs; next = packets[0]) {
-        packets.shift();
-        if (next.arrive() === true) tap?.arrived(next.sizeBytes);
-      }
-    };
-    const lose = (): void => {
-      packets.length = 0;
-      onLoss();
-    };
-    const hurry = (atNs: number): void => {
-      if (lastNs <= atNs) return;
-      for (const packet of packets) packet.atNs = Math.min(packet.atNs, atNs);
-      lastNs = atNs;
-      timeline.at(atNs, deliver);
-    };
-    const held = { deliver, lose, hurry };
-    return (arrive, bytes) => {
-      if (bytes !== undefined) {
-        timeline.note(name, bytes);
-        tap?.sent(bytes);
-      }
-      const sizeBytes = bytes?.length ?? 0;
-      lastNs = Math.max(lastNs, link?.arrivalNs(timeline.nowNs, sizeBytes) ?? timeline.nowNs + loopbackNs);
-      packets.push({ atNs: lastNs, arrive, sizeBytes });
-      link?.noteSent(held);
-      timeline.at(lastNs, deliver);
-    };
+  #has(hazard: Hazard): boolean {
+    return this.#options.hazards?.includes(hazard) === true;
   }
 }
 

@@ -1,6 +1,7 @@
 /*
  * One end of a TCP connection: an ordered stream with a window, a half-close and resets.
  */
+import type { Random } from "../../../core/index.ts";
 import type { Later } from "../../../scenarios/later.ts";
 import type { Address } from "./addresses.ts";
 import { errno } from "./errno.ts";
@@ -9,6 +10,10 @@ export const readable = 1;
 export const writable = 2;
 /** The bytes that may be on their way or unread. Linux's buffers have about this size. */
 const windowBytes = 1 << 20;
+/** A write of this size is always split. A smaller one is split less often, but at least once in ten times. */
+const alwaysSplitBytes = 1 << 16;
+/** Half of all splits fall into so many bytes at the beginning of a write, where a header is. */
+const headerBytes = 16;
 
 /**
  * A keep-alive probe finds a peer that has lost power after this time. Go waits 15 s or more, and etcd's peers 30 s, which
@@ -29,13 +34,22 @@ export interface Channel {
 
 /** Handles a packet at its receiver. Returns true if it delivered bytes to an open socket. */
 export type Arrival = () => unknown;
-/** Carries the packets of one direction, in order. `bytes` is absent for a packet without data. */
-export type Carrier = (arrive: Arrival, bytes?: Uint8Array) => void;
+/**
+ * Carries the packets of one direction, in order. `bytes` is absent for a packet without data.
+ *
+ * @param isRest the bytes are the second part of a write, and must arrive later than the first
+ */
+export type Carrier = (arrive: Arrival, bytes?: Uint8Array, isRest?: boolean) => void;
 
-interface End {
+/** What a socket needs for its direction of a connection. */
+export interface End {
   readonly address: Address;
   readonly carry: Carrier;
   readonly later: Later;
+  /** Decides where its writes are split. Absent: they never are. */
+  readonly splits?: Random | undefined;
+  /** After a power loss it only answers packets. Absent: it resets its connection by itself. */
+  readonly awaitsProbes?: boolean;
 }
 
 export class Socket implements Channel {
@@ -45,21 +59,25 @@ export class Socket implements Channel {
   status = 0;
   /** It notices at once that its peer has lost power. */
   isProbing = false;
+  /** Whether it sends keep-alive probes. */
+  keepsAlive: () => boolean = () => true;
   /** Called when the socket becomes readable or writable. */
   onReady: (mode: number) => void = () => undefined;
   readonly #carry: Carrier;
-  readonly #later: Later;
+  readonly #end: End;
   #peer: Socket = this;
   #inbox: Uint8Array[] = [];
   #unreadBytes = 0;
   #hasEnd = false;
   #isClosed = false;
   #isPair = false;
+  /** It has ended abruptly, so the rest of a split write is no longer sent. Nothing can follow that gap. */
+  #rests: "sent" | "dropped" | "missing" = "sent";
 
-  private constructor({ address, carry, later }: End) {
-    this.address = address;
-    this.#carry = carry;
-    this.#later = later;
+  private constructor(end: End) {
+    this.address = end.address;
+    this.#carry = end.carry;
+    this.#end = end;
   }
 
   /**
@@ -100,8 +118,21 @@ export class Socket implements Channel {
     if (peer.#unreadBytes >= windowBytes) return -errno.EAGAIN;
     const copy = Buffer.from(bytes.subarray(0, windowBytes - peer.#unreadBytes));
     peer.#unreadBytes += copy.length;
-    this.#carry(() => peer.#receive(copy), copy);
+    const splitAt = this.#end.splits && splitPointOf(copy.length, this.#end.splits);
+    if (splitAt === undefined) this.#send(copy, false);
+    else {
+      this.#send(copy.subarray(0, splitAt), false);
+      this.#send(copy.subarray(splitAt), true);
+    }
     return copy.length;
+  }
+
+  #send(bytes: Uint8Array, isRest: boolean): void {
+    const arrive = (): boolean => {
+      if (isRest && this.#rests === "dropped") this.#rests = "missing";
+      return this.#rests !== "missing" && this.#peer.#receive(bytes);
+    };
+    this.#carry(arrive, bytes, isRest);
   }
 
   /** Returns the number of bytes read, 0 at the end of the stream, or a negative error number. */
@@ -153,7 +184,7 @@ export class Socket implements Channel {
   end(): void {
     const peer = this.#peer;
     this.#carry(() => {
-      peer.#hasEnd = true;
+      peer.#hasEnd = this.#rests !== "missing";
       peer.onReady(readable);
     });
   }
@@ -162,17 +193,26 @@ export class Socket implements Channel {
   close(isSilent = false): void {
     const hasUnreadBytes = this.#inbox.length > 0;
     this.#discard();
+    if (isSilent || hasUnreadBytes) this.#rests = "dropped";
     if (this.#isPair) this.#closePair();
-    // A peer that waits for the window would never send. Its probes of the window meet a reset.
-    else if (isSilent ? this.#peer.isProbing || this.#unreadBytes >= windowBytes : hasUnreadBytes) this.#reset();
-    else if (isSilent) this.#later(keepAliveMs, () => this.#reset());
+    else if (isSilent) this.#vanish();
+    else if (hasUnreadBytes) this.#reset();
     else this.end();
   }
 
   /** As a close after SO_LINGER with no time. */
   closeWithReset(): void {
     this.#discard();
+    this.#rests = "dropped";
     this.#reset();
+  }
+
+  #vanish(): void {
+    const [peer, { later, awaitsProbes }] = [this.#peer, this.#end];
+    const probe = (): void => (awaitsProbes ? peer.#carry(() => this.#reset()) : this.#reset());
+    // A peer that waits for the window would never send. Its probes of the window meet a reset.
+    if (peer.isProbing || this.#unreadBytes >= windowBytes) probe();
+    else if (!awaitsProbes || peer.keepsAlive()) later(keepAliveMs, probe);
   }
 
   /** Resets both ends at once, after packets were lost. */
@@ -209,4 +249,10 @@ export class Socket implements Channel {
     if (this.status === 0 || this.status === errno.EINPROGRESS) this.status = status;
     this.onReady(readable | writable);
   }
+}
+
+/** Returns the length of the first part, or undefined if the write stays whole. */
+function splitPointOf(length: number, random: Random): number | undefined {
+  if (length < 2 || random.below(alwaysSplitBytes) >= Math.max(length, alwaysSplitBytes / 10)) return undefined;
+  return 1 + random.below(random.below(2) === 0 ? length - 1 : Math.min(length - 1, headerBytes));
 }

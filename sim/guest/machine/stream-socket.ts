@@ -73,6 +73,7 @@ export class StreamSocket extends GuestSocket {
     this.address = connection.address;
     this.peer = connection.peerAddress;
     connection.onReady = (mode) => this.onReady(mode);
+    connection.keepsAlive = () => Boolean(this.options.get(options.keepAlive));
     return this;
   }
 

@@ -65,6 +65,7 @@ export class FileCalls {
           return memory.set64(at, position);
         }),
       fd_sync: (fd: number) => this.#withFile(fd, ({ node }) => this.#calls.begin(this.#disk.syncOf(node))),
+      fd_datasync: (fd: number) => this.#withFile(fd, ({ node }) => this.#calls.begin(this.#disk.syncOf(node, true))),
       fd_filestat_set_size: (fd: number, size: bigint) =>
         this.#withFile(fd, ({ node, isWritable }) =>
           node.type === "file" && isWritable ? this.#resize(node, Number(size), () => Number(size)) : errno.EINVAL,
@@ -133,7 +134,7 @@ export class FileCalls {
     const startOf = (): number => (open.isAppending ? node.content.size : open.position);
     const refusal = this.#refusalOfEnd(node, startOf() + view.length);
     if (refusal !== 0) return refusal;
-    let bytes = view;
+    let bytes = view.subarray(0, this.#disk.fittingBytes(node, startOf(), view.length));
     const apply = () => {
       const offset = startOf();
       machine.timeline.note(`at ${offset}`, bytes);
@@ -141,6 +142,13 @@ export class FileCalls {
       if (error === undefined) open.position = offset + bytes.length;
       return error;
     };
+    if (bytes.length < view.length) {
+      // A ticket cannot carry a count, so a short write takes no time.
+      this.#guest.beforeEffect();
+      return (
+        this.#disk.changeAtOnce({ call: "write", path: pathOf(node), apply }) || memory.set32(countAt, bytes.length)
+      );
+    }
     const next = open.isSynchronous ? () => this.#disk.syncOf(node) : undefined;
     const result = this.#calls.begin({ call: "write", path: pathOf(node), apply, next });
     // The guest goes on while the call waits, and may move the bytes.

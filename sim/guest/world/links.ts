@@ -52,6 +52,10 @@ export class Links {
     for (const link of this.#select(selection)) link.block(how);
   }
 
+  lag(selection: Selection, percent: number): void {
+    for (const link of this.#select(selection)) link.lag(percent);
+  }
+
   set(selection: Selection, settings: Partial<LinkSettings>): void {
     for (const link of this.#select(selection)) link.settings = { ...link.settings, ...settings };
   }
@@ -65,7 +69,7 @@ export class Links {
   /** Packets that are on their way keep their delay, unless a limited rate has left a long backlog. */
   heal(selection: Selection): void {
     this.set(selection, { ...settingsOf(this.#stage.plan.link), lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
-    for (const link of this.#select(selection)) link.heal(this.#stage.timeline);
+    for (const link of this.#select(selection)) link.heal();
   }
 
   #select(selection: Selection): readonly Link[] {

@@ -35,6 +35,42 @@ test("a nearly full disk takes the part of a write that fits, and refuses the ne
   expect(tree.write(file, 7, new Uint8Array(tree.fittingBytes(file, 7, 7)))).toBe("ENOSPC");
 });
 
+test("a full disk tears an append at the end of the file's last block, and frees whole blocks", () => {
+  const tree = new FileTree({ kind: "ext4", blockBytes: 4_096, nowMs: () => 0, nextInode: () => 1 });
+  const file = addFile(tree, "log", "x".repeat(4_000));
+  tree.freeBytes = 0;
+  expect(tree.fittingBytes(file, 4_000, 1_000)).toBe(96);
+  expect([tree.write(file, 4_000, new Uint8Array(96)), tree.write(file, 4_096, new Uint8Array(1))]).toEqual([
+    undefined,
+    "ENOSPC",
+  ]);
+  tree.resize(file, 1);
+  expect(tree.freeBytes).toBe(0);
+  tree.remove({ directory: tree.root, name: "log" });
+  expect(tree.freeBytes).toBe(4_096);
+});
+
+test.each([
+  ["an overwrite", 0, true, "old"],
+  ["an overwrite", 0, false, "new"],
+  ["a write into a hole", 8_192, true, "new"],
+  ["an append", 16_384, true, "new"],
+])(
+  "on ext4, %s at %i of another file and a sync with isDataOnly %s leave the %s name",
+  (_, offset, isDataOnly, name) => {
+    const tree = newTree("ext4");
+    const database = addFile(tree, "db", "12345");
+    tree.resize(database, 16_384);
+    addFile(tree, "old", "");
+    tree.beginSync(database, { isDataOnly: true })();
+    rename(tree, "old", "new");
+    tree.write(database, offset, Buffer.from("x"));
+    tree.beginSync(database, { isDataOnly })();
+    tree.losePower(worstCase);
+    expect([...tree.root.entries.keys()]).toEqual(["db", name]);
+  },
+);
+
 const position = fc.nat(200_000);
 const change = fc.oneof(
   fc.record({ offset: position, length: fc.integer({ min: 1, max: 80_000 }), byte: fc.nat(255) }),

@@ -51,13 +51,13 @@ test("a link loses, repeats and reorders the share of datagrams that its plan gi
 });
 
 test("a cut drops datagrams and counts them, and a clog holds them", () => {
-  const { timeline, link, exchange } = connected();
+  const { link, exchange } = connected();
   link.block("cut");
   expect([exchange([1, 2]), link.stoppedPackets]).toEqual([[], 2]);
-  link.heal(timeline);
+  link.heal();
   link.block("clogged");
   expect(exchange([3])).toEqual([]);
-  link.heal(timeline);
+  link.heal();
   expect(exchange([4]).toSorted()).toEqual([3, 4]);
 });
 
@@ -67,12 +67,12 @@ test("a receiver that never reads keeps only what fits into its buffer", () => {
 });
 
 test("a connected sender learns of a closed port, unless the link is cut", () => {
-  const { timeline, link, sender, receiver, exchange } = connected();
+  const { link, sender, receiver, exchange } = connected();
   receiver.close();
   link.block("cut");
   exchange([1]);
   expect(sender.takeError()).toBe(0);
-  link.heal(timeline);
+  link.heal();
   exchange([2]);
   expect(sender.takeError()).toBe(errno.ECONNREFUSED);
 });

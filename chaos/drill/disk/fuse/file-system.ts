@@ -13,6 +13,7 @@ import {
   pathOf,
   type TreeError,
   type TreeNode,
+  usualBlockBytes,
 } from "../../../../scenarios/disk/file-tree.ts";
 import * as protocol from "./protocol.ts";
 
@@ -60,7 +61,8 @@ export class FileSystem {
   constructor(members: readonly string[], kind: FileSystemKind, faults: CallFaults, onUnsupported: OnUnsupported) {
     this.#onUnsupported = onUnsupported;
     this.#faults = faults;
-    const newTree = (): FileTree => new FileTree({ kind, nowMs: Date.now, nextInode: () => ++this.#lastNumber });
+    const newTree = (): FileTree =>
+      new FileTree({ kind, blockBytes: usualBlockBytes, nowMs: Date.now, nextInode: () => ++this.#lastNumber });
     this.#trees = new Map(members.map((member) => [member, newTree()]));
     const tree = newTree();
     for (const [member, { root }] of this.#trees) tree.root.entries.set(member, root);
@@ -130,7 +132,7 @@ export class FileSystem {
       case "write":
         return protocol.encodeWritten(await this.#write(known, operation));
       case "sync":
-        await this.#sync(known);
+        await this.#sync(known, operation);
         return nothing;
       case "makeDirectory":
         return this.#add(known, operation.name, tree.newDirectory(operation.mode & permissionBits));
@@ -181,8 +183,8 @@ export class FileSystem {
     return this.#call(known, "resize", file, () => known.tree.resize(file, size));
   }
 
-  #sync(known: Known): Promise<void> {
-    const endSync = known.tree.beginSync(known.node);
+  #sync(known: Known, how: { readonly isDataOnly: boolean }): Promise<void> {
+    const endSync = known.tree.beginSync(known.node, how);
     const call = known.node.type === "file" ? "sync" : "directorySync";
     return this.#call(
       known,

@@ -42,13 +42,13 @@ const decoders = {
   16: (body: Buffer) => ({ type: "write", offset: numberAt(body, 8), bytes: Buffer.from(body.subarray(40)) }) as const,
   17: () => ({ type: "statistics" }) as const,
   18: (body: Buffer) => ({ type: "release", handle: numberAt(body, 0) }) as const,
-  20: () => ({ type: "sync" }) as const,
+  20: (body: Buffer) => ({ type: "sync", isDataOnly: (body.readUInt32LE(8) & 1) !== 0 }) as const,
   26: () => ({ type: "init" }) as const,
   27: () => ({ type: "open" }) as const,
   28: (body: Buffer) =>
     ({ type: "list", handle: numberAt(body, 0), offset: numberAt(body, 8), length: body.readUInt32LE(16) }) as const,
   29: (body: Buffer) => ({ type: "release", handle: numberAt(body, 0) }) as const,
-  30: () => ({ type: "sync" }) as const,
+  30: () => ({ type: "sync", isDataOnly: false }) as const,
   35: (body: Buffer) => ({ type: "create", mode: body.readUInt32LE(4), name: nameAt(body, 16) }) as const,
   42: (body: Buffer) =>
     ({

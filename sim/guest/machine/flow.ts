@@ -1,0 +1,82 @@
+/*
+ * One direction of a TCP connection, on its way over a link. Its packets arrive in order.
+ */
+import type { HeldPackets, Link } from "./link.ts";
+import type { Arrival, Carrier } from "./socket.ts";
+import { nsPerUs, type Timeline } from "./timeline.ts";
+
+/** The time of a packet within one machine. */
+export const loopbackNs = 20 * nsPerUs;
+/** The receiver has this time to read the first part of a write before its rest arrives. */
+const restNs = 200 * nsPerUs;
+
+/** Observes one direction of a connection. */
+export interface Tap {
+  sent(bytes: Uint8Array): void;
+  /** The bytes have reached an open socket. */
+  arrived(count: number): void;
+}
+
+interface FlowOptions {
+  readonly timeline: Timeline;
+  readonly name: string;
+  /** Undefined within a machine. */
+  readonly link: Link | undefined;
+  readonly tap: Tap | undefined;
+  /** Runs when a cut has destroyed packets. */
+  readonly onLoss: () => void;
+}
+
+/** The packets that one socket has sent, and its peer has not received yet. */
+export class Flow implements HeldPackets {
+  readonly connection: { readonly name: string; readonly openedNs: number };
+  readonly #options: FlowOptions;
+  #packets: { atNs: number; readonly arrive: Arrival; readonly sizeBytes: number }[] = [];
+  #lastNs = 0;
+
+  constructor(options: FlowOptions) {
+    this.#options = options;
+    this.connection = { name: options.name, openedNs: options.timeline.nowNs };
+  }
+
+  readonly carry: Carrier = (arrive, bytes, isRest = false) => {
+    const { timeline, name, link, tap } = this.#options;
+    if (bytes !== undefined) {
+      timeline.note(name, bytes);
+      tap?.sent(bytes);
+    }
+    const sizeBytes = bytes?.length ?? 0;
+    const dueNs = link?.arrivalNs(timeline.nowNs, sizeBytes) ?? timeline.nowNs + loopbackNs;
+    this.#lastNs = Math.max(this.#lastNs + (isRest ? restNs : 0), dueNs);
+    this.#packets.push({ atNs: this.#lastNs, arrive, sizeBytes });
+    link?.noteSent(this);
+    timeline.at(this.#lastNs, this.deliver);
+  };
+
+  readonly deliver = (): void => {
+    const { timeline, link, tap } = this.#options;
+    if (this.#packets.length === 0 || link?.holds(this)) return;
+    for (let next = this.#packets[0]; next !== undefined && next.atNs <= timeline.nowNs; next = this.#packets[0]) {
+      this.#packets.shift();
+      if (next.arrive() === true) tap?.arrived(next.sizeBytes);
+    }
+  };
+
+  lose(): void {
+    this.#packets = [];
+    this.#options.onLoss();
+  }
+
+  hurry(atNs: number): void {
+    if (this.#lastNs <= atNs) return;
+    for (const packet of this.#packets) packet.atNs = Math.min(packet.atNs, atNs);
+    this.#lastNs = atNs;
+    this.#options.timeline.at(atNs, this.deliver);
+  }
+
+  postpone(atNs: number): void {
+    for (const packet of this.#packets) packet.atNs = Math.max(packet.atNs, atNs);
+    this.#lastNs = Math.max(this.#lastNs, atNs);
+    this.#options.timeline.at(atNs, this.deliver);
+  }
+}
