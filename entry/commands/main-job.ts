@@ -4,22 +4,21 @@
  */
 
 import { Interruption } from "../../chaos/cluster/process/interruption.ts";
-import { drillSideBySide, exitCodeOfDrillError, generateDrill } from "../../chaos/drill/record/drill-plans.ts";
+import { exitCodeOfDrillError, generateDrill } from "../../chaos/drill/record/drill-plans.ts";
+import { plannedDrills } from "../../chaos/drill/search/stages.ts";
 import { parseTarget } from "../../chaos/drill/targets/parse-target.ts";
 import { probeMachine } from "../../chaos/drill/targets/target.ts";
+import { assert } from "../../core/index.ts";
 import { tableLines } from "../../core/text.ts";
-import { newCommand, Progress, runVerb } from "../../reports/cli/command.ts";
+import { runCampaign } from "../../reports/campaign/campaign.ts";
+import type { RunSink, Stage } from "../../reports/campaign/world.ts";
+import { newCommand, runVerb } from "../../reports/cli/command.ts";
 import { defaultOut, flag } from "../../reports/cli/flags.ts";
 import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "../../reports/cli/seeds.ts";
-import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
-import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
-import { ToldCauses } from "../../reports/explain/campaign/causes.ts";
-import { exitCodeOfJudgement, linesOfJudgement } from "../../reports/explain/verdict.ts";
-import { writeCampaign } from "../../reports/files/campaign.ts";
-import { tellCi } from "../../reports/files/ci.ts";
+import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
+import { groupBy } from "../../reports/explain/groups.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
-import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
-import { countText, durationText } from "../../reports/html.ts";
+import { amountText, countText, durationText } from "../../reports/html.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import { tourScenarios } from "../../scenarios/catalog/search/tour.ts";
 import { CoverageCounter } from "../../sim/campaign/coverage-counter.ts";
@@ -27,7 +26,7 @@ import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
 import { Pool } from "../../sim/campaign/pool.ts";
 import type { RunTask } from "../../sim/campaign/worker.ts";
 import { shrinkLimitsOf } from "../../sim/commands/choose-campaign.ts";
-import { FailedRuns, type ShrinkLimits } from "../../sim/commands/failed-runs.ts";
+import { SimulatedWorld } from "../../sim/commands/simulated-world.ts";
 import { shrinkSDefault } from "../../sim/commands/write-run-command.ts";
 import { defaultMode } from "../../sim/scope.ts";
 import { scenarioScope } from "../../sim/scopes.ts";
@@ -65,98 +64,64 @@ async function mainJob(given: Flags): Promise<number> {
   const seeds = rangeFrom(given.seed, given.seeds);
   const flags = { ...given, seeds, seed: seeds.from };
   requireWritableDirectory("--out", flags.out);
-  const limits = shrinkLimitsOf(flags);
+  const { out } = flags;
   const interruption = new Interruption();
   const { signal } = interruption;
-  const rows: ListedRun[] = [];
-  const planned = countOf(seeds) + tourScenarios.length;
   const counter = new CoverageCounter([]);
-  let errorCode: number | undefined;
-  let campaign: JudgedCampaign;
   try {
-    await simulate({ ...flags, limits, counter }, signal, rows);
-    if (!signal.aborted) await drill(flags, signal, rows);
+    const target = parseTarget("faultline");
+    assert(!("problem" in target), "Faultline's member is a target");
+    const options = { target, machine: await probeMachine(target, "proxy"), out, signal };
+    const plans = tourScenarios.map((scenario) => generateDrill(scenario, flags.seed));
+    process.stderr.write(
+      `simulating ${amountText(countOf(seeds), "run")}, then drilling real processes: ${tourScenarios.map(({ name }) => name).join(", ")}\n`,
+    );
+    return await runCampaign({
+      stages: [simulatedSeeds(flags, counter, signal), plannedDrills(plans, options, plans.length)],
+      ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, text: "stdout", signal },
+      coverage: () => counter.coverage,
+      view: ({ campaign }) => [tableOf(campaign)],
+    });
   } catch (error) {
-    errorCode = exitCodeOfDrillError(error, signal);
+    return exitCodeOfDrillError(error, signal);
   } finally {
     interruption.close();
-    campaign = judgeCampaign({ runs: rows, planned, coverage: counter.coverage, wasInterrupted: signal.aborted });
-    process.stdout.write(`${tableOf(rows)}\n\nreport   ${writeCampaign(flags.out, campaign, "index.html")}\n`);
   }
-  const { judgement } = campaign;
-  for (const line of linesOfJudgement(judgement)) process.stderr.write(`${line}\n`);
-  tellCi(flags.out, campaign);
-  const code = exitCodeOfJudgement(judgement);
-  return judgement.verdict === "violated" ? code : (errorCode ?? code);
 }
 
-async function simulate(
-  flags: Flags & { readonly limits: ShrinkLimits; readonly counter: CoverageCounter },
-  signal: AbortSignal,
-  rows: ListedRun[],
-): Promise<void> {
-  const total = simulatedScenarios.length;
-  const tasks = chooseRuns({ scenarios: simulatedScenarios, seeds: flags.seeds, shard: undefined }).map(
-    ({ scenario, seed }): RunTask => ({ scope: scenarioScope, scenario: scenario.name, seed, variations: [] }),
+function simulatedSeeds({ seeds, out }: Flags, counter: CoverageCounter, signal: AbortSignal): Stage {
+  const batches = chooseRuns({ scenarios: simulatedScenarios, seeds, shard: undefined }).map(
+    ({ scenario, seed }): RunTask[] => [{ scope: scenarioScope, scenario: scenario.name, seed, variations: [] }],
   );
-  const different = Math.min(tasks.length, total);
-  process.stderr.write(
-    `simulating ${countText(tasks.length)} runs of ${different === total ? "all" : `${different} of`} ${total} scenarios\n`,
-  );
-  const progress = new Progress();
-  const jobs = defaultJobs();
-  const pool = new Pool({ jobs, mode: defaultMode, signal, plannedRuns: tasks.length });
-  const failed = new FailedRuns({ out: flags.out, mode: defaultMode, progress });
-  try {
-    for await (const finished of pool.run(tasks.map((task) => [task]))) {
-      flags.counter.add(finished);
-      const { result } = finished;
-      const { plan } = result;
-      if (plan === undefined) rows.push({ summary: summaryOf(result), directory: undefined });
-      else failed.add({ ...result, plan }, false);
-      progress.show(`${rows.length + failed.runs.length}/${tasks.length} runs simulated, ${failed.runs.length} failed`);
+  const world = new SimulatedWorld({ out, mode: defaultMode, signal });
+  const run = async (sink: RunSink): Promise<void> => {
+    const pool = new Pool({ jobs: defaultJobs(), mode: defaultMode, signal, plannedRuns: batches.length });
+    try {
+      for await (const finished of pool.run(batches)) {
+        counter.add(finished);
+        await sink.add(world.finished(finished.result));
+      }
+    } finally {
+      await pool.close();
     }
-    await failed.explain(flags.limits, signal);
-  } finally {
-    rows.push(...failed.runs);
-    progress.clear();
-    await pool.close();
-  }
-}
-
-async function drill(flags: Flags & { readonly seed: number }, signal: AbortSignal, rows: ListedRun[]): Promise<void> {
-  const target = parseTarget("faultline");
-  if ("problem" in target) throw new Error(target.problem);
-  const chosen = tourScenarios.map((scenario) => generateDrill(scenario, flags.seed));
-  process.stderr.write(`drilling real processes: ${tourScenarios.map(({ name }) => name).join(", ")}\n`);
-  const told = new ToldCauses();
-  await drillSideBySide(chosen, {
-    target,
-    machine: await probeMachine(target, "proxy"),
-    out: flags.out,
-    signal,
-    onRun: ({ run: result, directory }) => {
-      rows.push({ summary: explainedSummaryOf(result), directory });
-      if (result.verdict !== "holds") process.stderr.write(`${told.linesOf(result, directory).join("\n")}\n`);
-    },
-  });
+  };
+  return { world, extent: batches.length, run };
 }
 
 /** A table with one line for each scenario, simulated and on real processes. */
-function tableOf(rows: readonly ListedRun[]): string {
-  const groups = new Map<string, ListedRun[]>();
-  for (const row of rows) {
-    const name = `${row.summary.world === "sim" ? "simulated" : "processes"}  ${row.summary.scenario}`;
-    groups.set(name, [...(groups.get(name) ?? []), row]);
-  }
-  const cells = [...groups].map(([name, members]) => {
-    const summaries = members.map(({ summary }) => summary);
-    const sum = (value: (summary: (typeof summaries)[number]) => number): number =>
-      summaries.reduce((total, summary) => total + value(summary), 0);
+function tableOf({ runs, unlisted = [] }: JudgedCampaign): string {
+  const rows = [
+    ...runs.map(({ summary }) => ({ ...summary, runs: 1 })),
+    ...unlisted.map((totals) => ({ ...totals, world: "sim", verdict: "holds" })),
+  ];
+  const groups = groupBy(rows, ({ world, scenario }) => `${world === "sim" ? "simulated" : "processes"}  ${scenario}`);
+  const cells = groups.map(([name, group]) => {
+    const sum = (value: (row: (typeof rows)[number]) => number): number =>
+      group.reduce((total, row) => total + value(row), 0);
     return [
       name,
-      String(summaries.length),
-      String(summaries.filter(({ verdict }) => verdict === "holds").length),
+      countText(sum((row) => row.runs)),
+      countText(sum((row) => (row.verdict === "holds" ? row.runs : 0))),
       countText(sum(({ operations }) => operations)),
       durationText(sum(({ wallMs }) => wallMs)),
     ];

@@ -10,18 +10,16 @@ import type { RunCause } from "../../scenarios/run.ts";
 import { newCommand, runVerb } from "../cli/command.ts";
 import { flag } from "../cli/flags.ts";
 import { UsageError } from "../exit-code.ts";
-import { causesOfCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
+import { judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { ListedRun } from "../explain/campaign/causes.ts";
-import { linesOfCauses } from "../explain/campaign/causes.ts";
-import { linesOfCoverage } from "../explain/campaign/coverage.ts";
-import { exitCodeOfJudgement, linesOfJudgement, linesOfTested } from "../explain/verdict.ts";
+import { exitCodeOfJudgement } from "../explain/verdict.ts";
 import { mergeBlobs, readBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownCauses } from "../files/known-causes.ts";
 import { lineOfFailure, openKnownFailures } from "../files/known-failures.ts";
 import { requireWritableDirectory } from "../files/output.ts";
-import { amountText } from "../html.ts";
+import { linesOfEnding } from "./ending.ts";
 
 interface Flags {
   readonly out: string;
@@ -77,31 +75,6 @@ function merge(paths: readonly string[], flags: Flags): number {
   const failures = failed.map(({ scenario, seed, verdict }) => ({ scenario, seed, verdict }));
   const unseen = problems.filter(({ name }) => name === "unseen").map(({ text }) => text);
   const { numbers: missing, count } = merged.missingShards;
-  const excused = judgement.excuses.size === 0 ? "" : `, ${judgement.excuses.size} excused`;
-  const summaries = merged.runs.map(({ summary }) => summary);
-  const lines = flags.json
-    ? [
-        JSON.stringify({
-          verdict,
-          tested: testedByAll(summaries),
-          runs: total,
-          failures,
-          unseen,
-          untested: judgement.untested,
-          page,
-          missingShards: missing,
-          known,
-        }),
-      ]
-    : [
-        `${verdict} ${amountText(total, "run")} of ${amountText(files.length, "shard")}, ${failed.length} failed${excused}`,
-        ...linesOfTested(summaries),
-        ...linesOfCauses(causesOfCampaign(campaign)),
-        ...[...linesOfJudgement(judgement), ...linesOfCoverage(merged.coverage)].map((line) => `  ${line}`),
-        ...known.map((failure) => `  ${lineOfFailure(failure)}`),
-        `  report ${page}`,
-      ];
-  process.stdout.write(`${lines.join("\n")}\n`);
   const fresh = failed.flatMap(({ causes = [] }) => causes.filter((cause) => cause.known === undefined));
   for (const cause of new Set(fresh.map((it) => it.cause))) {
     const line = accepted?.acceptLineOf(cause, files.map(dirname));
@@ -113,6 +86,25 @@ function merge(paths: readonly string[], flags: Flags): number {
       `faultline: ${gap.text}, which is neither a pass nor a failure; run each missing shard again, as with --shard ${missing[0]}/${count}, then merge again\n`,
     );
   }
+  const tested = testedByAll(merged.runs.map(({ summary }) => summary));
+  const { untested } = judgement;
+  const notes = [...known.filter(({ isNew }) => isNew).map(lineOfFailure), `report   ${page}`];
+  const lines = flags.json
+    ? [
+        JSON.stringify({
+          verdict,
+          tested,
+          runs: total,
+          failures,
+          unseen,
+          untested,
+          page,
+          missingShards: missing,
+          known,
+        }),
+      ]
+    : linesOfEnding(campaign, { notes, shards: files.length });
+  process.stdout.write(`${lines.join("\n")}\n`);
   return exitCodeOfJudgement(judgement);
 }
 

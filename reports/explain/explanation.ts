@@ -43,6 +43,8 @@ export type ExplainedSummary = RunSummary & {
   /** That of the shrunk plan, if the summary has `shrinking`. */
   readonly explanation?: Explanation;
   readonly drill?: DrillTrial;
+  /** For a drill: the sizes of its plan before and after shrinking, and how many repeats of the result had its cause. */
+  readonly reduced?: { readonly from: string; readonly to: string; readonly failed: number; readonly of: number };
 };
 
 /** A run or its summary. With its plan, the steps also tell the values of faults, such as the size of a clock's jump. */

@@ -2,8 +2,12 @@
  * The list of what was not tested, in words.
  */
 
+import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { amountText } from "../html.ts";
+import { shortened } from "./explanation.ts";
+import { groupBy } from "./groups.ts";
 
 /** For example "fault kill: n1 is down already (2 times)". */
 export function untestedText({ kind, name, reason, count = 1 }: Untested): string {
@@ -24,6 +28,41 @@ export function linesOfUntested(untested: readonly Untested[]): string[] {
     ...(sorted.length > linesMax ? [`${sorted.length - linesMax} more, which the page and --json list`] : []),
     ...(idle.length === 0 ? [] : [`${idle.length === 1 ? "check" : "checks"} ${idle.join(", ")}: nothing to judge`]),
   ].map((text) => `untested ${text}`);
+}
+
+/**
+ * The entries that a user may have to act on, each with its reason. After a violation there are none, because the failure
+ * matters more.
+ *
+ * @param isSearch the faults and settings were generated, so those that were skipped are only counted
+ */
+export function linesOfUntestedReasons(
+  { verdict, untested, problems }: Pick<Judgement, "verdict" | "untested" | "problems">,
+  isSearch = false,
+): string[] {
+  const isOnlyCounted = ({ kind, isRequired }: Untested): boolean =>
+    isRequired !== true && (kind === "check" || (isSearch && (kind === "fault" || kind === "setting")));
+  const isProblem = ({ reason }: Untested): boolean => problems.some(({ text }) => text.endsWith(reason));
+  return verdict === "violated" ? [] : linesOfUntested(untested.filter((it) => !isOnlyCounted(it) && !isProblem(it)));
+}
+
+const namesLengthMax = 50;
+
+/** The last line of a command, such as "untested 2 checks (leases, locks), 3 faults (kill)". None if all was tested. */
+export function linesOfUntestedCount(untested: readonly Untested[]): string[] {
+  // The verdict of an interrupted command says so.
+  const kinds = groupBy(
+    untested.filter(({ kind }) => kind !== "interruption"),
+    ({ kind }) => kind,
+  );
+  const parts = kinds.map(([kind, entries]) => {
+    const names = [...new Set(entries.map(({ name }) => name))];
+    const isEach = kind === "fault" || kind === "setting";
+    const count = isEach ? entries.reduce((sum, entry) => sum + (entry.count ?? 1), 0) : names.length;
+    const list = shortened(names.join(", "));
+    return `${amountText(count, kind)}${list === kind || list.length > namesLengthMax ? "" : ` (${list})`}`;
+  });
+  return parts.length === 0 ? [] : [`untested ${parts.join(", ")}; the page and --json give the reasons`];
 }
 
 /** The entries of a run that the lines about its unknown checks do not tell already. */

@@ -4,18 +4,18 @@
 
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
 import { harmsOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
-import { type Judgement, testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { exitCodes } from "../exit-code.ts";
-import { amountText, countText, durationText } from "../html.ts";
+import { countText, durationText } from "../html.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
 import { repeatLine } from "./repeat-line.ts";
-import { linesOfUntested, untoldOf } from "./untested-text.ts";
+import { linesOfUntestedCount, linesOfUntestedReasons, untoldOf } from "./untested-text.ts";
 
 export const linesOfHarms = (harms: readonly string[]): string[] => harms.map((harm) => `  with     ${harm}`);
 
@@ -37,17 +37,6 @@ export const exitCodeOfJudgement = ({ verdict, unknownBy }: Judgement): number =
 /** One line for each reason other than a failed run for which a command has not passed. */
 export const linesOfProblems = ({ problems }: Judgement): string[] =>
   problems.map(({ verdict, text }) => `${verdict.padEnd(8)} ${text}`);
-
-/** The last lines of a command with several runs: what it did not test, then its problems. */
-export function linesOfJudgement(judgement: Judgement): string[] {
-  const { untested, problems, failed } = judgement;
-  const untold = untested.filter(({ reason }) => !problems.some(({ text }) => text.endsWith(reason)));
-  const lacking = groupBy(failed.filter(testedTooLittle), ({ scenario }) => scenario).map(
-    ([scenario, runs]) =>
-      `unknown  ${amountText(runs.length, "run")} of ${scenario} tested too little, such as seed ${runs[0].seed}`,
-  );
-  return [...linesOfUntested(untold), ...lacking, ...linesOfProblems(judgement)];
-}
 
 /** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */
 export function findingOf({
@@ -159,8 +148,21 @@ function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation 
 export const linesOfTested = (runs: Parameters<typeof testedByAll>[0]): string[] =>
   testedByAll(runs).map((tested) => `  tested   ${testedText(tested)}`);
 
-/** A run in a few lines: its verdict, the explanation of a failure, and the command that repeats it. */
+/** The result of a command with one run: its verdict, the explanation of a failure, its page, and what it did not test. */
 export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined): string[] {
+  const reasons = linesOfUntestedReasons({ verdict: run.verdict, untested: untoldOf(run), problems: [] });
+  return [
+    ...linesOfFinding(run, runDirectory, [...reasons.map((line) => `  ${line}`), ...linesOfTested([run])]),
+    ...linesOfUntestedCount(run.untested ?? []),
+  ];
+}
+
+/** The verdict of a run and the explanation of its failure. @param details they precede its command and its page */
+export function linesOfFinding(
+  run: ExplainableRun,
+  runDirectory: string | undefined,
+  details: readonly string[] = [],
+): string[] {
   const explanation = explanationOf(run);
   const lines = [headlineOf(run), ...linesOfChecks(run.checks, explanation)];
   for (const { name, meant, detail } of run.checks)
@@ -177,13 +179,14 @@ export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined
   }
   const finding = findingOf(run);
   if (finding !== undefined) lines.push(`  finding  ${finding}`);
-  lines.push(...linesOfUntested(untoldOf(run)).map((line) => `  ${line}`));
   if (run.shrinking !== undefined && explanation !== undefined) {
     const { parts, partsBefore } = run.shrinking;
     lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);
   }
   if (run.drill !== undefined) lines.push(`  drill    ${drillTrialText(run.drill)}`);
-  lines.push(...linesOfTested([run]));
+  const { failed, of = 0 } = run.reduced ?? {};
+  if (of > 0) lines.push(`  repeats  ${failed} of ${of} times`);
+  lines.push(...details);
   if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);
   if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);
   return lines;

@@ -30,7 +30,7 @@ export interface RewrittenReport {
 export function rewriteReport(
   path: string,
   simulator: string,
-  added: Pick<ExplainableRun, "drill"> = {},
+  added: Pick<ExplainableRun, "drill" | "reduced"> = {},
 ): RewrittenReport {
   const { run: stored, shrunk, steps, missing } = readRun(path);
   const run = { ...stored, ...added };

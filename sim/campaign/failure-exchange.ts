@@ -7,6 +7,7 @@
  */
 
 import { type Budget, spending } from "../../reports/campaign/budget.ts";
+import type { Progress } from "../../reports/cli/command.ts";
 import type { KnownFailures } from "../../reports/files/known-failures.ts";
 import { fileNameOf } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
@@ -59,13 +60,13 @@ export class FailureExchange {
   }
 
   /** Shrinks the failures that occurred here. Each gets the runs of the budget, and an equal share of the time that is left. */
-  async shrink({ ms, runs }: Budget, signal: AbortSignal, onStart: (name: string) => void): Promise<void> {
+  async shrink({ ms, runs }: Budget, signal: AbortSignal, progress: Progress): Promise<void> {
     const endMs = performance.now() + ms;
     let left = this.#names.size;
     for (const [signature, name] of this.#names) {
       const mayGoOn = spending({ ms: (endMs - performance.now()) / left--, runs }, signal);
       if (!mayGoOn(0)) return;
-      onStart(name);
+      progress.show(`shrinking ${name}`);
       const failed = await this.#runSmallest(name);
       if (failed === undefined || signatureOf(failed) !== signature) continue;
       this.#known.offer(name, (await shrinkFailure(failed, { mode: this.#mode, mayGoOn, signal })).plan);

@@ -96,7 +96,9 @@ export class Pool {
   }
 
   async close(): Promise<void> {
-    if (this.#threads !== undefined) await stopThreads(this.#threads);
+    const threads = this.#threads;
+    this.#threads = undefined;
+    if (threads !== undefined) await stopThreads(threads);
   }
 
   #submit(batch: Batch): SubmittedBatch {

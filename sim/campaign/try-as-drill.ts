@@ -107,7 +107,8 @@ export async function runDrill(
   const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   signal.removeEventListener("abort", interrupt);
   signal.throwIfAborted();
-  const { run: directory }: { readonly run?: string } = output === "" ? {} : JSON.parse(output);
+  // A second line is that of the trial.
+  const { run: directory }: { readonly run?: string } = JSON.parse(output.split("\n", 1)[0] || "{}");
   if (directory !== undefined && existsSync(directory)) return { directory };
   if (child.signalCode !== null) return { problem: `it was ended by ${child.signalCode}` };
   // An error may go on with the lines of a log or of the compiler.

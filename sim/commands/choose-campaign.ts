@@ -4,7 +4,9 @@
 
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
-import { type Budget, budgetOf, noBudget } from "../../reports/campaign/budget.ts";
+import { budgetOf, noBudget } from "../../reports/campaign/budget.ts";
+import type { ShrinkLimits } from "../../reports/campaign/campaign.ts";
+import type { Search } from "../../reports/campaign/world.ts";
 import { defaultOut, refuseKeepGoing } from "../../reports/cli/flags.ts";
 import {
   type ChosenRun,
@@ -42,7 +44,6 @@ import { whyNotOnGuests } from "../guest/world/profile.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
-import type { ShrinkLimits } from "./failed-runs.ts";
 import { defaultShrinking } from "./write-run-command.ts";
 
 export interface CampaignFlags {
@@ -90,17 +91,15 @@ export interface Campaign {
   readonly known: string | undefined;
   readonly excuse: string | undefined;
   readonly accepted: string | undefined;
-  readonly shrinking: ShrinkLimits;
-  /** Undefined: failed runs go to the default directory, and no overview is written. */
+  /** `drills`: the most drills in which each shrunk failure of a Go server is tried. */
+  readonly shrinking: ShrinkLimits & { readonly drills: number };
+  /** Undefined: failed runs go to the default directory, which gets an overview only after a search or a failure. */
   readonly out: string | undefined;
   readonly json: boolean;
   readonly listsPoints: boolean;
 }
 
-export interface ChosenSearch extends Omit<SearchOptions, "inherited"> {
-  readonly budget: Budget;
-  /** False: it ends at its first new failure. */
-  readonly keepsGoing: boolean;
+export interface ChosenSearch extends Omit<SearchOptions, "inherited">, Search {
   /** One run of each scenario that the search takes in turn, with new seeds. Empty: it chooses its own. */
   readonly turns: readonly RunTask[];
 }
@@ -204,7 +203,7 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
 export function shrinkLimitsOf(
   flags: Pick<CampaignFlags, "shrink" | "shrinkS" | "shrinkRuns" | "known" | "drills">,
   isOfGuest = false,
-): ShrinkLimits {
+): Campaign["shrinking"] {
   const { shrink, shrinkS: seconds, shrinkRuns: runs, known, drills } = flags;
   if (shrink === false) return { cause: noBudget, totalMs: 0, drills: 0 };
   const cause = budgetOf(known === undefined ? { seconds, runs } : { runs }) ?? defaultShrinking(isOfGuest);

@@ -16,7 +16,7 @@ import {
   smallSeedsDefault,
 } from "./choose-campaign.ts";
 import { exhaust, smallScenarioHelp, statesMaxDefault } from "./exhaustive-command.ts";
-import { runCampaign } from "./run-campaign.ts";
+import { simulate } from "./run-campaign.ts";
 import { guestShrinkRunsDefault, shrinkSDefault } from "./write-run-command.ts";
 
 interface Flags extends CampaignFlags {
@@ -137,7 +137,7 @@ function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
 
 async function campaign(names: readonly string[], flags: Flags): Promise<number> {
   const given = givenFlag(flags, (name) => exhaustiveFlags.includes(name));
-  if (given === undefined) return runCampaign(await chooseCampaign(names, flags));
+  if (given === undefined) return simulate(await chooseCampaign(names, flags));
   const other = given === "--budget-s" ? "use --search-s" : `leave ${given} out`;
   throw new UsageError(`${given} needs --exhaustive: add it, or ${other}`);
 }

@@ -112,7 +112,7 @@ function commandsOfStore(subject: StoreSubject, folder: string): Commands {
   writeFileSync(join(folder, "store.ts"), lines.join("\n"));
   const faults = 'at(500).pause("n1"), at(800).resume("n1"), at(1500).powerLoss("n1"), at(1800).restart("n1")';
   const from = writeScenario(folder, `cluster: { voters: 1 }, faults: [${faults}], durationMs: 5000`);
-  return commandsOf([builtProgram, "drill", "--target", "./store.ts", ...from], /^ +\d+ s {2}\w+ /m);
+  return commandsOf([builtProgram, "drill", "--target", "./store.ts", ...from], /^(?:holds|unknown|violated) /m);
 }
 
 function commandsOfSim(start: readonly string[], folder: string, fields = ""): Commands {

@@ -19,7 +19,7 @@ const noGo = whyNoGo();
 describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test("holds, and reaches the server's own points", async () => {
     const { code, stderr } = await search(join(raftKvFolder, "kv.ts"), 6);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^6 runs, 0 failed.*^points +2 of 2/ms)]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^points +2 of 2.*^holds +6 runs, 0 failed/ms)]);
   });
 
   test.for<[Mistake, RegExp]>([

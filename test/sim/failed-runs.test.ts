@@ -2,10 +2,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { runCampaign } from "../../reports/campaign/campaign.ts";
+import type { RunSink } from "../../reports/campaign/world.ts";
 import { Progress } from "../../reports/cli/command.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
-import { FailedRuns } from "../../sim/commands/failed-runs.ts";
+import { SimulatedWorld } from "../../sim/commands/simulated-world.ts";
 import { defaultMode } from "../../sim/scope.ts";
 import { scopes } from "../../sim/scopes.ts";
 import { printedBy } from "../kit/printed.ts";
@@ -29,19 +31,23 @@ function stalledRun(seed: number) {
 async function tell(runs: number) {
   const out = mkdtempSync(join(tmpdir(), "faultline-causes-"));
   onTestFinished(() => rmSync(out, { recursive: true }));
-  const progress = new Progress();
-  const print = vi.spyOn(progress, "print").mockReturnValue();
-  const failed = new FailedRuns({ out, mode: defaultMode, progress });
-  for (const seed of [1, 2, 3, 4, 5]) failed.add(stalledRun(seed), false);
-  await failed.explain({ cause: { ms: Infinity, runs }, totalMs: Infinity, drills: 0 }, new AbortController().signal);
-  return { text: print.mock.calls.flat(2).join("\n"), keptSeeds: readdirSync(out).map((name) => name.at(-1)) };
+  const { signal } = new AbortController();
+  const world = new SimulatedWorld({ out, mode: defaultMode, signal });
+  const addAll = async (sink: RunSink): Promise<void> => {
+    for (const seed of [1, 2, 3, 4, 5]) await sink.add(world.finished(stalledRun(seed)));
+  };
+  const shrinking = { cause: { ms: Infinity, runs }, totalMs: Infinity };
+  const { stderr } = await printedBy(() =>
+    runCampaign({ stages: [{ world, extent: 5, run: addAll }], shrinking, out, json: false, text: "stderr", signal }),
+  );
+  return { text: stderr, keptSeeds: readdirSync(out).flatMap((name) => /\d$/.exec(name) ?? []) };
 }
 
 test("a cause is told once, by its shrunk smallest run, and only its first runs get a directory too", async () => {
   const { text, keptSeeds } = await tell(60_000);
   expect(text.match(/violated progress: no progress after healing/g)).toHaveLength(1);
   expect(text).toMatch(/shrunk {3}from 5 to \d parts: faultline replay \S+-5\/shrunk.json/);
-  expect(text).toMatch(/4 more runs fail in this way: \S+ 1, 2, 3, 4$/);
+  expect(text).toMatch(/4 more runs fail in this way: \S+ 1, 2, 3, 4$/m);
   expect(text).not.toContain("is paused");
   expect(text).toMatch(/^found {4}no progress after healing: .*\n {2}page {5}\S+-1\/report.html\n/);
   expect(keptSeeds).toEqual(["1", "2", "3", "5"]);

@@ -108,6 +108,6 @@ test.skipIf(whyNoGo()).each(goManifests)(
     expect(shard).toMatchObject({ code: 0, output: expect.not.stringContaining("compiling") });
 
     const merged = await job(checkout, manifest.mergeCommand, variables);
-    expect(merged.output).toMatch(/^unknown \d+ runs? of 1 shard, 0 failed.*shards 2, 3, .* are missing/s);
+    expect(merged.output).toMatch(/^unknown +\d+ runs? of 1 shard, 0 failed.*shards 2, 3, .* are missing/ms);
   },
 );

@@ -79,7 +79,7 @@ test("shards of a file can be merged from different directories, but not after t
   const merge = () => printedBy(() => run(["merge", first.folder, second.folder, "--out", first.folder]));
   await first.sim("--seeds", "2", "--shard", "1/2");
   await second.sim("--seeds", "2", "--shard", "2/2");
-  expect((await merge()).stdout).toContain("holds 2 runs of 2 shards");
+  expect((await merge()).stdout).toContain("holds    2 runs of 2 shards");
   writeFileSync(second.file, scenarioText("durationMs: 900"));
   await second.sim("--seeds", "2", "--shard", "2/2");
   expect((await merge()).stderr).toContain("differ in config");

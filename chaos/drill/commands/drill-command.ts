@@ -8,6 +8,9 @@ import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Option } from "commander";
 import { shellWord } from "../../../core/text.ts";
+import { type CampaignOrder, runCampaign } from "../../../reports/campaign/campaign.ts";
+import { trialStages } from "../../../reports/campaign/trial.ts";
+import type { Stage } from "../../../reports/campaign/world.ts";
 import { newCommand, repeated, runVerb } from "../../../reports/cli/command.ts";
 import {
   applyNoShrink,
@@ -34,6 +37,7 @@ import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
 import { readTextFile } from "../../../reports/files/text-file.ts";
+import { amountText } from "../../../reports/html.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
@@ -45,16 +49,23 @@ import { type Ability, capabilityLines, capabilitySummary, type NetworkKind, why
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
 import { type DrillOptions, exitCodeOfDrillError, generateDrill } from "../record/drill-plans.ts";
 import { chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
-import { chooseSearch, type SearchFlags, shrinkSDefault } from "../search/choose-search.ts";
+import { chooseSearch, type SearchFlags } from "../search/choose-search.ts";
+import { drilledWorld } from "../search/reduce.ts";
+import { plannedDrills, searchedDrills } from "../search/stages.ts";
+import { summaryOfSearch } from "../search/summary.ts";
 import { loadTarget, type TargetOptions } from "../targets/parse-target.ts";
 import { probeMachine, type Target } from "../targets/target.ts";
 import { fitPlan } from "./fit-plan.ts";
-import { runPlans } from "./run-plans.ts";
-import { runSearch } from "./search-command.ts";
-import { runTrial, runTrialOnServedDisks, trialResultOf } from "./trial.ts";
+import { drillTrial, drillTrialOnServedDisks, linesOfTrial } from "./trial.ts";
 
 interface DrillFlags extends SearchFlags, TargetOptions {
   readonly target?: string;
+  readonly excuse?: string;
+  readonly accepted?: string;
+  /** The earlier name of `excuse`. */
+  readonly known?: string;
+  readonly shrinkS?: number;
+  readonly shard?: string;
   readonly seed?: number;
   readonly seeds?: SeedRange;
   readonly plan?: string;
@@ -138,8 +149,10 @@ Examples:
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
 `;
 
-/** Runs the drills of a command line. Returns the exit code. */
-type Work = (options: DrillOptions) => Promise<number>;
+const shrinkSDefault = 120;
+
+/** The campaign of a command line. Its plans depend on what the machine can do. */
+type Work = (options: DrillOptions) => CampaignOrder;
 
 async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
@@ -155,29 +168,46 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
   }
   checkCombination(flags, target);
-  const search = await chooseSearch(names, { ...flags, seed }, target);
+  const shard = shardOfFlags(flags);
+  const search = await chooseSearch(names, { ...flags, seed }, target, shard);
   const runsAll = names.length + from.length === 0 && flags.plan === undefined && flags.probe !== true;
   if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
   const json = flags.json === true;
+  const { out } = flags;
+  const causes = openKnownFailures(flags);
+  const shrinking = { cause: { ms: Infinity, runs: Infinity }, totalMs: (flags.shrinkS ?? shrinkSDefault) * 1_000 };
+  /** @param config describes the runs, for a merge */
+  const orderOf = (stage: Stage<Plan>, { signal }: DrillOptions, config: string): CampaignOrder => ({
+    ...{ stages: [stage], shrinking, out, causes, json, text: json ? "stderr" : "stdout", signal },
+    shard: shard && {
+      ...shard,
+      config: ["drill", config, ...flagsOfShards(flags)].join(" "),
+      blob: join(out, `shard-${shard.index}-of-${shard.count}.json`),
+    },
+  });
   let work: Work;
   if (search === undefined) {
-    const shard = shardOfFlags(flags);
     const plansFor =
       plan === undefined ? await plansOf({ ...flags, names, runsAll }, target, seeds, shard) : () => [plan];
     const seedsText = "seed" in seeds ? `--seed ${seed}` : `--seeds ${rangeText(seeds)}`;
-    const config = ["drill", ...names, "on", target.name, seedsText, ...flagsOfShards(flags)].join(" ");
-    const how = { known: openKnownFailures(flags), shard, jobs: flags.jobs ?? 1, json, config };
     work = (options) => {
       const plans = fittedPlans(plansFor(profileOf(options)), options.target, runsAll);
       if (shard !== undefined) requireRunsInShard(plans.length, flags);
-      return runPlans(plans, options, how);
+      const config = [...names, "on", target.name, seedsText].join(" ");
+      return orderOf(plannedDrills(plans, options, flags.jobs ?? 1), options, config);
     };
   } else {
-    const how = { json, flags: flagsOfShards(flags), memberFlags: flags.memberFlag ?? [] };
     work = (options) => {
       const begun = search(profileOf(options));
-      const planOf = fittedSearch(begun.planOf, options.target);
-      return runSearch({ ...begun, planOf }, options, how);
+      const stage = searchedDrills({ ...begun, planOf: fittedSearch(begun.planOf, options.target) }, options);
+      const view: CampaignOrder["view"] = (result) => {
+        const summary = summaryOfSearch(result, { ...begun, target: options.target.name });
+        replaceTextFile(join(out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
+        if (json) process.stdout.write(`${JSON.stringify(summary)}\n`);
+        return [`load     ${amountText(summary.operations, "call")}, ${amountText(summary.faults, "fault")}`];
+      };
+      const config = `${begun.scenarios.join(",")} on ${options.target.name} for ${begun.budget.ms} ms`;
+      return { ...orderOf(stage, options, config), json: false, view };
     };
   }
   await target.build?.();
@@ -347,21 +377,25 @@ async function runDrills(work: Work, given: Target, network: NetworkKind, flags:
     // A probe leaves running members alone.
     const trial = flags.probe === true && !target.startsMembers ? undefined : target.trial;
     const trying = { target, network, out: flags.out, signal };
-    const warning = trial && (await runTrial(trial, trying));
+    let violated = trial && (await drillTrial(trial, trying));
     const machine = await probeMachine(target, network);
     const { capabilities } = machine;
     const title = `faults supported with --target ${shellWord(target.name)} --network ${network}:`;
     if (flags.probe === true) {
       const needsDisks = diskAbilities.some((ability) => whyNot(capabilities[ability]) === undefined);
-      if (trial !== undefined && needsDisks) await runTrialOnServedDisks(trial, trying);
-      const result = trial === undefined ? [] : [trialResultOf(target.name, warning)];
+      if (trial !== undefined && needsDisks) violated ??= await drillTrialOnServedDisks(trial, trying);
+      const result = trial === undefined ? [] : await linesOfTrial(target.name, violated);
       const text = [title, ...capabilityLines(capabilities, target.possibleAbilities), ...lines, ...result].join("\n");
-      process.stdout.write(`${flags.json === true ? JSON.stringify({ ...machine, api, warning }) : text}\n`);
+      process.stdout.write(
+        `${flags.json === true ? JSON.stringify({ ...machine, api, warning: violated?.warning }) : text}\n`,
+      );
       return exitCodes.passed;
     }
     const summary = `${title} ${capabilitySummary(capabilities, target.possibleAbilities)}`;
     process.stderr.write(`${[summary, ...lines].join("\n")}\n`);
-    return await work({ target, machine, out: flags.out, signal });
+    const options = { target, machine, out: flags.out, signal };
+    const order = work(options);
+    return await runCampaign({ ...order, stages: [...trialStages(violated, drilledWorld(options)), ...order.stages] });
   } catch (error) {
     return exitCodeOfDrillError(error, interruption.signal);
   } finally {

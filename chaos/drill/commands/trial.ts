@@ -1,11 +1,10 @@
 /*
- * Makes the run without faults that a target demands before all others. Only a trial that finds something keeps its report.
+ * The trial of a store on real processes.
  */
-import { join } from "node:path";
+import { reportLineOf, runTrial, type TriedRun, type ViolatedTrial } from "../../../reports/campaign/trial.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
-import type { Trial, TrialFinding } from "../../../scenarios/server/store/trial.ts";
+import { hasCrashed, type Trial } from "../../../scenarios/server/store/trial.ts";
 import { ClusterError, RecurringError } from "../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../cluster/process/crash-reason.ts";
 import { type Ability, capabilitiesFrom, type NetworkKind } from "../machine/abilities.ts";
@@ -18,29 +17,15 @@ interface TrialOptions extends Pick<DrillOptions, "target" | "out" | "signal"> {
   readonly onServedDisks?: true;
 }
 
-/**
- * @returns a warning, after which the drill goes on
- * @throws UsageError if the target's own code is to blame; ClusterError if its members do not start, or without a verdict
- */
-export async function runTrial(trial: Trial, options: TrialOptions): Promise<string | undefined> {
-  const where = options.onServedDisks ? "on the drill's file system" : "without faults";
-  process.stderr.write(`trying ${options.target.name} ${where}\n`);
-  const [short, long] = trial.plans;
-  let { found, report } = await tryPlan(short, trial, options);
-  if (found !== undefined && ("undecided" in found || "needsTime" in found)) {
-    process.stderr.write(`trying again for ${long.phases.safetyMs / 1_000} s, because that run showed too little\n`);
-    ({ found, report } = await tryPlan(long, trial, options));
-  }
-  if (found === undefined) return undefined;
-  if ("problem" in found) throw new UsageError(`${found.problem}\n${report}`);
-  if ("undecided" in found) throw new ClusterError(`${found.undecided}\n${report}`);
-  if (!options.onServedDisks) process.stderr.write(`faultline: ${found.warning}\n${report}\n`);
-  return found.warning;
+/** @throws UsageError if the store file is to blame; ClusterError if its members do not start, or without a verdict */
+export function drillTrial(trial: Trial, options: TrialOptions): Promise<ViolatedTrial | undefined> {
+  const title = `${options.target.name} ${options.onServedDisks ? "on the drill's file system" : "without faults"}`;
+  return runTrial(trial, { title, run: (plan) => tryPlan(plan, trial, options), Undecided: ClusterError });
 }
 
-/** Repeats a trial that has passed, on the disks that disk faults need. @throws as `runTrial` */
-export async function runTrialOnServedDisks(trial: Trial, options: TrialOptions): Promise<void> {
-  await runTrial(trial, { ...options, onServedDisks: true }).catch((error: unknown) => {
+/** Repeats a trial that has passed, on the disks that disk faults need. @throws as `drillTrial` */
+export async function drillTrialOnServedDisks(trial: Trial, options: TrialOptions): Promise<ViolatedTrial | undefined> {
+  return drillTrial(trial, { ...options, onServedDisks: true }).catch((error: unknown) => {
     if (options.signal.aborted || !(error instanceof UsageError || error instanceof ClusterError)) throw error;
     throw new UsageError(
       `${error.message}\n${options.target.name} works in an ordinary directory, but not on the drill's file system; drills without power losses and disk faults do not need it`,
@@ -48,11 +33,17 @@ export async function runTrialOnServedDisks(trial: Trial, options: TrialOptions)
   });
 }
 
-/** The last line of a probe whose trial has passed. */
-export const trialResultOf = (target: string, warning: string | undefined): string =>
-  warning ?? `${target} works: its nodes start, its calls have their effects, and its checks hold without faults`;
+/** The last lines of a probe whose trial has passed. */
+export const linesOfTrial = async (target: string, violated: ViolatedTrial | undefined): Promise<string[]> =>
+  violated === undefined
+    ? [`${target} works: its nodes start, its calls have their effects, and its checks hold without faults`]
+    : [await reportLineOf(violated), violated.warning];
 
-async function tryPlan(plan: Plan, trial: Trial, { network, onServedDisks, target: given, ...options }: TrialOptions) {
+async function tryPlan(
+  plan: Plan,
+  trial: Trial,
+  { network, onServedDisks, target: given, ...options }: TrialOptions,
+): Promise<TriedRun> {
   const needs = new Set<Ability>(onServedDisks && ["fileCalls"]);
   const capabilities = capabilitiesFrom((it) =>
     needs.has(it) ? { how: "FUSE" } : { whyNot: "a trial makes no faults" },
@@ -79,17 +70,14 @@ async function tryPlan(plan: Plan, trial: Trial, { network, onServedDisks, targe
       return opened;
     },
   };
-  let found: TrialFinding | undefined;
-  const keeps = (run: RunResult): boolean => {
-    if (ending.signal.aborted) found = { problem: String(ending.signal.reason) };
-    else if (run.history.length === 0) return true;
-    else found = trial.judge(run);
-    return found !== undefined;
-  };
   const signal = AbortSignal.any([options.signal, ending.signal]);
-  const drill = { ...options, target, signal, machine: { network, capabilities } };
-  const { directory, failure } = await drillOne(plan, drill, { keeps });
-  if (failure !== undefined) throw failure instanceof RecurringError ? new UsageError(failure.message) : failure;
-  if (options.signal.aborted) throw new ClusterError("interrupted before the first drill");
-  return { found, report: `report   ${join(directory, "report.html")}` };
+  const drilled = await drillOne(plan, { ...options, target, signal, machine: { network, capabilities } });
+  const { run, failure } = drilled;
+  if (failure !== undefined || options.signal.aborted) {
+    await drilled.keep(run);
+    if (failure instanceof RecurringError) throw new UsageError(failure.message);
+    throw failure ?? new ClusterError("interrupted before the first drill");
+  }
+  const hasEnded = ending.signal.aborted && !hasCrashed(run);
+  return { ...drilled, found: hasEnded ? { problem: String(ending.signal.reason) } : trial.judge(run) };
 }

@@ -5,17 +5,15 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../../core/text.ts";
-import { Progress } from "../../../reports/cli/command.ts";
+import type { FinishedRun } from "../../../reports/campaign/world.ts";
 import { faultlineLine } from "../../../reports/command-line.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import type { ExplainedSummary } from "../../../reports/explain/explanation.ts";
 import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
-import type { KnownCauses } from "../../../reports/files/known-causes.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
 import { lackingResult, runCompleteCheck } from "../../../scenarios/check/verdict.ts";
-import { findingsOf, runCauseOf } from "../../../scenarios/findings/causes.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -32,12 +30,14 @@ import type { Target } from "../targets/target.ts";
 import { runDrill } from "../world/world.ts";
 import type { Explain } from "./page-worker.ts";
 
-export interface DrilledRun {
+/** A drill that has ended. Its directory has the plan, the history and the logs so far. */
+export interface DrilledRun extends FinishedRun<Plan> {
   readonly run: RunResult;
-  readonly summary: ExplainedSummary;
-  /** The run directory. */
   readonly directory: string;
+  /** The members could not be started or reached. */
+  readonly failure: ClusterError | undefined;
 }
+
 export interface DrillOptions {
   readonly target: Target;
   /** The kind of network and the supported faults. */
@@ -46,44 +46,11 @@ export interface DrillOptions {
   readonly out: string;
   /** Aborted: the current run ends in order, and no other starts. */
   readonly signal: AbortSignal;
-  /** With it, a run has its `causes`, and its files say which of them are known. */
-  readonly excused?: KnownCauses | undefined;
 }
 
 /** Generates the plan of a drill from a scenario and a seed. */
 export const generateDrill = (scenario: Scenario, seed: number, world: WorldProfile | "real" = "real"): Plan =>
   generatePlan(scenario, { seed, random: seededRandom(String(seed)), world });
-
-/**
- * Runs the plans at the same time, each on its own cluster, and reports them in order when all have ended. Several plans
- * need the network `proxy`.
- *
- * @throws ClusterError when members cannot be started or reached, after the reports; that of the first such plan
- * @throws OutputError when a run cannot be written
- */
-export async function drillSideBySide(
-  plans: readonly Plan[],
-  options: DrillOptions & { readonly onRun: (done: DrilledRun) => void },
-): Promise<void> {
-  const progress = new Progress();
-  const beganMs = performance.now();
-  const [first] = plans;
-  const what = plans.length === 1 ? `${first?.scenario} seed ${first?.seed}` : `${plans.length} drills`;
-  const timer = setInterval(
-    () => progress.show(`${what}: ${Math.round((performance.now() - beganMs) / 1_000)} s`),
-    100,
-  );
-  const outcomes = await Promise.allSettled(plans.map((plan) => drillOne(plan, options)));
-  clearInterval(timer);
-  progress.clear();
-  for (const outcome of outcomes) {
-    if (outcome.status === "fulfilled") options.onRun(outcome.value);
-  }
-  for (const outcome of outcomes) {
-    if (outcome.status === "rejected") throw outcome.reason;
-    if (outcome.value.failure !== undefined) throw outcome.value.failure;
-  }
-}
 
 /** Prints an error that ends a drill. @returns the exit code @throws the error if it is wrong usage or a bug of Faultline */
 export function exitCodeOfDrillError(error: unknown, signal: AbortSignal): number {
@@ -104,7 +71,7 @@ export class OutputError extends Error {
 }
 
 /** @throws OutputError when `body` fails to write */
-export function writing<Result>(out: string, body: () => Result): Result {
+function writing<Result>(out: string, body: () => Result): Result {
   try {
     return body();
   } catch (error) {
@@ -120,16 +87,10 @@ function asOutputError(out: string, error: unknown): unknown {
 /**
  * Runs one plan in a run directory of its own.
  *
- * @param hooks.keeps false: the directory of that run is deleted
- * @param hooks.onFinalReads called when the load and the faults are over
- * @returns `failure` if the members could not be started or reached
- * @throws OutputError
+ * @param onFinalReads called when the load and the faults are over
+ * @throws OutputError, as do the methods of the result
  */
-export async function drillOne(
-  plan: Plan,
-  options: DrillOptions,
-  hooks: { readonly keeps?: (run: RunResult) => boolean; readonly onFinalReads?: () => void } = {},
-): Promise<DrilledRun & { readonly failure: ClusterError | undefined }> {
+export async function drillOne(plan: Plan, options: DrillOptions, onFinalReads?: () => void): Promise<DrilledRun> {
   const { target, machine, out, signal } = options;
   const name = fileNameOf(`${plan.scenario}-${plan.seed}-${target.shortName ?? target.name}${networkSuffix(machine)}`);
   const { directory, history } = writing(out, () => {
@@ -156,40 +117,37 @@ export async function drillOne(
       random: seededRandom(`${plan.seed}/world`),
       sink: (event) => {
         record(() => history.append(event));
-        if (event.type === "phase" && event.phase === "final") hooks.onFinalReads?.();
+        if (event.type === "phase" && event.phase === "final") onFinalReads?.();
       },
       logFileOf: (member) => directory.memberLog(member),
       directory: directory.path,
       signal: AbortSignal.any([signal, failing.signal]),
     });
     if (failure !== undefined) throw failure;
-    const done = { directory: directory.path, failure: clusterFailure };
-    if (hooks.keeps?.(checked) === false) {
-      writing(out, () => rmSync(directory.path, { recursive: true }));
-      return { ...done, run: checked, summary: await explained(checked, undefined) };
-    }
-    const gap = longestWriteGap(checked.history);
-    const repeatPlan = repeatCommandOf(join(directory.path, "plan.json"), options);
-    const run = withCauses(options.excused, {
-      ...checked,
-      repeat: repeatOf(plan, options) ?? repeatPlan,
-      repeatPlan,
-      ...(gap === undefined ? {} : { unavailableMs: Math.round(gap.toMs - gap.fromMs) }),
-    });
     writing(out, () => history.close());
-    const summary = await explained(run, directory.path).catch((error: unknown) =>
-      Promise.reject(asOutputError(out, error)),
-    );
-    return { ...done, run, summary };
+    const gap = longestWriteGap(checked.history);
+    const { path } = directory;
+    return {
+      run: { ...checked, ...(gap && { unavailableMs: Math.round(gap.toMs - gap.fromMs) }) },
+      directory: path,
+      failure: clusterFailure,
+      async keep(run) {
+        const repeatPlan = repeatCommandOf(join(path, "plan.json"), options);
+        const kept = { ...run, repeat: repeatOf(plan, options) ?? repeatPlan, repeatPlan };
+        const summary = await explained(kept, path).catch((error: unknown) =>
+          Promise.reject(asOutputError(out, error)),
+        );
+        return { summary, directory: path };
+      },
+      discard(run) {
+        writing(out, () => rmSync(path, { recursive: true }));
+        return explained({ ...run, plan }, undefined);
+      },
+    };
   } finally {
     clearInterval(flush);
     record(() => history.close());
   }
-}
-
-function withCauses(excused: KnownCauses | undefined, run: RunResult): RunResult {
-  const causes = excused && findingsOf(run).map((finding) => runCauseOf(run, finding, excused.nameOf(finding)));
-  return causes === undefined || causes.length === 0 ? run : { ...run, causes };
 }
 
 /** Returns the run's summary, and writes its results into the directory if there is one. */
@@ -197,8 +155,7 @@ async function explained(run: RunResult, directory: string | undefined): Promise
   // Most runs of a search hold, and have nothing to explain.
   if (directory === undefined && run.verdict === "holds") return summaryOf(run);
   const { history, ...rest } = run;
-  // The thread returns copies of the checks, but a finding refers to its violation by identity.
-  return { ...(await callWithHistory<Explain>("page-worker", [history, rest, directory])), checks: run.checks };
+  return callWithHistory<Explain>("page-worker", [history, rest, directory]);
 }
 
 /** Runs the plan. If the cluster does not start, the result has no history and says why. */

@@ -1,9 +1,58 @@
 /*
- * Spends the time of one finding on real processes: it shrinks the plan, and measures how often the result repeats.
+ * Real processes as the world of a campaign. A plan does not determine its run, so the time of one finding is spent on two
+ * things: shrinking its plan, and measuring how often the result fails again.
  */
-import { shrinkSlowPlan } from "../../../scenarios/findings/shrink-plan.ts";
+import { existsSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import type { World } from "../../../reports/campaign/world.ts";
+import { rewriteReport } from "../../../reports/files/rewrite-report.ts";
+import { writeShrunk } from "../../../reports/files/run-directory.ts";
+import { simulatorScript } from "../../../reports/page/scripts.ts";
+import { focusedOn } from "../../../scenarios/findings/causes.ts";
+import { shrinkSlowPlan, sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
 import { SmallestPlan } from "../../../scenarios/findings/smallest-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { type DrillOptions, drillOne, repeatCommandOf } from "../record/drill-plans.ts";
+
+/** As in the simulator, the page of a shrunk failure shows the last run of its smallest plan. */
+export const drilledWorld = (options: DrillOptions): World<Plan> => ({
+  repeatsExactly: false,
+  shrinkJobs: 1,
+  sizeOf,
+  async shrink({ run: { plan: found, causes }, listed }, budget, progress) {
+    const { directory } = listed;
+    const untilMs = performance.now() + budget.ms;
+    const leftMs = (): number => (options.signal.aborted ? 0 : untilMs - performance.now());
+    const wanted = causes?.[0]?.cause;
+    if (wanted === undefined || directory === undefined || leftMs() <= 0) return listed;
+    const shown: RunResult[] = [];
+    const fails = async (plan: Plan): Promise<boolean | undefined> => {
+      progress.show(`shrinking ${wanted}: trying ${sizeOf(plan)} of ${sizeOf(found)} parts`);
+      const drilled = await drillOne(plan, options);
+      const run = options.signal.aborted ? undefined : focusedOn(drilled.run, (it) => (it === wanted ? 0 : Infinity));
+      if (run !== undefined && plan !== found) {
+        shown[0] = run;
+        moveLogs(join(drilled.directory, "members"), join(directory, "members", "shrunk"));
+      }
+      await drilled.discard(drilled.run);
+      return options.signal.aborted ? undefined : run !== undefined;
+    };
+    const { plan, repeats } = await reduce(found, fails, leftMs);
+    const shrinking = { parts: sizeOf(plan), partsBefore: sizeOf(found) };
+    const repeat = repeatCommandOf(join(directory, "shrunk.json"), options);
+    for (const run of shown) writeShrunk(directory, { ...run, shrinking, repeat });
+    const reduced = { from: sizeText(found), to: sizeText(plan), ...repeats };
+    const { explanation } = rewriteReport(directory, simulatorScript(), { reduced }).run;
+    const learned = shown.length > 0 && explanation !== undefined && { shrinking, explanation };
+    return { summary: { ...listed.summary, ...learned, reduced }, directory };
+  },
+});
+
+function moveLogs(from: string, to: string): void {
+  rmSync(to, { recursive: true, force: true });
+  if (existsSync(from)) renameSync(from, to);
+}
 
 const repeatsMax = 5;
 /** Starting, settling and checking of one run. */
@@ -29,5 +78,5 @@ export async function reduce(given: Plan, fails: (plan: Plan) => Promise<boolean
 const plannedMsOf = ({ phases: { safetyMs, faultsMs = safetyMs } }: Plan): number => Math.min(safetyMs, faultsMs);
 
 /** The size of a plan in words. */
-export const sizeText = ({ phases, faults, clients, watches }: Plan): string =>
+const sizeText = ({ phases, faults, clients, watches }: Plan): string =>
   `${phases.safetyMs} ms, ${faults.length} faults, ${clients.flatMap(({ calls }) => calls).length} calls, ${watches.length} watchers`;

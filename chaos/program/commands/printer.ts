@@ -8,13 +8,8 @@ import { exitCodes } from "../../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
 import { linesOfTests, summedTests, testCountsText } from "../../../reports/explain/program/test-results.ts";
-import {
-  exitCodeOfJudgement,
-  headlineOf,
-  jsonOfRun,
-  linesOfJudgement,
-  linesOfProblems,
-} from "../../../reports/explain/verdict.ts";
+import { linesOfUntestedCount, linesOfUntestedReasons } from "../../../reports/explain/untested-text.ts";
+import { exitCodeOfJudgement, headlineOf, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../../reports/files/campaign.ts";
 import {
   explain,
@@ -122,7 +117,8 @@ export class RunPrinter {
     const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
     for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
     if (reached.length > 0) this.#say(`reached  ${reached.join(", ")}`);
-    if (isJudged) for (const line of json ? linesOfProblems(judgement) : linesOfJudgement(judgement)) this.#say(line);
+    const reasons = json ? [] : linesOfUntestedReasons(judgement);
+    if (isJudged) for (const line of [...reasons, ...linesOfProblems(judgement)]) this.#say(line);
     if (message !== undefined) note(`\n${message}`);
     else if (judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired)) {
       this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
@@ -136,6 +132,7 @@ export class RunPrinter {
     if (failure === undefined && this.#warned.size === 0)
       for (const text of remarks?.advice ?? []) this.#say(`note     ${text}`);
     const { verdict, untested } = judgement;
+    if (isJudged && !json) for (const line of linesOfUntestedCount(untested)) this.#say(line);
     if (json && isJudged)
       this.#pending = { ...(this.#pending ?? { verdict }), command: { verdict, untested, page: page ?? null } };
     return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;

@@ -8,11 +8,12 @@ import {
   toldCausesOf,
   withViolationFirst,
 } from "../../../scenarios/findings/causes.ts";
+import { countsAsFault } from "../../../scenarios/findings/fault-tally.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 import { countText } from "../../html.ts";
-import { type ExplainableRun, type ExplainedSummary, explanationOf, firstViolationOf } from "../explanation.ts";
+import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
-import { headlineOf, linesOfHarms, linesOfRun } from "../verdict.ts";
+import { linesOfFinding, linesOfHarms } from "../verdict.ts";
 
 /** A run of a campaign. */
 export interface ListedRun {
@@ -29,6 +30,8 @@ export interface Cause {
   readonly excuse?: string | undefined;
   /** The causes that follow from it, and the others of its mechanism with a run of each. Each has an excuse of its own. */
   readonly harms: readonly string[];
+  /** A run without any fault has shown it. */
+  readonly needsNoFault: boolean;
   /** The smallest of the runs that have an explanation. */
   readonly example: ListedRun;
   /** All runs of the cause, with the example. */
@@ -47,7 +50,8 @@ const seedsShownMax = 12;
 export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `${run.scope ?? ""} ${causeOf(run)}`;
 
 /**
- * Violations first, excused causes last, and then the causes with the most runs.
+ * Violations come first, and excused causes last. Among them, those that need no fault come first, and then those with the
+ * most runs.
  *
  * @param groupOfTold equal for the causes that are told together
  */
@@ -70,7 +74,9 @@ export function causesOf(
   const causes = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`).map(([, group]) => toldTogether(group));
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
-  return causes.sort((a, b) => rank(a) - rank(b) || b.runs.length - a.runs.length);
+  return causes.sort(
+    (a, b) => rank(a) - rank(b) || Number(b.needsNoFault) - Number(a.needsNoFault) || b.runs.length - a.runs.length,
+  );
 }
 
 function toldTogether(group: readonly Found[]): Cause {
@@ -84,15 +90,22 @@ function toldTogether(group: readonly Found[]): Cause {
   );
   // A run with several of these causes counts once.
   const runs = new Map([...group, best].map(({ causes, run }) => [causes ?? run, run]));
-  return { key, excuse, harms: [...new Set(following), ...others], example, runs: [...runs.values()] };
+  const needsNoFault = group.some(({ run }) => isViolatedWithoutFaults(run.summary));
+  return { key, excuse, harms: [...new Set(following), ...others], needsNoFault, example, runs: [...runs.values()] };
 }
+
+/** A summary has no counts of faults if its run has no history. */
+const isViolatedWithoutFaults = ({ verdict, faultCounts }: ExplainedSummary): boolean =>
+  verdict === "violated" &&
+  faultCounts !== undefined &&
+  Object.keys(faultCounts).every((fault) => !countsAsFault(fault, false));
 
 const bestOf = (group: readonly Found[]): Found =>
   group.reduce((best, found) => (isBetterExample(found.run, best.run) ? found : best));
 
 /** The run with only this one of its causes. Its explanation, shrinking and drill may be those of another. */
 function showing({ summary, directory }: ListedRun, cause: RunCause): ListedRun {
-  const { explanation, shrinking, drill, ...rest } = summary;
+  const { explanation, shrinking, drill, reduced, ...rest } = summary;
   const checks = withViolationFirst(summary.checks, cause.check, cause.position);
   const isExplained = firstViolationOf({ checks }) === firstViolationOf(summary);
   return { summary: { ...(isExplained ? summary : rest), checks, causes: [cause] }, directory };
@@ -100,7 +113,14 @@ function showing({ summary, directory }: ListedRun, cause: RunCause): ListedRun 
 
 function isBetterExample(run: ListedRun, other: ListedRun): boolean {
   const rank = ({ summary, directory }: ListedRun): number =>
-    summary.shrinking !== undefined ? 0 : summary.explanation !== undefined || directory !== undefined ? 1 : 2;
+    [
+      summary.shrinking !== undefined,
+      summary.reduced !== undefined,
+      directory !== undefined && isViolatedWithoutFaults(summary),
+      summary.explanation !== undefined && directory !== undefined,
+      summary.explanation !== undefined || directory !== undefined,
+      true,
+    ].indexOf(true);
   const size = ({ summary }: ListedRun): number => summary.shrinking?.parts ?? summary.operations;
   return (rank(run) - rank(other) || size(run) - size(other)) < 0;
 }
@@ -120,37 +140,8 @@ export function linesOfCause({ example, runs, excuse, harms }: Cause): string[] 
   const others = runs.filter((run) => run !== example);
   const count = others.length === 1 ? "1 more run fails" : `${countText(others.length)} more runs fail`;
   return [
-    ...linesOfRun(example.summary, example.directory),
+    ...linesOfFinding(example.summary, example.directory),
     ...linesOfHarms(harms),
     ...(others.length === 0 ? [] : [`  seeds    ${count} in this way: ${seedsText(others)}`]),
   ];
-}
-
-/** Returns the lines of all causes. A run with several causes prints its lines `tested` and `untested` once. */
-export function linesOfCauses(causes: readonly Cause[]): string[] {
-  const told = new Set<string>();
-  return causes.flatMap((cause) =>
-    linesOfCause(cause).filter((line) => {
-      const key = `${headlineOf(cause.example.summary)}${line}`;
-      const isRepeated = /^ {2}(?:un)?tested /.test(line) && told.has(key);
-      told.add(key);
-      return !isRepeated;
-    }),
-  );
-}
-
-/** For commands that print each run when it ends. Only the first run of a cause gets its steps. */
-export class ToldCauses {
-  readonly #first = new Map<string, string>();
-
-  linesOf(run: ExplainableRun, directory: string): string[] {
-    const group = (run.causes && toldCausesOf(run.causes))?.map(({ cause }) => cause).join("\n") ?? groupOf(run);
-    const name = explanationOf(run)?.name;
-    if (name === undefined) return linesOfRun(run, directory);
-    const first = this.#first.get(group);
-    if (first !== undefined)
-      return [headlineOf(run), `  ${name}, as in ${first}`, `  report   ${directory}/report.html`];
-    this.#first.set(group, `${run.scenario} seed ${run.seed}`);
-    return linesOfRun(run, directory);
-  }
 }

@@ -16,6 +16,7 @@ import type { RunResult } from "../../run.ts";
 import { workloadsOf } from "../../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
 import { compareAndSet, storeLoad } from "./store-load.ts";
+import { builtInStores } from "./store-name.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
 import { failoverMsOf, storeScenario } from "./store-scenario.ts";
 
@@ -26,7 +27,7 @@ export interface Trial {
   judge(run: Pick<RunResult, "plan" | "history" | "checks">): TrialFinding | undefined;
 }
 
-/** The drill goes on only after a warning. `needsTime`: a longer run may not have the problem. */
+/** The command goes on only after a warning: a violation that counts as a finding. `needsTime`: a longer run may not have the problem. */
 export type TrialFinding =
   | { readonly problem: string; readonly needsTime?: true }
   | { readonly undecided: string }
@@ -38,9 +39,10 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
     // The second leaves time for reads that lag, and for a slow machine.
     plans: [planOf(store, randomOf, 1_500), planOf(store, randomOf, 3_000 + 2 * failoverMsOf(store))],
     judge({ checks, history, plan }) {
-      // No file can cause a broken assertion or a leak of the server. The runs report it, where it can also be excused.
-      const ofFile = checks.filter((check) => check.name !== "assertions" && check.name !== "leaks");
-      const [broken, ...others] = ofFile.filter(({ verdict }) => verdict === "violated");
+      if (hasCrashed({ checks })) return { warning: `a node of ${name} crashes even without faults` };
+      const violated = checks.filter(({ verdict }) => verdict === "violated");
+      const ofServer = violated.find((check) => checksOfServer.includes(check.name));
+      const [broken, ...others] = violated.filter((check) => !checksOfServer.includes(check.name));
       // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
       const isOfReads =
         store.nodes > 1 &&
@@ -66,12 +68,27 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
       if (open !== undefined) {
         return { undecided: `the check ${open.name} of ${name} is undecided without any fault\n  ${open.detail}` };
       }
-      // Faults make stale reads more frequent and easier to understand, so the drill goes on.
-      const remedy = 'correct its read, or remove "linearizable-reads" from its promises';
-      return isOfReads ? { warning: `${name} has stale reads even without faults; ${remedy}` } : undefined;
+      const isBuiltIn = builtInStores.includes(name.replace(/[:@].*/s, ""));
+      const remedy = isBuiltIn ? "" : '; correct its read, or remove "linearizable-reads" from its promises';
+      if (isOfReads) return { warning: `${name} has stale reads even without faults${remedy}` };
+      return ofServer && { warning: `${name} breaks the check ${ofServer.name} even without faults` };
     },
   };
 }
+
+const trialScenario = "store-trial";
+/** No mistake in a store file can break these. */
+const checksOfServer = ["assertions", "leaks", "member-logs", "shutdowns"];
+
+/** Whether this is the run of a trial, which has no faults. */
+export const isTrial = ({ scenario }: Pick<RunResult, "scenario">): boolean => scenario === trialScenario;
+
+/** Whether a node has ended with a panic or a fatal error of Go. Other ends may come from a wrong command in the file. */
+export const hasCrashed = ({ checks }: Pick<RunResult, "checks">): boolean =>
+  checks.some(
+    ({ name, violations }) =>
+      name === "members-stay-up" && violations.some(({ message = "" }) => /^(?:panic|fatal error): /.test(message)),
+  );
 
 /** Each order of plain writes explains their answers, and those of reads that may be stale. */
 const promisesUnseenOrder = ({ promises, has }: StoreFacts): boolean =>
@@ -82,7 +99,7 @@ const promisesUnseenOrder = ({ promises, has }: StoreFacts): boolean =>
 function planOf(store: StoreFacts, randomOf: RandomOf, durationMs: number): Plan {
   const scenario: Scenario = {
     ...storeScenario(store),
-    name: "store-trial",
+    name: trialScenario,
     variant: () => ({}),
     workload: (context) => {
       const load = storeLoad(200)(context);

@@ -9,9 +9,7 @@ import { drillPlanOf, ownTarget as target } from "./drill-plan.ts";
 test("a page that its thread cannot write is an error of the output, not of Faultline", async () => {
   const [out, plan] = [temporaryFolder(), drillPlanOf([], 50, 1)];
   const options = { target, out, machine: await probeMachine(target, "proxy"), signal: new AbortController().signal };
-  const keeps = (): boolean => {
-    mkdirSync(join(out, `${plan.scenario}-${plan.seed}-faultline`, "report.html"));
-    return true;
-  };
-  await expect(drillOne(plan, options, { keeps })).rejects.toThrow(OutputError);
+  const { run, directory, keep } = await drillOne(plan, options);
+  mkdirSync(join(directory, "report.html"));
+  await expect(keep(run)).rejects.toThrow(OutputError);
 });

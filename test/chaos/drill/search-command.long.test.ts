@@ -54,8 +54,8 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     expect(first.stdout).toContain("new      watch: watch-progress-early");
     expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times/);
     expect(first.code).toBe(1);
-    const [, page = "", anchor] = /^ {2}report {3}(\S+)#(\S+)/m.exec(first.stdout) ?? [];
-    expect(readFileSync(join(directory, page), "utf8")).toContain(` id="${anchor}"`);
+    const [, page = ""] = /^cause {4}watch: watch-progress-early.*\n {2}page {5}(\S+)/m.exec(first.stdout) ?? [];
+    expect(readFileSync(join(directory, page), "utf8")).toContain("watch-progress-early");
     const [name = ""] = readdirSync(join(directory, "known"));
     expect(readdirSync(join(directory, "known", name))).toEqual(["cause.json", "plan.json"]);
 
@@ -84,7 +84,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     const drill = "drill --from future.ts --seed 1 --target etcd --excuse known --out out";
     const cause = "watch: watch-progress-early";
     expect(await faultline(drill)).toMatchObject({ code: 1, stdout: expect.stringContaining(`new      ${cause}`) });
-    expect(await faultline(drill)).toMatchObject({ code: 0, stdout: expect.stringContaining(`known    ${cause}`) });
+    expect(await faultline(drill)).toMatchObject({ code: 0, stdout: expect.stringContaining(`known cause: ${cause}`) });
     const textOf = (file: string): string => readFileSync(join(directory, "out", "future-1-etcd-2", file), "utf8");
     expect(textOf("junit.xml")).not.toContain("<failure");
     expect(textOf("report.html")).toContain(`Known, and so excused:</b> ${cause}`);
@@ -96,7 +96,10 @@ test("shards search different seeds, keep no run that holds, and can be merged",
   const shards = await Promise.all([1, 2].map((index) => faultline(`${search} --shard ${index}/2`)));
   expect(shards.map(({ stderr }) => /holds +future seed (\d+)/.exec(stderr)?.[1])).toEqual(["2", "1"]);
   expect(readdirSync(join(directory, "out")).filter((name) => name.startsWith("future"))).toEqual([]);
-  expect(await faultline("merge out --out merged")).toMatchObject({ code: 0, stdout: expect.stringMatching(/^holds/) });
+  expect(await faultline("merge out --out merged")).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^holds/m),
+  });
   expect(readFileSync(join(directory, "merged", "junit.xml"), "utf8")).toContain(
     '"repeat" value="faultline drill --from future.ts --target faultline --seed 1"',
   );
@@ -133,7 +136,7 @@ test("a merge has the verdict of one search over all runs, and lists the unknown
   const calm = "drill --search-s 1 --jobs 1 --from calm.ts --out out";
   expect((await faultline(`${calm} --shard 1/1`)).code).toBe(3);
   const merged = await faultline("merge out --out merged");
-  expect(merged).toMatchObject({ code: 3, stdout: expect.stringMatching(/^unknown/) });
+  expect(merged).toMatchObject({ code: 3, stdout: expect.stringMatching(/^unknown/m) });
   for (const out of ["out", "merged"]) {
     expect(readFileSync(join(directory, out, "junit.xml"), "utf8")).toContain('<error message="the run did not meet');
     expect(readFileSync(join(directory, out, "overview.html"), "utf8")).toMatch(/0 of (\d+) runs hold, \1 unknown/);

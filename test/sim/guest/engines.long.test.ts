@@ -20,7 +20,7 @@ const noGo = whyNoGo();
 describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test.for(engines)("%s keeps the writes that it has synced", async (engine) => {
     const { code, stderr } = await simulate(engine, "sync");
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^4 runs, 0 failed, in/m)]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds +4 runs, 0 failed, in/m)]);
   });
 
   test.for(engines)("%s loses writes without a sync", async (engine) => {

@@ -56,7 +56,7 @@ test.each([
 test("a campaign mixes the scopes and reports its coverage, and still gives one result for each seed", async () => {
   const { code, runs, stderr } = await faultline("sim --seeds 2 --jobs 1 --json --points");
   expect([code, runs.length]).toEqual([0, 2]);
-  expect(stderr).toMatch(/^2 runs, 0 failed/m);
+  expect(stderr).toMatch(/^holds +2 runs, 0 failed/m);
   expect(stderr).toMatch(/^scopes +raft 20 runs .*store 20 runs .*server 20 runs .*cluster 2 runs/m);
   expect(stderr).toMatch(/^points +[1-9]\d+ of \d+ reached/m);
   expect(stderr).toMatch(/^ +0 runs {2}\S+: [A-Z]/m);
@@ -79,7 +79,7 @@ test("shards of a search leave their interesting runs for each other, and can be
   expect(readdirSync(known).sort().join(" ")).toMatch(/^corpus-1-\w+\.json corpus-2-\w+\.json$/);
   expect(await printedBy(() => run(["merge", out, "--out", out]))).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/^holds .*points +[1-9]/s),
+    stdout: expect.stringMatching(/^points +[1-9].*^holds /ms),
   });
   writeFileSync(join(known, "corpus-3-00.json"), "{}");
   expect((await shard(1)).stderr).toMatch(/corpus-3-00\.json: corpus.format: is missing/);

@@ -1,0 +1,285 @@
+/*
+ * The campaign of `faultline sim`, `drill` and `all`: it runs its stages, shrinks one run of each cause, and writes the
+ * results. After Ctrl-C or an error, it still reports the runs so far.
+ */
+import { basename } from "node:path";
+import { assert } from "../../core/index.ts";
+import { isTrial } from "../../scenarios/server/store/trial.ts";
+import { Progress } from "../cli/command.ts";
+import { commitOf } from "../cli/commit.ts";
+import { defaultOut } from "../cli/flags.ts";
+import type { Shard } from "../cli/shard.ts";
+import { exitCodes } from "../exit-code.ts";
+import { type JudgedCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
+import type { Coverage } from "../explain/campaign/coverage.ts";
+import { listedRunsMax } from "../explain/campaign/totals.ts";
+import { exitCodeOfJudgement, headlineOf, jsonOfRun } from "../explain/verdict.ts";
+import { blobVersion, removeBlob, writeBlob } from "../files/blob.ts";
+import { writeCampaign } from "../files/campaign.ts";
+import { tellCi } from "../files/ci.ts";
+import { KnownCauses } from "../files/known-causes.ts";
+import { type KnownFailures, lineOfFailure } from "../files/known-failures.ts";
+import { readShrunk, toolVersion } from "../files/run-directory.ts";
+import { amountText, countText, durationText } from "../html.ts";
+import type { Budget } from "./budget.ts";
+import { linesOfEnding } from "./ending.ts";
+import { type Example, isFailure, RunList } from "./run-list.ts";
+import type { FinishedRun, Stage } from "./world.ts";
+
+/** The limits for shrinking each cause, and all together. */
+export interface ShrinkLimits {
+  readonly cause: Budget;
+  readonly totalMs: number;
+}
+
+/** What a command asks of its campaign. */
+export interface CampaignOrder {
+  readonly stages: readonly Stage[];
+  readonly shrinking: ShrinkLimits;
+  /** Undefined: the default directory, which gets an overview only after a search or a failure. */
+  readonly out: string | undefined;
+  /** The file name of the overview. */
+  readonly page?: string;
+  /** The directory of `--excuse` or `--accepted`, and that of `--known`. */
+  readonly causes?: KnownFailures | undefined;
+  readonly known?: KnownFailures | undefined;
+  /** `config` is equal for all shards of one campaign. `blob` is the path of the result file. */
+  readonly shard?: (Shard & { readonly config: string; readonly blob: string }) | undefined;
+  /** Whether standard output gets a JSON object for each run. */
+  readonly json: boolean;
+  /** The stream for the results in words. Findings and progress always go to standard error. */
+  readonly text: "stdout" | "stderr";
+  readonly signal: AbortSignal;
+  /** What the stages have counted over all runs. Shards add it up. */
+  coverage?(): Coverage;
+  /** Writes the command's own view of the result. @returns lines that precede the verdict */
+  view?(result: CampaignResult): readonly string[];
+}
+
+/** A campaign that has ended. */
+export interface CampaignResult {
+  readonly campaign: JudgedCampaign;
+  /** The time of the runs, without shrinking. */
+  readonly runsMs: number;
+  /** For each cause: the time from the start to the end of its first run. */
+  foundAfterMs(cause: string): number;
+  /** The path of the overview, if there is one. */
+  readonly page: string | undefined;
+}
+
+/** @returns the exit code @throws the error of a stage, after the report of the runs before it */
+export const runCampaign = (order: CampaignOrder): Promise<number> => new Campaign(order).run();
+
+class Campaign {
+  readonly #order: CampaignOrder;
+  readonly #out: string;
+  readonly #excused: KnownCauses | undefined;
+  readonly #list: RunList;
+  readonly #progress = new Progress();
+  readonly #beganMs = performance.now();
+  readonly #counts = { done: 0, failed: 0 };
+  /** The JSON of a violated trial. Scripts expect one object for each seed, so it is the last resort. */
+  #trialJson: { readonly causes: readonly string[]; readonly text: string } | undefined;
+  readonly #shownCauses = new Set<string>();
+  #error: { readonly thrown: unknown } | undefined;
+
+  constructor(order: CampaignOrder) {
+    const { out = defaultOut, causes, shard } = order;
+    this.#order = order;
+    this.#out = out;
+    this.#excused = causes && new KnownCauses(causes, out);
+    this.#list = new RunList(this.#progress, this.#excused, Math.ceil(listedRunsMax / (shard?.count ?? 1)));
+    // An interrupted campaign writes no new file. The file of an earlier one would then be merged as its result.
+    if (shard !== undefined) removeBlob(shard.blob);
+  }
+
+  async run(): Promise<number> {
+    const { stages, shard, signal, text } = this.#order;
+    for (const stage of stages) await this.#unlessBroken(() => this.#runStage(stage));
+    if (this.#error !== undefined && this.#counts.done + this.#list.runs.length === 0) throw this.#error.thrown;
+    const runsMs = performance.now() - this.#beganMs;
+    const wasInterrupted = signal.aborted;
+    // A job that is killed while it shrinks must not count as a missing shard.
+    if (!wasInterrupted && this.#counts.failed > 0) await this.#unlessBroken(() => this.#writeShard());
+    await this.#unlessBroken(() => this.#shrink());
+    const campaign = this.#judge(wasInterrupted);
+    const notes: string[] = [];
+    try {
+      this.#writeResults(campaign, runsMs, notes);
+    } catch (thrown) {
+      this.#error ??= { thrown };
+    }
+    // A shard without any seed has done all that it was asked to do.
+    const isIdle = shard !== undefined && campaign.planned === 0 && !campaign.isSearch && !wasInterrupted;
+    if (isIdle) this.#progress.print([...notes, "no seed belongs to this shard"]);
+    else process[text].write(`${linesOfEnding(campaign, { notes, runsMs }).join("\n")}\n`);
+    if (this.#error !== undefined) throw this.#error.thrown;
+    return isIdle ? exitCodes.passed : exitCodeOfJudgement(campaign.judgement);
+  }
+
+  async #unlessBroken(step: () => void | Promise<void>): Promise<void> {
+    try {
+      if (this.#error === undefined) await step();
+    } catch (thrown) {
+      this.#error = { thrown };
+    } finally {
+      this.#progress.clear();
+    }
+  }
+
+  async #runStage(stage: Stage): Promise<void> {
+    const { signal } = this.#order;
+    if (signal.aborted) return;
+    const { extent } = stage;
+    const search = typeof extent === "number" ? undefined : extent;
+    const budget = typeof extent === "number" ? { ms: Infinity, runs: extent } : extent.budget;
+    const before = { ms: performance.now(), runs: this.#counts.done };
+    const spent = (): Budget => ({ ms: performance.now() - before.ms, runs: this.#counts.done - before.runs });
+    let hasFound = false;
+    const timer = setInterval(
+      () => this.#progress.show(progressText(budget, spent(), this.#counts.failed)),
+      250,
+    ).unref();
+    try {
+      await stage.run({
+        isOver: () => signal.aborted || spent().ms >= budget.ms || (hasFound && search?.keepsGoing === false),
+        add: async (finished) => {
+          const isNew = await this.#add(finished, stage);
+          hasFound ||= isNew;
+          return isNew;
+        },
+      });
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  async #add(finished: FinishedRun, stage: Stage): Promise<boolean> {
+    // Real runs are few and slow, so each gets a line.
+    if (!stage.world.repeatsExactly && stage.extent !== 1) this.#progress.print([headlineOf(finished.run)]);
+    const added = await this.#list.add(finished, stage);
+    this.#counts.done += 1;
+    if (added === undefined) return false;
+    const { run, directory } = added;
+    if (isFailure(run)) this.#counts.failed += 1;
+    if (this.#order.json) this.#printJson(run, directory);
+    return run.verdict === "violated" && isFailure(run);
+  }
+
+  #printJson(run: FinishedRun["run"], directory: string | undefined): void {
+    const causes = run.causes?.flatMap(({ cause, known }) => (known === undefined ? cause : [])) ?? [];
+    const text = `${JSON.stringify(jsonOfRun(run, directory))}\n`;
+    if (isTrial(run)) this.#trialJson = { causes, text };
+    else {
+      for (const cause of causes) this.#shownCauses.add(cause);
+      process.stdout.write(text);
+    }
+  }
+
+  /** The causes share the total time equally. One that needs less leaves its rest to the others. */
+  async #shrink(): Promise<void> {
+    const { stages, shrinking } = this.#order;
+    const { runs, examples } = this.#list;
+    const endMs = performance.now() + shrinking.totalMs;
+    for (const world of new Set(stages.map((stage) => stage.world))) {
+      const own = examples.filter((example) => example.world === world);
+      const waiting = [...own];
+      const jobs = Math.min(world.shrinkJobs, own.length);
+      const shrinkInTurn = async (): Promise<void> => {
+        for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+          const shareMs = (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs);
+          const budget = { ...shrinking.cause, ms: Math.min(shrinking.cause.ms, shareMs) };
+          this.#progress.show(`shrinking cause ${own.length - waiting.length} of ${own.length}`);
+          await this.#shrinkOne(next, budget);
+        }
+      };
+      await Promise.all(Array.from({ length: jobs }, shrinkInTurn));
+      const shrunk = own.flatMap(({ position }) => runs[position] ?? []);
+      const learned = await world.afterShrinking?.(shrunk, endMs - performance.now(), this.#progress);
+      for (const [at, { position }] of own.entries()) if (learned?.[at]) runs[position] = learned[at];
+    }
+  }
+
+  async #shrinkOne({ world, run, position }: Example, budget: Budget): Promise<void> {
+    const { runs } = this.#list;
+    const before = runs[position];
+    assert(before !== undefined, "a failed run is listed");
+    const listed = await world.shrink({ run, listed: before }, budget, this.#progress);
+    runs[position] = listed;
+    const shrunk = this.#excused && listed.directory && readShrunk(listed.directory);
+    if (shrunk) this.#list.storeCauses(shrunk);
+  }
+
+  #judge(wasInterrupted: boolean): JudgedCampaign {
+    const { stages, coverage } = this.#order;
+    const { runs, unlisted } = this.#list;
+    const asked = stages.reduce((sum, { extent }) => sum + (typeof extent === "number" ? extent : 0), 0);
+    const isSearch = stages.some(({ extent }) => typeof extent !== "number");
+    const planned = Math.max(asked, this.#counts.done + (this.#error !== undefined && isSearch ? 1 : 0));
+    return judgeCampaign({
+      runs,
+      unlisted,
+      planned,
+      isSearch,
+      wasInterrupted,
+      ...(coverage && { coverage: coverage() }),
+    });
+  }
+
+  /** @param notes receives a line for each result, as soon as it is written */
+  #writeResults(campaign: JudgedCampaign, runsMs: number, notes: string[]): void {
+    const { out, page: name, shard, causes, known, view } = this.#order;
+    const { isSearch, planned = 0, judgement } = campaign;
+    const trial = this.#trialJson;
+    if (trial?.causes.some((cause) => !this.#shownCauses.has(cause))) process.stdout.write(trial.text);
+    const hasPage = isSearch === true || (planned > 1 && (out !== undefined || judgement.failed.length > 0));
+    const page = hasPage ? writeCampaign(this.#out, campaign, name) : undefined;
+    const foundAfterMs = (cause: string): number => (this.#list.foundAtMs.get(cause) ?? this.#beganMs) - this.#beganMs;
+    notes.push(...(view?.({ campaign, runsMs, foundAfterMs, page }) ?? []));
+    if (page !== undefined) notes.push(`report   ${page}`);
+    if (shard === undefined) {
+      // Shards may still be writing to these directories, so `faultline merge` does this for them.
+      const settled = [causes, known].flatMap((directory) => directory?.settle() ?? []);
+      notes.push(...settled.filter(({ isNew }) => isNew).map(lineOfFailure));
+      notes.push(...(this.#excused?.settleProposals() ?? []));
+      tellCi(this.#out, campaign);
+    } else if (!campaign.wasInterrupted && this.#error === undefined) {
+      this.#writeShard();
+      notes.push(`shard    ${shard.blob}`);
+    }
+  }
+
+  #writeShard(): void {
+    const { shard } = this.#order;
+    if (shard === undefined) return;
+    const { runs, unlisted = [], coverage, isSearch } = this.#judge(false);
+    writeBlob(shard.blob, {
+      format: "faultline-shard",
+      version: blobVersion,
+      tool: toolVersion,
+      commit: commitOf(),
+      config: shard.config,
+      shard: { index: shard.index, count: shard.count },
+      runs: runs.map(({ summary, directory }) => ({
+        ...summary,
+        ...(directory && { directoryName: basename(directory) }),
+      })),
+      unlisted,
+      ...(coverage && { coverage }),
+      ...(isSearch && { isSearch }),
+    });
+  }
+}
+
+/** For example "12 of 50 runs, 1 failed, about 40.0 s left". */
+function progressText(budget: Budget, spent: Budget, failed: number): string {
+  const runs = Number.isFinite(budget.runs)
+    ? `${countText(spent.runs)} of ${amountText(budget.runs, "run")}`
+    : amountText(spent.runs, "run");
+  const leftMs = Math.min(budget.ms - spent.ms, ((budget.runs - spent.runs) * spent.ms) / spent.runs);
+  const time =
+    Number.isFinite(leftMs) && leftMs >= 1_000
+      ? `about ${durationText(leftMs)} left`
+      : `after ${durationText(spent.ms)}`;
+  return `${runs}, ${failed} failed, ${time}`;
+}

@@ -1,0 +1,88 @@
+/*
+ * What a campaign prints: each finding when it appears, and its result. The result ends with the verdict, the causes with
+ * their pages, and one line that counts what was not tested. All details come before those lines.
+ */
+import { join } from "node:path";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import type { RunCause } from "../../scenarios/run.ts";
+import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign/campaign.ts";
+import { type Cause, type ListedRun, linesOfCause } from "../explain/campaign/causes.ts";
+import { linesOfCoverage } from "../explain/campaign/coverage.ts";
+import { explanationOf, shortened } from "../explain/explanation.ts";
+import { repeatLine } from "../explain/repeat-line.ts";
+import { linesOfUntestedCount, linesOfUntestedReasons } from "../explain/untested-text.ts";
+import { linesOfProblems, linesOfRun, linesOfTested } from "../explain/verdict.ts";
+import { amountText, countText, durationText } from "../html.ts";
+import { causeAnchor } from "../page/cause-sections.ts";
+
+/** The notice of a failed run, before it is shrunk. @param causes those that no earlier run has shown */
+export function linesOfFound({ summary, directory }: ListedRun, causes: readonly RunCause[] = []): string[] {
+  return [
+    `found    ${explanationOf(summary)?.name ?? "an undecided run"}: ${repeatLine(summary)}`,
+    ...causes.map(({ cause }) => `  cause    ${shortened(cause)}`),
+    ...(directory === undefined ? [] : [`  page     ${join(directory, "report.html")}`]),
+  ];
+}
+
+interface Ending {
+  /** Lines about the files that the command has written. */
+  readonly notes: readonly string[];
+  /** The time that the runs took, or for a merge the number of its shards. */
+  readonly runsMs?: number;
+  readonly shards?: number;
+}
+
+/** The last lines of a command with a campaign. */
+export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): string[] {
+  const { runs, coverage, judgement, isSearch = false } = campaign;
+  const causes = causesOfCampaign(campaign);
+  const [only] = runs;
+  const isSingle = judgement.total === 1 && !isSearch && ending.shards === undefined;
+  // The lines of a single run have the same order.
+  if (isSingle && only?.summary.verdict === judgement.verdict && causes.length <= 1 && judgement.problems.length === 0)
+    return [...ending.notes, ...linesOfRun(only.summary, only.directory)];
+  const failing = causes.filter(({ excuse }) => excuse === undefined);
+  return [
+    ...causes.filter(({ example, excuse }) => !(excuse && testedTooLittle(example.summary))).flatMap(linesOfCause),
+    ...linesOfTested(runs.map(({ summary }) => summary)).map((line) => line.trimStart()),
+    ...(coverage === undefined ? [] : linesOfCoverage(coverage)),
+    ...linesOfUntestedReasons(judgement, isSearch),
+    ...ending.notes,
+    `${judgement.verdict.padEnd(8)} ${figuresOf(campaign, ending)}`,
+    ...linesOfProblems(judgement),
+    ...failing.flatMap(linesOfEntry),
+    ...linesOfUntestedCount(judgement.untested),
+  ];
+}
+
+/** For example "12 runs, 3 failed, 1 excused, in 14.0 s (1.17 s for each)". */
+function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards }: Ending): string {
+  const { total, failed, excuses } = judgement;
+  const lacking = [...failed, ...excuses.keys()].filter(testedTooLittle).length;
+  const countOf = (runs: Iterable<(typeof failed)[number]>): number =>
+    [...runs].filter((it) => !testedTooLittle(it)).length;
+  const [failures, excused] = [countOf(failed), countOf(excuses.keys())];
+  const runs = total < planned ? `${countText(total)} of ${amountText(planned, "run")}` : amountText(total, "run");
+  return [
+    shards === undefined ? runs : `${runs} of ${amountText(shards, "shard")}`,
+    `${countText(failures)} failed`,
+    ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
+    ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little`]),
+    ...(runsMs === undefined ? [] : [`in ${durationText(runsMs)}${total > 1 ? ` (${paceText(runsMs / total)})` : ""}`]),
+  ].join(", ");
+}
+
+const paceText = (runMs: number): string =>
+  runMs < 100 ? `${countText(1_000 / runMs)} each second` : `${durationText(runMs)} for each`;
+
+function linesOfEntry({ key, runs, needsNoFault, example: { summary, directory } }: Cause): string[] {
+  const [cause] = summary.causes ?? [];
+  // The top of a page has another cause of the same run.
+  const anchor = cause !== undefined && summary.explanation === undefined ? `#${causeAnchor(cause.cause)}` : "";
+  return [
+    `cause    ${shortened(key.trim())} (${amountText(runs.length, "run")}${needsNoFault ? ", also without any fault" : ""})`,
+    directory === undefined
+      ? `  repeat   ${repeatLine(summary)}`
+      : `  page     ${join(directory, "report.html")}${anchor}`,
+  ];
+}

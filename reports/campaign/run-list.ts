@@ -1,0 +1,185 @@
+/*
+ * The runs of a campaign. It groups the failed ones by cause, and decides which of them get a directory. A new cause is
+ * stored and printed at once, so that a command that is killed does not lose it.
+ */
+import {
+  causeOf,
+  findingsOf,
+  focusedOn,
+  groupOfCause,
+  symptomsOf,
+  toldCausesOf,
+  withViolationFirst,
+} from "../../scenarios/findings/causes.ts";
+import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunCause, RunResult } from "../../scenarios/run.ts";
+import { isTrial } from "../../scenarios/server/store/trial.ts";
+import type { Progress } from "../cli/command.ts";
+import { groupOf, type ListedRun } from "../explain/campaign/causes.ts";
+import { RunCounter, type RunTotals } from "../explain/campaign/totals.ts";
+import type { KnownCauses } from "../files/known-causes.ts";
+import { summaryOf } from "../files/run-directory.ts";
+import { linesOfFound } from "./ending.ts";
+import type { FinishedRun, Stage, World } from "./world.ts";
+
+/** A directory can take 100 MB, and one bug can fail thousands of runs. */
+const directoriesPerCauseMax = 3;
+const withoutFaults = " without any fault";
+
+type Run = RunResult<AnyPlan | undefined>;
+
+/** The run of a cause that is to be shrunk, and its position in the list. */
+export interface Example {
+  readonly world: World;
+  readonly run: RunResult<AnyPlan>;
+  readonly position: number;
+}
+
+export class RunList {
+  /** The runs that are not only counted. */
+  readonly runs: ListedRun[] = [];
+  /** For each cause: the value of `performance.now()` at the end of its first run. */
+  readonly foundAtMs = new Map<string, number>();
+  readonly #progress: Progress;
+  readonly #excused: KnownCauses | undefined;
+  readonly #counter: RunCounter;
+  /** The number of runs that have explained each group of causes, and of those that wanted a directory for it. */
+  readonly #counts = new Map<string, number>();
+  readonly #kept = new Map<string, number>();
+  readonly #examples = new Map<string, Example & { readonly size: number }>();
+  readonly #printed = new Set<string>();
+  /** The trial of a store, if it has violated a check. */
+  #trial: Pick<Run, "checks" | "causes"> = { checks: [] };
+
+  /** @param listedMax further passed runs are only counted */
+  constructor(progress: Progress, excused: KnownCauses | undefined, listedMax: number) {
+    this.#progress = progress;
+    this.#excused = excused;
+    this.#counter = new RunCounter(listedMax);
+  }
+
+  get unlisted(): readonly RunTotals[] {
+    return this.#counter.totals;
+  }
+
+  /** One run for each new cause. */
+  get examples(): readonly Example[] {
+    return [...this.#examples.values()];
+  }
+
+  /** @returns the run with its causes and its directory; undefined for a passed run of a simulated search */
+  async add(finished: FinishedRun, { world, extent }: Stage): Promise<(ListedRun & { readonly run: Run }) | undefined> {
+    if (finished.isRepeat) this.#markRepeated(finished.run);
+    if (finished.run.verdict === "holds" && world.repeatsExactly && typeof extent !== "number") {
+      this.#counter.count(finished.run);
+      return undefined;
+    }
+    const run = this.#withCauses(finished.run);
+    const { plan } = run;
+    const isKept = this.#decideDirectory(run, world, finished.isWanted === true) && plan !== undefined;
+    let listed: ListedRun;
+    try {
+      listed = isKept
+        ? await finished.keep({ ...run, plan })
+        : { summary: await finished.discard(run), directory: undefined };
+    } catch (error) {
+      // A full disk must not hide what the run has found.
+      this.runs.push({ summary: summaryOf(run), directory: undefined });
+      throw error;
+    }
+    if (!this.#counter.absorbs(listed.summary)) this.runs.push(listed);
+    if (isFailure(run) && plan !== undefined) {
+      this.storeCauses({ ...run, plan });
+      this.#printFound(listed);
+      if (isKept || world.repeatsExactly)
+        this.#offerExample({ world, run: { ...run, plan }, position: this.runs.length - 1 }, extent);
+    }
+    return { ...listed, run };
+  }
+
+  /** Adds the new causes of the run to the directory of `--excuse` or `--accepted`, or gives them a smaller plan. */
+  storeCauses(run: RunResult<AnyPlan>): void {
+    const excused = this.#excused;
+    if (excused === undefined) return;
+    for (const finding of findingsOf(run)) if (excused.nameOf(finding) === undefined) excused.offer(finding, run.plan);
+  }
+
+  #markRepeated({ scenario, seed }: Run): void {
+    const position = this.runs.findLastIndex(({ summary }) => summary.scenario === scenario && summary.seed === seed);
+    const first = this.runs[position];
+    if (first !== undefined) this.runs[position] = { ...first, summary: { ...first.summary, wasRepeated: true } };
+  }
+
+  /** Puts the rarest cause of the run first, because a bug that shows in most runs must not hide a rare one. */
+  #withCauses(run: Run): Run {
+    const excused = this.#excused;
+    // Faultline's own core has one bug at a time, so its first violation is its cause.
+    if (run.verdict !== "violated" || run.plan === undefined || (excused === undefined && simulatesOwnCore(run)))
+      return run;
+    const rankOf = (_cause: string, group: string | undefined): number =>
+      group === undefined ? Number.MAX_SAFE_INTEGER : (this.#counts.get(group) ?? 0);
+    const focused = focusedOn(run, rankOf, (finding) => excused?.nameOf(finding));
+    if (focused === undefined) return run;
+    if (isTrial(run)) this.#trial = focused;
+    for (const { cause } of focused.causes)
+      if (!this.foundAtMs.has(cause)) this.foundAtMs.set(cause, performance.now());
+    const [first] = focused.causes;
+    if (first !== undefined) countUp(this.#counts, groupOfCause(first));
+    return { ...focused, causes: focused.causes.map((cause) => this.#joinedWithTrial(cause, focused)) };
+  }
+
+  /** If a rule breaks without any fault, the faults before its later violations are no evidence for other bugs. */
+  #joinedWithTrial(cause: RunCause, { checks }: Pick<Run, "checks">): RunCause {
+    const symptom = causeOf({ checks: withViolationFirst(checks, cause.check, cause.position) });
+    const needsNoFault = symptom !== undefined && symptomsOf(this.#trial).includes(symptom);
+    return needsNoFault ? { ...cause, mechanism: `${symptom}${withoutFaults}` } : cause;
+  }
+
+  #decideDirectory(run: Run, { repeatsExactly }: World, isWanted: boolean): boolean {
+    if (repeatsExactly && knownCausesOf(run) !== undefined) return false;
+    if (run.verdict === "holds" || (repeatsExactly && testedTooLittle(run))) return isWanted;
+    return countUp(this.#kept, keyOf(run)) <= directoriesPerCauseMax || isWanted;
+  }
+
+  #printFound(listed: ListedRun): void {
+    const { summary } = listed;
+    const all = summary.causes && toldCausesOf(summary.causes).filter(({ known }) => known === undefined);
+    const fresh = all?.filter((cause) => !this.#printed.has(groupOfCause(cause)));
+    if (fresh === undefined ? this.#printed.has(keyOf(summary)) : fresh.length === 0) return;
+    for (const key of fresh?.map(groupOfCause) ?? [keyOf(summary)]) this.#printed.add(key);
+    this.#progress.print(linesOfFound(listed, fresh));
+  }
+
+  /** Keeps the smallest run of each cause. Real runs take long, so only a search shrinks them. */
+  #offerExample(example: Example, extent: Stage["extent"]): void {
+    const { world, run } = example;
+    const cause = run.causes?.[0];
+    const ofTrial = this.#trial.causes?.filter(({ known }) => known === undefined) ?? [];
+    const followsTrial = ofTrial.length > 0 && cause?.mechanism?.endsWith(withoutFaults) === true;
+    if (!world.repeatsExactly && (typeof extent === "number" || followsTrial)) return;
+    // Shrinking keeps the cause, and with it a fault that the trial has not needed.
+    if (followsTrial && !ofTrial.some((it) => it.cause === cause.cause)) return;
+    const size = isTrial(run) ? Infinity : world.sizeOf(run.plan);
+    const earlier = this.#examples.get(keyOf(run));
+    if (earlier !== undefined && earlier.size <= size) return;
+    // The directory of a real run has its history, which can be large.
+    this.#examples.set(keyOf(run), { ...example, size, run: world.repeatsExactly ? run : { ...run, history: [] } });
+  }
+}
+
+/** Whether the run fails the command by itself. Other runs can stand in for one that has only tested too little. */
+export const isFailure = (run: Pick<Run, "verdict" | "checks" | "causes">): boolean =>
+  run.verdict !== "holds" && !testedTooLittle(run) && knownCausesOf(run) === undefined;
+
+function keyOf(run: Pick<Run, "checks" | "scope" | "causes">): string {
+  const [first] = run.causes ?? [];
+  return first === undefined ? groupOf(run) : groupOfCause(first);
+}
+
+function countUp(counts: Map<string, number>, key: string): number {
+  const count = (counts.get(key) ?? 0) + 1;
+  counts.set(key, count);
+  return count;
+}

@@ -1,0 +1,70 @@
+/*
+ * Makes the run without faults that a store demands before all others. A mistake in the store file ends the command. A
+ * violation of the server itself becomes the first run of the campaign.
+ */
+import { join } from "node:path";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import type { Trial, TrialFinding } from "../../scenarios/server/store/trial.ts";
+import { Progress } from "../cli/command.ts";
+import { UsageError } from "../exit-code.ts";
+import type { FinishedRun, Stage, World } from "./world.ts";
+
+/** A run of a trial, and what it shows. */
+export interface TriedRun extends FinishedRun<Plan> {
+  readonly run: RunResult;
+  readonly found: TrialFinding | undefined;
+}
+
+/** How a world makes a trial. */
+export interface TrialWorld {
+  /** For example "./kv.ts without faults". */
+  readonly title: string;
+  /** Returns undefined after Ctrl-C. */
+  run(plan: Plan): Promise<TriedRun | undefined>;
+  /** The class of the error for a trial without a verdict. */
+  readonly Undecided: new (
+    message: string,
+  ) => Error;
+}
+
+/** A trial in which the server has violated a check. Its run has no directory yet. */
+export type ViolatedTrial = TriedRun & { readonly warning: string };
+
+/** @throws UsageError if the store file is to blame */
+export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorld): Promise<ViolatedTrial | undefined> {
+  const progress = new Progress();
+  const attempt = (plan: Plan, text: string): Promise<TriedRun | undefined> => {
+    progress.print([text]);
+    progress.show(`still trying ${world.title}`);
+    return world.run(plan).finally(() => progress.clear());
+  };
+  let tried = await attempt(short, `trying ${world.title}`);
+  if (tried?.found !== undefined && ("undecided" in tried.found || "needsTime" in tried.found)) {
+    await tried.discard(tried.run);
+    tried = await attempt(
+      long,
+      `trying again for ${long.phases.safetyMs / 1_000} s, because that run showed too little`,
+    );
+  }
+  const found = tried?.found;
+  if (tried === undefined || found === undefined) return void (await tried?.discard(tried.run));
+  if ("warning" in found) return { ...tried, warning: found.warning };
+  const report = await reportLineOf(tried);
+  throw "problem" in found
+    ? new UsageError(`${found.problem}\n${report}`)
+    : new world.Undecided(`${found.undecided}\n${report}`);
+}
+
+/** Writes the directory of the run, and returns the line that names its page. */
+export async function reportLineOf(tried: TriedRun): Promise<string> {
+  const { directory = "" } = await tried.keep(tried.run);
+  return `report   ${join(directory, "report.html")}`;
+}
+
+/** The stage that adds a violated trial to a campaign. */
+export function trialStages(violated: ViolatedTrial | undefined, world: World<Plan>): Stage<Plan>[] {
+  if (violated === undefined) return [];
+  process.stderr.write(`faultline: ${violated.warning}\n`);
+  return [{ world, extent: 1, run: async (sink) => void (await sink.add({ ...violated, isWanted: true })) }];
+}

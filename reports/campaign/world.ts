@@ -1,0 +1,70 @@
+/*
+ * What the simulator and the drills supply to a campaign. A world runs plans, writes their directories and shrinks a
+ * failed plan. The campaign decides which runs to keep and to shrink, and reports them.
+ */
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import type { Progress } from "../cli/command.ts";
+import type { ListedRun } from "../explain/campaign/causes.ts";
+import type { ExplainedSummary } from "../explain/explanation.ts";
+import type { Budget } from "./budget.ts";
+
+/** A run that has ended. The campaign calls one of its two methods, with the run in the order of its causes. */
+export interface FinishedRun<Kind extends AnyPlan = AnyPlan> {
+  /** A simulated run has no plan if it has passed, or if it never ended. */
+  readonly run: RunResult<Kind | undefined>;
+  /** It gets a directory even if it passes, or if its cause has enough of them. */
+  readonly isWanted?: boolean;
+  /** It repeats the plan of an earlier run, for which the machine was too busy. */
+  readonly isRepeat?: boolean;
+  keep(run: RunResult<Kind>): Promise<ListedRun>;
+  discard(run: RunResult<Kind | undefined>): Promise<ExplainedSummary>;
+}
+
+/** A failed run that stands for its cause. */
+export interface Failure<Kind extends AnyPlan = AnyPlan> {
+  readonly run: RunResult<Kind>;
+  readonly listed: ListedRun;
+}
+
+/** `Kind` is the type of the plans that the world can run. */
+export interface World<Kind extends AnyPlan = AnyPlan> {
+  /** True if a plan determines its run. Then a run without a directory can be made again from its seed. */
+  readonly repeatsExactly: boolean;
+  /** The number of failures that can be shrunk at a time. */
+  readonly shrinkJobs: number;
+  /** The number of parts that shrinking can remove. */
+  sizeOf(plan: Kind): number;
+  /** Shrinks the plan within the budget, which may be empty, and rewrites the directory of the run. */
+  shrink(failure: Failure<Kind>, budget: Budget, progress: Progress): Promise<ListedRun>;
+  /**
+   * Follows the shrinking of all failures.
+   *
+   * @param leftMs the unused time for shrinking
+   * @returns the given runs, with what the world has learned about them
+   */
+  afterShrinking?(shrunk: readonly ListedRun[], leftMs: number, progress: Progress): Promise<readonly ListedRun[]>;
+}
+
+/** The limit of a search. */
+export interface Search {
+  readonly budget: Budget;
+  /** False: it ends at its first new violation. */
+  readonly keepsGoing: boolean;
+}
+
+/** Receives the runs of a stage. */
+export interface RunSink<Kind extends AnyPlan = AnyPlan> {
+  /** @returns whether the run has a new violation */
+  add(finished: FinishedRun<Kind>): Promise<boolean>;
+  /** True if no further run may begin. A stage counts the runs of its budget itself. */
+  isOver(): boolean;
+}
+
+/** A part of a campaign, with its own source of plans. */
+export interface Stage<Kind extends AnyPlan = AnyPlan> {
+  readonly world: World<Kind>;
+  /** The number of runs that the user has asked for, or the limit of a search. */
+  readonly extent: number | Search;
+  run(sink: RunSink<Kind>): Promise<void>;
+}

@@ -1,0 +1,106 @@
+/*
+ * The simulator as the world of a campaign.
+ */
+import { join } from "node:path";
+import type { Budget } from "../../reports/campaign/budget.ts";
+import type { Failure, FinishedRun, World } from "../../reports/campaign/world.ts";
+import type { Progress } from "../../reports/cli/command.ts";
+import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
+import { rewriteReport } from "../../reports/files/rewrite-report.ts";
+import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
+import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
+import { simulatorScript } from "../../reports/page/scripts.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { isTrial } from "../../scenarios/server/store/trial.ts";
+import type { FailureExchange } from "../campaign/failure-exchange.ts";
+import { Pool } from "../campaign/pool.ts";
+import { tryAsDrill } from "../campaign/try-as-drill.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
+import type { RunMode } from "../scope.ts";
+import { scopeOf } from "../scope-of-plan.ts";
+import { explainRun, replayLine, writeRun } from "./write-run-command.ts";
+
+interface WorldOptions {
+  readonly out: string;
+  readonly mode: RunMode;
+  readonly signal: AbortSignal;
+  /** The threads that shrink failures of a Go server. Absent: 1. */
+  readonly shrinkJobs?: number;
+  /** The most drills in which each shrunk failure of a Go server is tried. Absent: none. */
+  readonly drills?: number;
+  /** With `--known`: the directory, and the runs with which each of its failures is shrunk further. */
+  readonly known?: { readonly exchange: FailureExchange; readonly runs: number } | undefined;
+}
+
+/** Keeps and shrinks simulated runs. `Pool` makes them. */
+export class SimulatedWorld implements World {
+  readonly repeatsExactly = true;
+  readonly shrinkJobs: number;
+  readonly #options: WorldOptions;
+  #pool: Pool | undefined;
+
+  constructor(options: WorldOptions) {
+    this.#options = options;
+    this.shrinkJobs = options.shrinkJobs ?? 1;
+  }
+
+  /** @param isWanted the run gets a directory whatever its verdict is */
+  finished(run: RunResult<AnyPlan | undefined>, isWanted = false): FinishedRun {
+    return {
+      run,
+      isWanted: isWanted || needsFile(run),
+      discard: async (discarded) => summaryOf(discarded),
+      keep: async (kept) => {
+        const { directory, run: placed } = this.#placed(kept);
+        return { summary: writeRun(directory, placed), directory };
+      },
+    };
+  }
+
+  sizeOf(plan: AnyPlan): number {
+    return scopeOf(plan).sizeOf(plan);
+  }
+
+  /** A run on a Go server takes seconds. It gets a thread, so that this one can show progress. */
+  async shrink({ run: failed }: Failure, budget: Budget, progress: Progress): Promise<ListedRun> {
+    const { mode, signal, known } = this.#options;
+    const { directory, run } = this.#placed(failed);
+    const jobs = this.shrinkJobs;
+    if (isGuestPlan(run.plan)) this.#pool ??= new Pool({ jobs, mode, signal, plannedRuns: 0, areRunsLong: true });
+    const summary = await explainRun(directory, run, { mode, budget, progress, signal, pool: this.#pool });
+    const shrunk = known && readShrunk(directory);
+    if (shrunk !== undefined) known?.exchange.add(shrunk);
+    return { summary, directory };
+  }
+
+  /** Drills come last, because they need a quiet machine. */
+  async afterShrinking(
+    shrunk: readonly ListedRun[],
+    leftMs: number,
+    progress: Progress,
+  ): Promise<readonly ListedRun[]> {
+    const { known, signal, drills: attemptsMax = 0 } = this.#options;
+    await this.#pool?.close();
+    await known?.exchange.shrink({ ms: leftMs, runs: known.runs }, signal, progress);
+    const tried: ListedRun[] = [];
+    for (const { summary, directory: path } of shrunk) {
+      const drill = path === undefined ? undefined : await tryAsDrill({ path, attemptsMax, progress, signal });
+      if (path !== undefined && drill !== undefined) rewriteReport(path, simulatorScript(), { drill });
+      tried.push({ summary: { ...summary, ...(drill && { drill }) }, directory: path });
+    }
+    return tried;
+  }
+
+  /** Makes room for the directory of the run. */
+  #placed(run: RunResult<AnyPlan>): { readonly directory: string; readonly run: RunResult<AnyPlan> } {
+    const { out, mode } = this.#options;
+    const directory = join(out, runNameOf(run));
+    const aside = moveFailureAside(directory, run);
+    if (aside !== undefined) process.stderr.write(`moved    the earlier failed run to ${aside}\n`);
+    return { directory, run: needsFile(run) ? { ...run, repeat: replayLine(directory, mode) } : run };
+  }
+}
+
+/** No seed repeats such a run. */
+const needsFile = (run: RunResult<unknown>): boolean => run.known !== undefined || run.varied === true || isTrial(run);
