@@ -28,11 +28,11 @@ export interface TrialWorld {
   ) => Error;
 }
 
-/** A trial in which the server has violated a check. Its run has no directory yet. */
-export type ViolatedTrial = TriedRun & { readonly warning: string };
+/** A trial with a warning. Its run has no directory yet. */
+export type WarnedTrial = TriedRun & { readonly warning: string };
 
 /** @throws UsageError if the store file is to blame */
-export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorld): Promise<ViolatedTrial | undefined> {
+export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorld): Promise<WarnedTrial | undefined> {
   const progress = new Progress();
   const attempt = (plan: Plan, text: string): Promise<TriedRun | undefined> => {
     progress.print([text]);
@@ -62,9 +62,11 @@ export async function reportLineOf(tried: TriedRun): Promise<string> {
   return `report   ${join(directory, "report.html")}`;
 }
 
-/** The stage that adds a violated trial to a campaign. */
-export function trialStages(violated: ViolatedTrial | undefined, world: World<Plan>): Stage<Plan>[] {
-  if (violated === undefined) return [];
-  process.stderr.write(`faultline: ${violated.warning}\n`);
-  return [{ world, extent: 1, run: async (sink) => void (await sink.add({ ...violated, isWanted: true })) }];
+/** Prints the warning of a trial, and returns the stage that adds its run to a campaign if it is violated. */
+export function trialStages(warned: WarnedTrial | undefined, world: World<Plan>): Stage<Plan>[] {
+  if (warned === undefined) return [];
+  process.stderr.write(`faultline: ${warned.warning}\n`);
+  if (warned.run.verdict === "violated")
+    return [{ world, extent: 1, run: async (sink) => void (await sink.add({ ...warned, isWanted: true })) }];
+  return [{ world, extent: 0, run: async () => void (await warned.discard(warned.run)) }];
 }

@@ -75,6 +75,8 @@ export class Progress {
   show(text: string, force = false): void {
     this.#text = text;
     if (!this.#isTerminal) {
+      // Timers do not fire during long computations.
+      if (performance.now() >= this.#printedMs + lineEveryMs) this.#printNow();
       this.#printLater();
       return;
     }
@@ -99,13 +101,16 @@ export class Progress {
     for (const line of lines) process.stderr.write(`${line}\n`);
   }
 
+  #printNow(): void {
+    this.print([this.#text]);
+    this.#printedMs = performance.now();
+  }
+
   /** Repeats an unchanged text too: one long step must not look like the end. */
   #printLater(): void {
     this.#timer ??= setTimeout(
       () => {
-        this.#timer = undefined;
-        this.#printedMs = performance.now();
-        process.stderr.write(`${this.#text}\n`);
+        this.#printNow();
         this.#printLater();
       },
       Math.max(0, this.#printedMs + lineEveryMs - performance.now()),

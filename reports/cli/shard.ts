@@ -6,6 +6,9 @@ import { isShard, type Shard, shardsMax } from "../files/shard-number.ts";
 
 export type { Shard };
 
+/** The name of the file with the result of a shard. */
+export const shardFileOf = ({ index, count }: Shard): string => `shard-${index}-of-${count}.json`;
+
 /** Parses `2/8`, the second of eight shards; undefined for other texts. */
 export function parseShard(text: string): Shard | undefined {
   const found = /^(\d+)\/(\d+)$/.exec(text.trim());

@@ -13,7 +13,7 @@ export const buildObservers =
   (program) => ({
     signal,
     onNote: (text) => progress.print([text]),
-    onProgress: (text) => progress.show(`${program}: ${text}`),
+    onProgress: (text) => progress.show(`compiling ${program}: ${text.includes(" ") ? text : `package ${text}`}`),
   });
 
 /** Ctrl-C ends the compiler and removes its files, and then the command. */

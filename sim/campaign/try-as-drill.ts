@@ -6,6 +6,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { commandFile } from "../../reports/cli/bundles.ts";
 import type { Progress } from "../../reports/cli/command.ts";
@@ -78,10 +79,11 @@ async function drill(symptom: string | undefined, binaries: readonly string[], o
     if ("problem" in outcome) return outcome;
     const { run } = readRun(outcome.directory);
     const isShown = symptom !== undefined && symptomsOf(run).includes(symptom);
-    if (!isShown && attempts < attemptsMax) continue;
     const skipped = run.history.flatMap((event) =>
       event.type === "fault" && event.result === "skipped" && event.fault !== "setting" ? event.fault : [],
     );
+    // Further drills would skip the same faults.
+    if (!isShown && attempts < attemptsMax && !outcome.lacksFaults) continue;
     return { attempts, isShown, directory: relative(path, outcome.directory), skipped: [...new Set(skipped)] };
   }
 }
@@ -89,8 +91,8 @@ async function drill(symptom: string | undefined, binaries: readonly string[], o
 /** Runs `faultline drill` with the shrunk plan. The members begin with the first binary of etcd. Without one, the plan names its store. */
 export async function runDrill(
   [first, ...others]: readonly string[],
-  { path, signal }: Pick<DrillOrder, "path" | "signal">,
-): Promise<{ readonly directory: string } | { readonly problem: string }> {
+  { path, signal, progress }: Pick<DrillOrder, "path" | "signal"> & Partial<DrillOrder>,
+): Promise<{ readonly directory: string; readonly lacksFaults: boolean } | { readonly problem: string }> {
   const target = first === undefined ? [] : ["--target", "etcd"];
   const flags = ["--plan", join(path, "shrunk.json"), ...target, "--out", join(path, "drill"), "--json"];
   const releases = others.flatMap((binary) => ["--release", binary]);
@@ -104,14 +106,23 @@ export async function runDrill(
   // Wait for the drill after an interruption too, because it must still end its members.
   const interrupt = (): void => void child.kill("SIGTERM");
   signal.addEventListener("abort", interrupt);
-  const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
+  const lines: string[] = [];
+  createInterface(child.stderr).on("line", (line) => {
+    lines.push(line);
+    if (!isSkip(line)) return;
+    progress?.print([`drill    ${line}`]);
+    progress?.show("trying real processes, in one drill");
+  });
+  const [output] = await Promise.all([text(child.stdout), once(child, "close")]);
   signal.removeEventListener("abort", interrupt);
   signal.throwIfAborted();
   // A second line is that of the trial.
   const { run: directory }: { readonly run?: string } = JSON.parse(output.split("\n", 1)[0] || "{}");
-  if (directory !== undefined && existsSync(directory)) return { directory };
+  if (directory !== undefined && existsSync(directory)) return { directory, lacksFaults: lines.some(isSkip) };
   if (child.signalCode !== null) return { problem: `it was ended by ${child.signalCode}` };
   // An error may go on with the lines of a log or of the compiler.
-  const lines = errors.trimEnd().split("\n");
   return { problem: lines.findLast((line) => line.startsWith("faultline: ")) ?? lines.at(-1) ?? "" };
 }
+
+/** A drill prints such a line before it starts a plan with a fault that it cannot make. */
+const isSkip = (line: string): boolean => line.startsWith("skipping ");

@@ -2,7 +2,6 @@
  * Turns the arguments of `faultline sim` into a campaign, and refuses combinations that make no sense.
  */
 
-import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { budgetOf, noBudget } from "../../reports/campaign/budget.ts";
 import type { ShrinkLimits } from "../../reports/campaign/campaign.ts";
@@ -17,8 +16,9 @@ import {
   seedsOf,
   tellScenariosWithoutRun,
 } from "../../reports/cli/seeds.ts";
-import { requireRunsInShard, type Shard, shardOfFlags } from "../../reports/cli/shard.ts";
+import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../../reports/cli/shard.ts";
 import { UsageError } from "../../reports/exit-code.ts";
+import { hashOfTexts } from "../../reports/files/hash.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
@@ -158,7 +158,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     search,
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,
-    shard: shard && { ...shard, config: configOf(selection, flags), blob: blobPathOf(flags, shard) },
+    shard: shard && { ...shard, config: configOf(selection, flags), blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)) },
     known: flags.known,
     excuse: flags.excuse,
     accepted: flags.accepted,
@@ -274,7 +274,7 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
 function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags): string {
   return [
     ...scenarios.map(({ name }) => name),
-    ...files.map(({ compiled }) => `--from ${createHash("sha256").update(compiled.code).digest("hex").slice(0, 16)}`),
+    ...files.map(({ compiled }) => `--from ${hashOfTexts([compiled.code])}`),
     ...(guest?.builds ?? []).map(
       ({ command = "etcd", version, hash }) => `--target ${command}@${version} (build ${hash})`,
     ),
@@ -287,9 +287,6 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
     ...(flags.withoutInvariants ? ["--without-invariants"] : []),
   ].join(" ");
 }
-
-const blobPathOf = ({ blob, out }: CampaignFlags, { index, count }: Shard): string =>
-  blob ?? join(out ?? defaultOut, `shard-${index}-of-${count}.json`);
 
 function requireSimulated({ name, worlds, worldsWhy }: Scenario): void {
   if (worlds.includes("sim")) return;

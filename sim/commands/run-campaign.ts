@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { budgetText } from "../../reports/campaign/budget.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
-import { runTrial, type TriedRun, trialStages, type ViolatedTrial } from "../../reports/campaign/trial.ts";
+import { runTrial, type TriedRun, trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { defaultOut } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
@@ -85,7 +85,7 @@ class Simulation {
     }
   }
 
-  async #runTrial(): Promise<ViolatedTrial | undefined> {
+  async #runTrial(): Promise<WarnedTrial | undefined> {
     const subject = this.#campaign.guest && subjectOf(this.#campaign.guest);
     const trial = subject?.trial?.();
     if (subject === undefined || trial === undefined) return undefined;

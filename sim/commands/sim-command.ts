@@ -29,10 +29,11 @@ interface Flags extends CampaignFlags {
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline sim")
     .description(
-      "Runs scenarios in the deterministic simulator. Exits with 1 when a check is violated.\n" +
+      "Tests a Go server, a stock etcd or Faultline's own core in the deterministic simulator, where a seed repeats\n" +
+        "exactly. --target chooses the server. Exits with 1 when a check is violated.\n" +
         "With a range of seeds and several scenarios, each seed runs one scenario: seed s runs scenario s mod count.",
     )
-    .argument("[scenario...]", "scenarios to run, as listed by `faultline list scenarios` (default: all)")
+    .argument("[scenario...]", "scenarios to run, as listed by `faultline list scenarios` (default: all; for a store file, its own)")
     .addOption(
       new Option(
         "--scope <scope>",
@@ -99,10 +100,10 @@ export function run(argv: readonly string[]): Promise<number> {
       "after",
       () =>
         (asksFullHelp(argv) ? exhaustiveHelp() : "") +
-        "\nExamples:\n  faultline sim --search-s 60\n  faultline sim --seeds 2000\n  faultline sim leader-killed --seed 17 --verify\n" +
+        "\nExamples:\n  faultline sim --search-runs 100 --target ./kv.ts\n" +
+        "  faultline sim --from ./my-scenario.ts --seeds 200 --target ./kv.ts\n" +
         "  faultline sim --search-s 600 --target etcd@3.7.5\n" +
-        "  faultline sim --search-runs 100 --target ./kv.ts\n" +
-        "  faultline sim --from ./my-scenario.ts --seeds 200\n",
+        "  faultline sim --search-s 60\n  faultline sim leader-killed --seed 17 --verify\n",
     );
   return runVerb(program, argv, (names: readonly string[], flags: Flags) => {
     if (flags.out !== undefined) requireWritableDirectory("--out", flags.out);

@@ -60,7 +60,7 @@ test("threads give the same runs as one thread, even if the file has state, and 
   const digestsOf = (stdout: string) => stdout.match(/"digest":"\w+"/g) ?? [];
   expect(digestsOf(here.stdout).length).toBeGreaterThan(1);
   expect(digestsOf(threads.stdout)).toEqual(digestsOf(here.stdout));
-  expect(threads).toMatchObject({ status: 2, stderr: here.stderr });
+  expect(threads).toMatchObject({ status: 2, stderr: expect.stringContaining(here.stderr.split("\n").at(-2) ?? "?") });
   expect(here.stderr).toMatch(/mine\.ts: seed \d+: .*"n9" is not a member/);
 });
 

@@ -1,7 +1,7 @@
 /*
  * The trial of a store on real processes.
  */
-import { reportLineOf, runTrial, type TriedRun, type ViolatedTrial } from "../../../reports/campaign/trial.ts";
+import { reportLineOf, runTrial, type TriedRun, type WarnedTrial } from "../../../reports/campaign/trial.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { hasCrashed, type Trial } from "../../../scenarios/server/store/trial.ts";
@@ -18,13 +18,13 @@ interface TrialOptions extends Pick<DrillOptions, "target" | "out" | "signal"> {
 }
 
 /** @throws UsageError if the store file is to blame; ClusterError if its members do not start, or without a verdict */
-export function drillTrial(trial: Trial, options: TrialOptions): Promise<ViolatedTrial | undefined> {
+export function drillTrial(trial: Trial, options: TrialOptions): Promise<WarnedTrial | undefined> {
   const title = `${options.target.name} ${options.onServedDisks ? "on the drill's file system" : "without faults"}`;
   return runTrial(trial, { title, run: (plan) => tryPlan(plan, trial, options), Undecided: ClusterError });
 }
 
 /** Repeats a trial that has passed, on the disks that disk faults need. @throws as `drillTrial` */
-export async function drillTrialOnServedDisks(trial: Trial, options: TrialOptions): Promise<ViolatedTrial | undefined> {
+export async function drillTrialOnServedDisks(trial: Trial, options: TrialOptions): Promise<WarnedTrial | undefined> {
   return drillTrial(trial, { ...options, onServedDisks: true }).catch((error: unknown) => {
     if (options.signal.aborted || !(error instanceof UsageError || error instanceof ClusterError)) throw error;
     throw new UsageError(
@@ -34,10 +34,10 @@ export async function drillTrialOnServedDisks(trial: Trial, options: TrialOption
 }
 
 /** The last lines of a probe whose trial has passed. */
-export const linesOfTrial = async (target: string, violated: ViolatedTrial | undefined): Promise<string[]> =>
-  violated === undefined
+export const linesOfTrial = async (target: string, warned: WarnedTrial | undefined): Promise<string[]> =>
+  warned === undefined
     ? [`${target} works: its nodes start, its calls have their effects, and its checks hold without faults`]
-    : [await reportLineOf(violated), violated.warning];
+    : [await reportLineOf(warned), warned.warning];
 
 async function tryPlan(
   plan: Plan,

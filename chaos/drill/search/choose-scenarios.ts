@@ -10,6 +10,12 @@ import type { Scenario } from "../../../scenarios/plan/scenario.ts";
 import type { DrillOptions } from "../record/drill-plans.ts";
 import type { Target } from "../targets/target.ts";
 
+/** The scenarios of a command, and the files that define some of them. */
+export interface ChosenScenarios {
+  readonly scenarios: readonly Scenario[];
+  readonly files: readonly ScenarioFile[];
+}
+
 /**
  * @param given.from the paths of scenario files
  * @param defaults the scenarios if neither names nor files are given
@@ -19,7 +25,7 @@ export async function chooseScenarios(
   { names, from = [] }: { readonly names: readonly string[]; readonly from?: readonly string[] },
   target: Target,
   defaults: readonly Scenario[],
-): Promise<{ readonly scenarios: readonly Scenario[]; readonly files: readonly ScenarioFile[] }> {
+): Promise<ChosenScenarios> {
   const files = await loadScenarioFiles(from, names);
   const named = names.map((name) =>
     name === target.searchScenario?.name ? target.searchScenario : builtInScenario(name),

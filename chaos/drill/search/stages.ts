@@ -2,12 +2,13 @@
  * The stages of a campaign on real processes: given plans, or a search.
  */
 import { availableParallelism } from "node:os";
-import type { Stage } from "../../../reports/campaign/world.ts";
+import type { Search, Stage } from "../../../reports/campaign/world.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { OptionError, RecurringError } from "../../cluster/cluster-error.ts";
 import { type DrillOptions, drillOne } from "../record/drill-plans.ts";
-import type { DrillSearch } from "./choose-search.ts";
+import type { PlanSource } from "./plan-source.ts";
 import { drilledWorld } from "./reduce.ts";
+import type { SearchLoad } from "./summary.ts";
 
 /**
  * Runs the plans and keeps the directory of each. The stage ends with a ClusterError if members cannot be started or reached.
@@ -37,6 +38,16 @@ export const plannedDrills = (plans: readonly Plan[], options: DrillOptions, job
   },
 });
 
+interface DrillSearch {
+  readonly extent: Search;
+  readonly source: PlanSource;
+  readonly load: SearchLoad;
+  /** The number of clusters at a time. */
+  readonly jobs: number;
+  /** Returns the command that generates the plan again, for a run that is not kept. */
+  repeatOf(plan: Plan): string;
+}
+
 /** One failed start can be bad luck, such as a port that another program took. */
 const failedStartsMax = 3;
 
@@ -49,13 +60,12 @@ const failedStartsMax = 3;
  */
 export const searchedDrills = (search: DrillSearch, options: DrillOptions): Stage<Plan> => ({
   world: drilledWorld(options),
-  extent: search,
+  extent: search.extent,
   async run(sink) {
     const failing = new AbortController();
     const signal = AbortSignal.any([options.signal, failing.signal]);
     const hasTime = (): boolean => !signal.aborted && !sink.isOver();
     const doubtful: Plan[] = [];
-    let next = 0;
     let failedStarts = failedStartsMax - 1;
 
     /** @param onFinalReads undefined for a repeat */
@@ -69,9 +79,10 @@ export const searchedDrills = (search: DrillSearch, options: DrillOptions): Stag
         await finished.keep(run);
         throw failure;
       }
-      search.learn(run);
+      search.source.learn(run);
+      search.load.add(run.history);
       const isRepeat = onFinalReads === undefined;
-      await sink.add({ ...finished, run: { ...run, repeat: search.repeatOf(plan, options) }, isRepeat });
+      await sink.add({ ...finished, run: { ...run, repeat: search.repeatOf(plan) }, isRepeat });
       if (run.tooBusy !== undefined && !isRepeat) doubtful.push(plan);
     };
 
@@ -83,7 +94,7 @@ export const searchedDrills = (search: DrillSearch, options: DrillOptions): Stag
       while (hasTime() && doubtful.length === 0) {
         let current = previous;
         const finalReads = new Promise<void>((resolve) => {
-          const runNext = async (): Promise<void> => runOne(search.planOf(next++), resolve);
+          const runNext = async (): Promise<void> => runOne(search.source.next(), resolve);
           current = runNext().catch((error: unknown) => failing.abort(error));
         });
         await (overlaps ? Promise.race([finalReads, current]) : current);

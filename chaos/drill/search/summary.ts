@@ -7,6 +7,8 @@ import { type Cause, causesOf } from "../../../reports/explain/campaign/causes.t
 import { type ExplainedSummary, firstViolationOf } from "../../../reports/explain/explanation.ts";
 import { repeatLine } from "../../../reports/explain/repeat-line.ts";
 import { textWithLosses } from "../../../scenarios/check/guarantees/lost-writes.ts";
+import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { skippedOf } from "../../../scenarios/findings/untested.ts";
 import { testedByAll } from "../../../scenarios/history/tested.ts";
 
@@ -34,12 +36,20 @@ export interface CauseReport {
 }
 
 /** What a search has counted in the histories of its runs. */
-export interface SearchLoad {
+export class SearchLoad {
   /** Faults that were made, without repairs, and those that were skipped. */
-  made: number;
-  skipped: number;
+  made = 0;
+  skipped = 0;
   /** Time under load and faults. The rest of a run is spent on starting, settling and checking. */
-  loadMs: number;
+  loadMs = 0;
+
+  add(history: readonly HistoryEvent[]): void {
+    const { made, skipped } = faultTallyOf(history);
+    const healing = history.findLast((event) => event.type === "phase" && event.phase === "liveness");
+    this.made += made;
+    this.skipped += skipped;
+    this.loadMs += healing?.type === "phase" ? healing.atMs : 0;
+  }
 }
 
 export type SearchSummary = ReturnType<typeof summaryOfSearch>;

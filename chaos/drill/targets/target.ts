@@ -48,6 +48,8 @@ export interface Target {
   readonly trial?: Trial;
   /** The abilities that targets of its kind can have, on any machine. Absent: a probe lists all. */
   readonly possibleAbilities?: readonly Ability[];
+  /** After its trial: the programs that its nodes have run, and the files that their commands name. */
+  programFiles?(): readonly string[];
   /** Compiles its programs. It comes first, and outside the drill's namespaces, in which Go can download nothing. */
   build?(): Promise<void>;
   /** Finds out which calls it supports. Returns the target for all further steps, and its findings as data and text. */

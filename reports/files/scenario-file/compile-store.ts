@@ -84,7 +84,10 @@ export async function compileStore(path: string) {
     },
     plugins: [installedPackages],
   });
+  const { sources }: { readonly sources: readonly string[] } = JSON.parse(compiled.sourceMap);
   return {
+    /** The file and its own imports. */
+    files: sources.filter((source) => existsSync(source)),
     code: `${compiled.code}\n//# sourceURL=${scriptName}\n`,
     placeOf: (stack: string) => placeOf({ ...compiled, path: "" }, stack),
   };

@@ -1,8 +1,7 @@
 /*
  * The programs that the nodes of a store run: those that Faultline compiles from the file's `go`, and installed ones.
  */
-
-import { mkdirSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, statSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import { programOf } from "../../../../scenarios/server/store/command.ts";
@@ -36,6 +35,9 @@ const initializeMs = 60_000;
 export class StorePrograms {
   /** The paths of all that the nodes have run. */
   readonly used = new Set<string>();
+  /** The files that their commands name, such as a script, without those that the drill has written. */
+  readonly named = new Set<string>();
+  #directory = "";
   built: readonly BuiltProgram[] = [];
   readonly #store: LoadedStore;
 
@@ -45,6 +47,7 @@ export class StorePrograms {
 
   /** Puts the compiled programs first in `PATH`, so that a wrapper such as `env` or `sh` finds them too. */
   environmentIn(directory: string): Environment {
+    this.#directory = directory;
     if (this.built.length === 0) return process.env;
     const folder = join(directory, "programs");
     mkdirSync(folder);
@@ -66,6 +69,8 @@ export class StorePrograms {
   note(words: readonly string[]): void {
     const { file, install, go } = this.#store;
     const program = programOf(words);
+    for (const word of words.flatMap((each) => each.split(/[\s;&|=]+/)))
+      if (!word.startsWith(this.#directory) && existsSync(word) && statSync(word).isFile()) this.named.add(word);
     // `env` searches the PATH that it sets.
     if (words[0] === "env" && words.some((word) => word.startsWith("PATH="))) return;
     const path =

@@ -81,6 +81,7 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
     },
     abilities: (network) => abilitiesOf(store, network, [...programs.used]),
     functions: store.has,
+    programFiles: () => [...programs.used, ...programs.named, ...programs.built.map(({ path }) => path)],
     fit: (plan) => planOnStore(plan, store, seededRandom),
     tested: () => testedOnce(),
     open: oneAtATime(

@@ -1,0 +1,188 @@
+/*
+ * Turns the arguments of `faultline drill` into a campaign. It reports mistakes in scenarios before any process starts.
+ */
+import { existsSync, statSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { basename, join } from "node:path";
+import type { CampaignOrder } from "../../../reports/campaign/campaign.ts";
+import { chooseRuns, rangeText, requireAtMost, type SeedRange, type Seeds, tellScenariosWithoutRun } from "../../../reports/cli/seeds.ts";
+import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../../../reports/cli/shard.ts";
+import { UsageError } from "../../../reports/exit-code.ts";
+import { hashOfFiles, hashOfTexts } from "../../../reports/files/hash.ts";
+import { openKnownFailures } from "../../../reports/files/known-failures.ts";
+import { replaceTextFile } from "../../../reports/files/output.ts";
+import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
+import { amountText } from "../../../reports/html.ts";
+import { scenarios } from "../../../scenarios/catalog/index.ts";
+import { combined } from "../../../scenarios/catalog/search/combined.ts";
+import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { programNamed } from "../../cluster/programs.ts";
+import { isPromised } from "../faults/unpromised.ts";
+import { whyNot } from "../machine/abilities.ts";
+import { type DrillOptions, drillLine, generateDrill } from "../record/drill-plans.ts";
+import { type ChosenScenarios, chooseScenarios, profileOf, whyNotDrilled } from "../search/choose-scenarios.ts";
+import { planSourceOf } from "../search/plan-source.ts";
+import { plannedDrills, searchedDrills } from "../search/stages.ts";
+import { SearchLoad, summaryOfSearch } from "../search/summary.ts";
+import type { TargetOptions } from "../targets/parse-target.ts";
+import type { Target } from "../targets/target.ts";
+import { fitPlan } from "./fit-plan.ts";
+
+export interface DrillFlags extends TargetOptions {
+  readonly target?: string;
+  readonly seed?: number;
+  readonly seeds?: SeedRange;
+  readonly from?: readonly string[];
+  readonly plan?: string;
+  readonly searchS?: number;
+  readonly keepGoing?: boolean;
+  readonly excuse?: string;
+  readonly accepted?: string;
+  /** The earlier name of `excuse`. */
+  readonly known?: string;
+  readonly shrinkS?: number;
+  readonly shard?: string;
+  readonly jobs?: number;
+  readonly network: string;
+  readonly probe?: boolean;
+  readonly out: string;
+  readonly json?: boolean;
+}
+
+/** What the user has asked for. */
+interface Request {
+  readonly names: readonly string[];
+  readonly flags: DrillFlags;
+  readonly seeds: Seeds;
+  readonly target: Target;
+  /** That of `--plan`. */
+  readonly plan: Plan | undefined;
+  /** The store file and its own imports. */
+  readonly storeFiles: readonly string[];
+}
+
+type Choice = Request & ChosenScenarios & { readonly shard: Shard | undefined; readonly runsAll: boolean };
+
+/** The plans of a campaign depend on what the probe of the machine has found. */
+export type DrillCampaign = (options: DrillOptions) => Promise<CampaignOrder>;
+
+export const shrinkSDefault = 120;
+/** Most clusters need less than one core. One thread makes the load of all, and more would overload it. */
+const jobsDefaultMax = 2;
+/** All plans are generated before the first run, and each run takes ten seconds or more. */
+const seedsMax = 1_000;
+
+/** @throws UsageError */
+export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
+  const { names, flags, target, plan } = request;
+  const { searchS, from = [], out, json = false, shrinkS = shrinkSDefault } = flags;
+  const runsAll = names.length + from.length === 0 && plan === undefined && flags.probe !== true;
+  if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
+  const all = runsAll ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined) : [];
+  const chosen = await chooseScenarios({ names, from }, target, searchS === undefined ? all : [searchedOf(target)]);
+  const shard = shardOfFlags(flags);
+  const choice = { ...request, ...chosen, shard, runsAll };
+  const causes = openKnownFailures(flags);
+  const stagesOf = searchS === undefined ? choosePlans(choice) : chooseSearch(choice, searchS * 1_000);
+  return async (options) => ({
+    ...{ out, causes, json, text: json ? "stderr" : "stdout", signal: options.signal },
+    shrinking: { cause: { ms: Infinity, runs: Infinity }, totalMs: shrinkS * 1_000 },
+    shard: shard && { ...shard, config: await configOf(choice), blob: join(out, shardFileOf(shard)) },
+    ...stagesOf(options),
+  });
+}
+
+type StagesOf = (options: DrillOptions) => Pick<CampaignOrder, "stages" | "view"> & { readonly json?: false };
+
+const searchedOf = (target: Target) => target.searchScenario ?? combined;
+
+function choosePlans({ flags, seeds, target, plan: given, scenarios: chosen, files, shard, runsAll }: Choice): StagesOf {
+  if (!("seed" in seeds)) requireAtMost(seeds, seedsMax, "use --search-s for a longer campaign");
+  const runs = given === undefined ? chooseRuns({ scenarios: chosen, seeds, shard }) : [];
+  if (shard === undefined && !runsAll) tellScenariosWithoutRun(chosen, runs);
+  const makers = runs.map(({ scenario, seed }): ((options: DrillOptions) => Plan | []) => {
+    if (scenario === combined || scenario === target.searchScenario)
+      return (options) => generateDrill(scenario, seed, profileOf(options));
+    const file = files.find((one) => one.scenario === scenario)?.compiled;
+    const plan = file === undefined ? generateDrill(scenario, seed) : verifiedPlanOfFile(file, seed, generateDrill);
+    return () => (!runsAll || target.facilities.includes("ownMember") || isPromised(plan) ? plan : []);
+  });
+  return (options) => {
+    const plans = (given === undefined ? makers.flatMap((make) => make(options)) : [given]).flatMap((plan) => {
+      const fitted = fitPlan(plan, options.target);
+      if (!("problem" in fitted)) return [fitted];
+      if (!runsAll) throw new UsageError(fitted.problem);
+      process.stderr.write(`faultline: left out: ${fitted.problem}\n`);
+      return [];
+    });
+    if (shard !== undefined) requireRunsInShard(plans.length, flags);
+    if (given !== undefined) warnOfSkippedFaults(plans, options);
+    return { stages: [plannedDrills(plans, options, flags.jobs ?? 1)] };
+  };
+}
+
+/** A plan from a file is meant to repeat a failure, which it may not do without these faults. */
+function warnOfSkippedFaults(plans: readonly Plan[], { machine: { capabilities } }: DrillOptions): void {
+  const lines = plans.flatMap(({ faults }) => faults).flatMap(({ fault }) => {
+    const [why] = allAbilitiesOf(fault).flatMap((ability) => whyNot(capabilities[ability]) ?? []);
+    return why === undefined ? [] : `skipping the fault ${fault.fault} of the plan: ${why}\n`;
+  });
+  process.stderr.write([...new Set(lines)].join(""));
+}
+
+function chooseSearch(choice: Choice, ms: number): StagesOf {
+  const { flags, seeds, files } = choice;
+  const { jobs = flags.network === "proxy" ? Math.min(jobsDefaultMax, availableParallelism()) : 1 } = flags;
+  const memberFlags = (flags.memberFlag ?? []).map((flag) => `--member-flag=${flag}`);
+  return (options) => {
+    const seed = "seed" in seeds ? seeds.seed : seeds.from;
+    const source = planSourceOf({ ...choice, searched: searchedOf(choice.target), seed }, options);
+    const load = new SearchLoad();
+    const repeatOf = (plan: Plan): string => {
+      const file = files.find(({ scenario }) => scenario.name === plan.scenario);
+      const words = file === undefined ? [plan.scenario] : ["--from", file.compiled.path];
+      return drillLine(words, options, ["--seed", String(plan.seed), ...memberFlags]);
+    };
+    const extent = { budget: { ms, runs: Infinity }, keepsGoing: flags.keepGoing ?? true };
+    return {
+      stages: [searchedDrills({ extent, source, load, jobs, repeatOf }, options)],
+      json: false,
+      view(result) {
+        const summary = summaryOfSearch(result, { target: options.target.name, jobs, load });
+        replaceTextFile(join(flags.out, "search.json"), `${JSON.stringify(summary, undefined, 2)}\n`);
+        if (flags.json) process.stdout.write(`${JSON.stringify(summary)}\n`);
+        return [`load     ${amountText(summary.operations, "call")}, ${amountText(summary.faults, "fault")}`];
+      },
+    };
+  };
+}
+
+/** All that must be equal in the shards of a campaign. The first seeds of a search may differ, as the default ones do. */
+async function configOf({ flags, seeds, target, scenarios: chosen, files, storeFiles }: Choice): Promise<string> {
+  const { searchS, tls, installed, memberFlag = [], release = [], fileSystem, network } = flags;
+  const seedsText = "seed" in seeds ? `--seed ${seeds.seed}` : `--seeds ${rangeText(seeds)}`;
+  const programs = [...(target.programFiles?.() ?? (await programFilesOf(target))), ...release].filter(isFile);
+  return [
+    `drill ${chosen.map(({ name }) => name).join(",")} on ${target.name}`,
+    searchS === undefined ? seedsText : `for ${searchS * 1_000} ms`,
+    ...files.map(({ compiled }) => `--from ${hashOfTexts([compiled.code])}`),
+    ...(storeFiles.length === 0 ? [] : [`(store file ${hashOfFiles(storeFiles)})`]),
+    ...(programs.length === 0 ? [] : [`(programs ${hashOfFiles(programs)})`]),
+    ...memberFlag.map((flag) => `--member-flag=${flag}`),
+    ...release.map((binary) => `--release ${basename(binary)}`),
+    ...(fileSystem === undefined ? [] : [`--file-system ${fileSystem}`]),
+    ...(tls ? ["--tls"] : []),
+    ...(installed ? ["--installed"] : []),
+    `--network ${network}`,
+  ].join(" ");
+}
+
+/** The binary of an etcd, or the files that the text of `command:` or `nodes:` names. */
+async function programFilesOf(target: Target): Promise<string[]> {
+  const { binary } = await target.tested([], []);
+  const [first = "", ...words] = /^(?:command|nodes):(.*)/s.exec(target.name)?.[1]?.split(/[\s'"=]+/) ?? [];
+  return [binary ?? "", programNamed(first) ?? first, ...words];
+}
+
+const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
