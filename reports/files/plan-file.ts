@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { UsageError } from "../exit-code.ts";
+import { foundStoreOf } from "./scenario-file/compile-store.ts";
 import { readTextFile } from "./text-file.ts";
 
 /**
@@ -24,5 +25,7 @@ export function readPlanFile(path: string, option = ""): { readonly plan: AnyPla
       `${option}${file} is a run of simulate() or faultline run, and needs its program; use the command in its report.html`,
     );
   }
-  return { plan: reading.plan, file };
+  const { plan } = reading;
+  if (isStepPlan(plan) || plan.store === undefined) return { plan, file };
+  return { plan: { ...plan, store: foundStoreOf(plan.store, file) }, file };
 }

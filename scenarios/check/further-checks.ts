@@ -2,8 +2,8 @@
  * The checks that no plan requests: a world or a command adds them to those of all.ts. `faultline list checks` prints them.
  */
 
-/** "etcd simulator": the simulator with stock etcd members. "simulator": with Faultline's core. */
-type Checker = "simulator" | "etcd simulator" | "drill" | "runbook" | "program" | "check" | "report";
+/** "simulator": with Faultline's core. "Go simulator": with any Go server. "etcd simulator": only with a stock etcd. */
+type Checker = "simulator" | "Go simulator" | "etcd simulator" | "drill" | "runbook" | "program" | "check" | "report";
 
 interface FurtherCheck {
   /** What holds if it passes, in one sentence. */
@@ -14,52 +14,52 @@ interface FurtherCheck {
 export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   "final-reads": {
     meaning: "Every member answers after all faults have ended.",
-    addedBy: ["simulator", "etcd simulator", "drill", "runbook", "check"],
+    addedBy: ["simulator", "Go simulator", "drill", "runbook", "check"],
   },
   invariants: { meaning: "The internal state of the members satisfies Raft's invariants.", addedBy: ["simulator"] },
   crashes: { meaning: "No member crashes. It replaces invariants with --without-invariants.", addedBy: ["simulator"] },
   rules: { meaning: "No step of a small scope breaks one of its rules.", addedBy: ["simulator"] },
   repeatable: {
     meaning: "With --verify, two runs of a plan agree in every event.",
-    addedBy: ["simulator", "etcd simulator"],
+    addedBy: ["simulator", "Go simulator"],
   },
   "members-stay-up": {
     meaning: "No member ends by itself, for example with a panic.",
-    addedBy: ["etcd simulator", "drill", "runbook"],
+    addedBy: ["Go simulator", "drill", "runbook"],
   },
   "member-logs": {
     meaning: "No member logs an error that no client sees, such as a survived panic or a loss of state.",
-    addedBy: ["etcd simulator", "drill"],
+    addedBy: ["Go simulator", "drill"],
   },
   assertions: {
     meaning: "A Go program breaks none of its own assertions, which it makes with Antithesis' SDK.",
-    addedBy: ["simulator", "drill", "program"],
+    addedBy: ["Go simulator", "drill", "program"],
   },
   leaks: {
     meaning: "No member gathers goroutines, open files, sockets or memory that outlive its clients and all timeouts.",
-    addedBy: ["etcd simulator"],
+    addedBy: ["Go simulator"],
   },
   shutdowns: {
     meaning: "A member that is shut down ends in time and without an error.",
-    addedBy: ["etcd simulator", "drill"],
+    addedBy: ["Go simulator", "drill"],
   },
   faults: {
     meaning: "A planned fault had an observed effect, and none was ignored.",
-    addedBy: ["simulator", "etcd simulator", "drill"],
+    addedBy: ["simulator", "Go simulator", "drill"],
   },
   evidence: {
     meaning: "A check has judged something, and no required check, test or file was left out.",
-    addedBy: ["simulator", "etcd simulator", "drill", "program", "check"],
+    addedBy: ["simulator", "Go simulator", "drill", "program", "check"],
   },
   "run-complete": {
     meaning: "The run reached the end of its plan.",
-    addedBy: ["simulator", "etcd simulator", "drill", "runbook"],
+    addedBy: ["simulator", "Go simulator", "drill", "runbook"],
   },
   flags: { meaning: "The members had all flags that the user gave.", addedBy: ["etcd simulator", "drill"] },
   "faults-take-effect": { meaning: "The commands of a nodes file have their effect.", addedBy: ["drill"] },
   situations: {
     meaning: "The run met the situations that its scenario is about.",
-    addedBy: ["etcd simulator", "drill"],
+    addedBy: ["Go simulator", "drill"],
   },
   learners: { meaning: "Every learner catches up after all faults have ended.", addedBy: ["drill"] },
   responses: { meaning: "Each response can be decoded, and ends once it has begun.", addedBy: ["drill"] },

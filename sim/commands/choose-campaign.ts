@@ -158,7 +158,11 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     search,
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,
-    shard: shard && { ...shard, config: configOf(selection, flags), blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)) },
+    shard: shard && {
+      ...shard,
+      config: configOf(selection, flags),
+      blob: flags.blob ?? join(flags.out ?? defaultOut, shardFileOf(shard)),
+    },
     known: flags.known,
     excuse: flags.excuse,
     accepted: flags.accepted,

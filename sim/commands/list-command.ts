@@ -19,6 +19,7 @@ import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
+import { appliesToStores } from "../../scenarios/server/store/store-plan.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
 import { etcdProfile } from "../guest/world/profile.ts";
 
@@ -81,18 +82,31 @@ function rowOfScenario(
   };
 }
 
-/** The words are those of `drilledOn`. */
-function simulatedOn(name: FaultName): string {
-  const onEtcd = etcdProfile.abilities.has(faultTable[name].needs);
-  if (!Object.hasOwn(unsimulatedFaults, name)) return onEtcd ? "any" : "own";
-  if (onEtcd) return "etcd";
-  return drilledOn(name) === "store" ? "store" : "none";
+/** The servers on which the simulator and drills make the fault. */
+function serversOf(name: FaultName) {
+  const [drilled, ofStores] = [drilledOn(name), appliesToStores(name)];
+  const onGuests = etcdProfile.abilities.has(faultTable[name].needs);
+  const listOf = (faultline: boolean, etcd: boolean, stores: boolean): string[] =>
+    Object.entries({ faultline, etcd, stores }).flatMap(([server, has]) => (has ? server : []));
+  // A drill moves the clock of a store with libfaketime.
+  const isDrilledOnStores = drilled === "any" || drilled === "store" || name === "clockJump";
+  return {
+    simulated: listOf(!Object.hasOwn(unsimulatedFaults, name), onGuests, ofStores && (onGuests || drilled === "store")),
+    drilled: listOf(["any", "own"].includes(drilled), ["any", "etcd"].includes(drilled), ofStores && isDrilledOnStores),
+  };
 }
 
+/** The JSON fields `simulatedOn` and `drilledOn` have one word each, which says nothing about most stores. */
 function rowOfFault(name: FaultName): Row {
-  const { meaning } = faultTable[name];
-  const more = { of: "members", simulatedOn: simulatedOn(name), drilledOn: drilledOn(name) };
-  return { name, meaning, note: `sim: ${more.simulatedOn}, drills: ${more.drilledOn}`, more };
+  const { simulated, drilled } = serversOf(name);
+  const words = { faultline: simulated.includes("etcd") ? "any" : "own", etcd: "etcd", stores: "store" };
+  const [, simulatedOn = "none"] = Object.entries(words).find(([server]) => simulated.includes(server)) ?? [];
+  return {
+    name,
+    meaning: faultTable[name].meaning,
+    note: `sim: ${simulated.join(", ") || "none"}; drills: ${drilled.join(", ") || "none"}`,
+    more: { of: "members", simulated, drilled, simulatedOn, drilledOn: drilledOn(name) },
+  };
 }
 
 function rowsOf(
@@ -109,8 +123,10 @@ function rowsOf(
 }
 
 const help = `
-The brackets of a fault name the members on which the simulator and drills make it:
-own (Faultline's), etcd (a stock etcd), any or none. Programs are those of simulate and faultline run.
+The brackets of a fault name the servers on which the simulator and drills make it: faultline (its own member),
+etcd (a stock etcd), and stores (the servers of store files, which the simulator runs if they are written in Go).
+The brackets of a check say who adds it: "simulator" runs Faultline's core, and "Go simulator" etcd or another Go
+server. Programs are those of simulate and faultline run.
 
 Example:
   faultline list scenarios

@@ -33,7 +33,10 @@ export function run(argv: readonly string[]): Promise<number> {
         "exactly. --target chooses the server. Exits with 1 when a check is violated.\n" +
         "With a range of seeds and several scenarios, each seed runs one scenario: seed s runs scenario s mod count.",
     )
-    .argument("[scenario...]", "scenarios to run, as listed by `faultline list scenarios` (default: all; for a store file, its own)")
+    .argument(
+      "[scenario...]",
+      "scenarios to run, as listed by `faultline list scenarios` (default: all; for a store file, its own)",
+    )
     .addOption(
       new Option(
         "--scope <scope>",

@@ -69,7 +69,11 @@ test("list says on which members the simulator and drills make a fault", async (
       ].map((row) => expect.objectContaining(row)),
     ),
   );
-  expect((await printedBy(() => list([]))).stdout).toMatch(/^ {2}stall .*\[sim: etcd, drills: none\]$/m);
+  expect((await printedBy(() => list([]))).stdout).toMatch(/^ {2}stall .*\[sim: etcd, stores; drills: none\]$/m);
+  expect(await listed("faults")).toContainEqual(
+    expect.objectContaining({ name: "addMember", simulated: ["faultline", "etcd"] }),
+  );
+  expect(await listed("checks")).toContainEqual(expect.objectContaining({ name: "leaks", addedBy: ["Go simulator"] }));
 });
 
 test("list names the reproduction of each planted bug", async () => {

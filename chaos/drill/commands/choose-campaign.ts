@@ -5,7 +5,14 @@ import { existsSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
 import type { CampaignOrder } from "../../../reports/campaign/campaign.ts";
-import { chooseRuns, rangeText, requireAtMost, type SeedRange, type Seeds, tellScenariosWithoutRun } from "../../../reports/cli/seeds.ts";
+import {
+  chooseRuns,
+  rangeText,
+  requireAtMost,
+  type SeedRange,
+  type Seeds,
+  tellScenariosWithoutRun,
+} from "../../../reports/cli/seeds.ts";
 import { requireRunsInShard, type Shard, shardFileOf, shardOfFlags } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { hashOfFiles, hashOfTexts } from "../../../reports/files/hash.ts";
@@ -97,7 +104,16 @@ type StagesOf = (options: DrillOptions) => Pick<CampaignOrder, "stages" | "view"
 
 const searchedOf = (target: Target) => target.searchScenario ?? combined;
 
-function choosePlans({ flags, seeds, target, plan: given, scenarios: chosen, files, shard, runsAll }: Choice): StagesOf {
+function choosePlans({
+  flags,
+  seeds,
+  target,
+  plan: given,
+  scenarios: chosen,
+  files,
+  shard,
+  runsAll,
+}: Choice): StagesOf {
   if (!("seed" in seeds)) requireAtMost(seeds, seedsMax, "use --search-s for a longer campaign");
   const runs = given === undefined ? chooseRuns({ scenarios: chosen, seeds, shard }) : [];
   if (shard === undefined && !runsAll) tellScenariosWithoutRun(chosen, runs);
@@ -124,10 +140,12 @@ function choosePlans({ flags, seeds, target, plan: given, scenarios: chosen, fil
 
 /** A plan from a file is meant to repeat a failure, which it may not do without these faults. */
 function warnOfSkippedFaults(plans: readonly Plan[], { machine: { capabilities } }: DrillOptions): void {
-  const lines = plans.flatMap(({ faults }) => faults).flatMap(({ fault }) => {
-    const [why] = allAbilitiesOf(fault).flatMap((ability) => whyNot(capabilities[ability]) ?? []);
-    return why === undefined ? [] : `skipping the fault ${fault.fault} of the plan: ${why}\n`;
-  });
+  const lines = plans
+    .flatMap(({ faults }) => faults)
+    .flatMap(({ fault }) => {
+      const [why] = allAbilitiesOf(fault).flatMap((ability) => whyNot(capabilities[ability]) ?? []);
+      return why === undefined ? [] : `skipping the fault ${fault.fault} of the plan: ${why}\n`;
+    });
   process.stderr.write([...new Set(lines)].join(""));
 }
 

@@ -10,7 +10,14 @@ import { shellWord } from "../../../core/text.ts";
 import { runCampaign } from "../../../reports/campaign/campaign.ts";
 import { trialStages } from "../../../reports/campaign/trial.ts";
 import { newCommand, repeated, runVerb } from "../../../reports/cli/command.ts";
-import { applyNoShrink, defaultOut, drilledTargets, flag, refuseKeepGoing, targetFlag } from "../../../reports/cli/flags.ts";
+import {
+  applyNoShrink,
+  defaultOut,
+  drilledTargets,
+  flag,
+  refuseKeepGoing,
+  targetFlag,
+} from "../../../reports/cli/flags.ts";
 import { seedsOf } from "../../../reports/cli/seeds.ts";
 import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
@@ -38,7 +45,9 @@ type GivenFlags = Omit<DrillFlags, "network"> & { readonly network?: string };
  */
 export function run(argv: readonly string[], compiler?: TargetOptions["compiler"]): Promise<number> {
   const program = newCommand("faultline drill")
-    .description("Runs etcd, Faultline's member or any other server as real processes under faults, and checks what their clients observed.")
+    .description(
+      "Runs etcd, Faultline's member or any other server as real processes under faults, and checks what their clients observed.",
+    )
     .argument("[scenario...]", "scenario names (default: all that run on real processes; see faultline list scenarios)")
     .addOption(targetFlag(drilledTargets, "(default: faultline, or the store of a simulated plan)"))
     .addOption(flag("--seed", "every chosen scenario runs with it (default: derived from the current time)"))
@@ -207,7 +216,12 @@ async function chooseNetwork(
 const diskAbilities: readonly Ability[] = ["powerLoss", "fullDisk", "failingSync", "slowSync"];
 
 /** Probes the machine, and runs the campaign unless the probe is all that was asked for. */
-async function runDrills(campaign: DrillCampaign, given: Target, network: NetworkKind, flags: DrillFlags): Promise<number> {
+async function runDrills(
+  campaign: DrillCampaign,
+  given: Target,
+  network: NetworkKind,
+  flags: DrillFlags,
+): Promise<number> {
   const interruption = new Interruption();
   whenOuterEnds(interruption.interrupt);
   try {

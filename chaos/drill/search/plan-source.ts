@@ -31,13 +31,23 @@ const unfitPlansMax = 100;
  * @param chosen.searched the scenario whose seeds the earlier runs choose
  */
 export function planSourceOf(
-  chosen: ChosenScenarios & { readonly searched: GuidedScenario; readonly seed: number; readonly shard: Shard | undefined },
+  chosen: ChosenScenarios & {
+    readonly searched: GuidedScenario;
+    readonly seed: number;
+    readonly shard: Shard | undefined;
+  },
   options: DrillOptions,
 ): PlanSource {
   const { scenarios, files, searched, seed, shard: { index, count } = { index: 1, count: 1 } } = chosen;
   const firstSeed = seed + ((((index - 1 - seed) % count) + count) % count);
   const randomOf = (of: number) => seededRandom(String(of));
-  const guided = new PlanSearch({ scenario: searched, profile: profileOf(options), firstSeed, seedStep: count, randomOf });
+  const guided = new PlanSearch({
+    scenario: searched,
+    profile: profileOf(options),
+    firstSeed,
+    seedStep: count,
+    randomOf,
+  });
   let run = 0;
   const generate = (): Plan => {
     // Every shard takes all scenarios in turn. Its first seed decides with which one it starts.

@@ -8,8 +8,8 @@ import { type ExplainedSummary, firstViolationOf } from "../../../reports/explai
 import { repeatLine } from "../../../reports/explain/repeat-line.ts";
 import { textWithLosses } from "../../../scenarios/check/guarantees/lost-writes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
-import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { skippedOf } from "../../../scenarios/findings/untested.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { testedByAll } from "../../../scenarios/history/tested.ts";
 
 export interface CauseReport {

@@ -4,7 +4,7 @@
  */
 import { existsSync, realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { join } from "node:path";
+import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { OnResolveArgs, Plugin, PluginBuild, ResolveResult } from "esbuild";
 import type { PlannedStore } from "../../../scenarios/plan/plan.ts";
@@ -20,6 +20,37 @@ export function storePathOf({ name, isBuiltIn }: StoreName): string {
   const path = isBuiltIn ? join(root, "chaos/drill/targets/store/examples", `${name}.ts`) : name;
   if (existsSync(path)) return path;
   throw new UsageError(`${name} does not exist; give a store file, or one of ${builtInStores.join(", ")}`);
+}
+
+/**
+ * The text by which a plan names its store. A file of the project gets a path from the working directory, so that a
+ * committed plan also runs in another checkout.
+ */
+export function plannedTargetOf(text: string): string {
+  const named = readStoreName(text);
+  if ("problem" in named || named.isBuiltIn) return text;
+  const path = realpathSync(named.name);
+  const fromHere = relative(process.cwd(), path);
+  const isOutside = fromHere.startsWith(`..${sep}`);
+  const planned = !isOutside ? `.${sep}${fromHere}` : isAbsolute(named.name) ? path : fromHere;
+  return `${planned}${text.slice(named.name.length)}`;
+}
+
+/**
+ * Finds a store file with a relative path: from the working directory, or else from a folder above the plan or above the
+ * working directory. Returns the store as it is if none of them has the file.
+ */
+export function foundStoreOf(store: PlannedStore, planFile: string): PlannedStore {
+  const named = readStoreName(store.target);
+  if ("problem" in named || named.isBuiltIn || existsSync(named.name)) return store;
+  const above = (path: string): string[] => (dirname(path) === path ? [] : [dirname(path), ...above(dirname(path))]);
+  const folders = [...above(resolve(planFile)), ...above(process.cwd())];
+  const file = folders.map((folder) => resolve(folder, named.name)).find(existsSync);
+  if (file === undefined) return store;
+  return {
+    ...store,
+    target: plannedTargetOf(`${relative(process.cwd(), file)}${store.target.slice(named.name.length)}`),
+  };
 }
 
 /** The value of `--target` with which a plan ran. @throws UsageError if its store file is missing here */

@@ -29,6 +29,10 @@ const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {
   ...{ restart: "repair", resume: "repair", healNetwork: "repair", mendDisk: "repair", healAll: "repair" },
 } as const;
 
+/** Whether the nodes of some store file can have this fault. */
+export const appliesToStores = (name: FaultName): boolean =>
+  name in kinds || ["interrupt", "damageDisk", "operation"].includes(name);
+
 /** The other moments need etcd's log or files. */
 const moments: readonly CriticalMoment[] = [...fileSteps, "hostCalled", "goroutineStalled"];
 

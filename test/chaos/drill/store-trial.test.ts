@@ -106,7 +106,9 @@ test.each<[string, StoreFacts["has"], Partial<Calls>, string]>([
 test("a broken assertion of the server does not blame the file, and each other broken check is named", () => {
   const { judge, run } = trialRun(all);
   const broken = (name: string) => resultOf(name, [{ rule: name, text: "wrong", calls: [], watches: [] }], 1, "");
-  expect(judge({ ...run, checks: [broken("assertions")] })).toEqual({ warning: "s.ts breaks the check assertions even without faults" });
+  expect(judge({ ...run, checks: [broken("assertions")] })).toEqual({
+    warning: "s.ts breaks the check assertions even without faults",
+  });
   const panic = { rule: "crash", text: "n1 ends", message: "panic: runtime error: nil map", calls: [], watches: [] };
   expect(judge({ ...run, checks: [resultOf("members-stay-up", [panic], 1, "")] })).toHaveProperty("warning");
   expect(judge({ ...run, checks: [broken("durable"), broken("lists")] })).toEqual({

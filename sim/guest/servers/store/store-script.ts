@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire, SourceMap } from "node:module";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { PlannedStore } from "../../../../scenarios/plan/plan.ts";
@@ -85,7 +85,8 @@ const unusedMsMax = 7 * 24 * 3_600_000;
 const folderOfScripts = (): string => join(cacheFolder(), "stores");
 
 /** The hash of a script is equal on all machines. Its name and its path are not, so they belong to the file's name. */
-const fileOf = ({ target, hash }: PlannedStore): string => join(folderOfScripts(), `${hash}-${hashOf(target)}.json`);
+const fileOf = ({ target, hash }: PlannedStore): string =>
+  join(folderOfScripts(), `${hash}-${hashOf(target.startsWith(".") ? resolve(target) : target)}.json`);
 
 export function keepScript(planned: PlannedStore, script: StoredScript): void {
   const folder = folderOfScripts();
