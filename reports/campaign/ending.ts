@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { RunCause } from "../../scenarios/run.ts";
 import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign/campaign.ts";
-import { type Cause, type ListedRun, linesOfCause } from "../explain/campaign/causes.ts";
+import { type Cause, type ListedRun, linesOfCause, runsText } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
 import { explanationOf, shortened } from "../explain/explanation.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
@@ -43,7 +43,7 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): string[
     return [...ending.notes, ...linesOfRun(only.summary, only.directory)];
   const failing = causes.filter(({ excuse }) => excuse === undefined);
   return [
-    ...causes.filter(({ example, excuse }) => !(excuse && testedTooLittle(example.summary))).flatMap(linesOfCause),
+    ...causes.filter((cause) => needsDetails(cause, failing)).flatMap(linesOfCause),
     ...linesOfTested(runs.map(({ summary }) => summary)).map((line) => line.trimStart()),
     ...(coverage === undefined ? [] : linesOfCoverage(coverage)),
     ...linesOfUntestedReasons(judgement, isSearch),
@@ -53,6 +53,14 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): string[
     ...failing.flatMap(linesOfEntry),
     ...linesOfUntestedCount(judgement.untested),
   ];
+}
+
+/** A run with several causes is explained once. The verdict counts the runs that others have replaced. */
+function needsDetails({ example: { summary, directory }, excuse }: Cause, failing: readonly Cause[]): boolean {
+  if (excuse !== undefined) return !testedTooLittle(summary);
+  const explainsRun = ({ example }: Cause): boolean =>
+    example.directory === directory && example.summary.explanation !== undefined;
+  return summary.explanation !== undefined || directory === undefined || !failing.some(explainsRun);
 }
 
 /** For example "12 runs, 3 failed, 1 excused, in 14.0 s (1.17 s for each)". */
@@ -75,12 +83,13 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
 const paceText = (runMs: number): string =>
   runMs < 100 ? `${countText(1_000 / runMs)} each second` : `${durationText(runMs)} for each`;
 
-function linesOfEntry({ key, runs, needsNoFault, example: { summary, directory } }: Cause): string[] {
+function linesOfEntry(entry: Cause): string[] {
+  const { summary, directory } = entry.example;
   const [cause] = summary.causes ?? [];
   // The top of a page has another cause of the same run.
   const anchor = cause !== undefined && summary.explanation === undefined ? `#${causeAnchor(cause.cause)}` : "";
   return [
-    `cause    ${shortened(key.trim())} (${amountText(runs.length, "run")}${needsNoFault ? ", also without any fault" : ""})`,
+    `cause    ${shortened(entry.key.trim())} (${runsText(entry)})`,
     directory === undefined
       ? `  repeat   ${repeatLine(summary)}`
       : `  page     ${join(directory, "report.html")}${anchor}`,

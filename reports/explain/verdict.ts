@@ -9,6 +9,7 @@ import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.t
 import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { namesStore } from "../../scenarios/server/store/store-name.ts";
 import { exitCodes } from "../exit-code.ts";
 import { countText, durationText } from "../html.ts";
 import { drillTrialText } from "./drill-trial.ts";
@@ -38,7 +39,7 @@ export const exitCodeOfJudgement = ({ verdict, unknownBy }: Judgement): number =
 export const linesOfProblems = ({ problems }: Judgement): string[] =>
   problems.map(({ verdict, text }) => `${verdict.padEnd(8)} ${text}`);
 
-/** A sentence for drills of other programs that violate a check: the violation is a finding about that program. */
+/** A sentence for violated drills of other servers with etcd's API, which a reader may take for Faultline's own member. */
 export function findingOf({
   verdict,
   world,
@@ -47,7 +48,7 @@ export function findingOf({
 }: Pick<RunResult, "verdict" | "world" | "target" | "checks">): string | undefined {
   // The failure of a user's program says nothing about the members.
   if (checks.every((check) => check.name === programCheck || check.verdict !== "violated")) return undefined;
-  if (verdict !== "violated" || world !== "real" || isOwnTarget(target)) return undefined;
+  if (verdict !== "violated" || world !== "real" || isOwnTarget(target) || namesStore(target)) return undefined;
   if (ranOnNodes({ world, target })) return "this is how your cluster behaves under these faults";
   return `this is how ${target} itself behaves under these faults; no Faultline member took part`;
 }
@@ -151,8 +152,13 @@ export const linesOfTested = (runs: Parameters<typeof testedByAll>[0]): string[]
 /** The result of a command with one run: its verdict, the explanation of a failure, its page, and what it did not test. */
 export function linesOfRun(run: ExplainableRun, runDirectory: string | undefined): string[] {
   const reasons = linesOfUntestedReasons({ verdict: run.verdict, untested: untoldOf(run), problems: [] });
+  const finding = findingOf(run);
   return [
-    ...linesOfFinding(run, runDirectory, [...reasons.map((line) => `  ${line}`), ...linesOfTested([run])]),
+    ...linesOfFinding(run, runDirectory, [
+      ...(finding === undefined ? [] : [`  finding  ${finding}`]),
+      ...reasons.map((line) => `  ${line}`),
+      ...linesOfTested([run]),
+    ]),
     ...linesOfUntestedCount(run.untested ?? []),
   ];
 }
@@ -177,8 +183,6 @@ export function linesOfFinding(
       ...linesOfHarms(harmsOf(cause, [causes])),
     );
   }
-  const finding = findingOf(run);
-  if (finding !== undefined) lines.push(`  finding  ${finding}`);
   if (run.shrinking !== undefined && explanation !== undefined) {
     const { parts, partsBefore } = run.shrinking;
     lines.push(`  shrunk   from ${countText(partsBefore)} to ${countText(parts)} parts: ${explanation.repeat}`);

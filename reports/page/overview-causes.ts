@@ -1,10 +1,10 @@
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
-import { type Cause, seedsText } from "../explain/campaign/causes.ts";
+import { type Cause, runsText, seedsText } from "../explain/campaign/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { causeAnchor } from "./cause-sections.ts";
-import { commandBox, findingNote, warning } from "./notes.ts";
+import { commandBox, warning } from "./notes.ts";
 
 export interface PicturedCause extends Cause {
   /** The example with its history. Without its files, the picture has only the steps. */
@@ -19,7 +19,17 @@ export const picturesMax = 12;
 export function causeSection(causes: readonly PicturedCause[]): string {
   if (causes.length === 0) return "";
   const title = causes.length === 1 ? "One cause of failure" : `${countText(causes.length)} causes of failure`;
-  return [`<h2 id="causes">${title}</h2>`, ...causes.map(sectionOf)].join("\n");
+  return [`<h2 id="causes">${title}</h2>`, causes.length === 1 ? "" : listOf(causes), ...causes.map(sectionOf)].join(
+    "\n",
+  );
+}
+
+function listOf(causes: readonly Cause[]): string {
+  const items = causes.map((cause, position) => {
+    const excused = cause.excuse === undefined ? "" : ", excused";
+    return `<li><a href="#entry-${position + 1}">${escapeHtml(cause.key)}</a> (${runsText(cause)}${excused})</li>`;
+  });
+  return `<ol>${items.join("")}</ol>`;
 }
 
 function sectionOf(
@@ -32,13 +42,12 @@ function sectionOf(
   const anchor = own === undefined ? "" : `#${causeAnchor(own.cause)}`;
   const report = link === undefined ? "" : ` · <a href="${escapeHtml(link)}${anchor}">open its report</a>`;
   return [
-    '<section class="cause">',
+    `<section class="cause" id="entry-${position + 1}">`,
     markupText(verdictHeading(shown, "h3")),
     ...(excuse === undefined
       ? (summary.causes ?? []).map(({ cause }) => warning("New cause", cause))
       : [warning("Excused", excuse)]),
     ...harms.map((harm) => `<p class="quiet">With it: ${escapeHtml(harm)}</p>`),
-    findingNote(summary),
     `<p class="quiet">${amountText(runs.length, "run")}: ${escapeHtml(seedsText(runs))}${report}</p>`,
     commandBox(["repeat", summary.explanation?.repeat ?? repeatLine(summary)]),
     hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",

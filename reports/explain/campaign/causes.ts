@@ -10,7 +10,7 @@ import {
 } from "../../../scenarios/findings/causes.ts";
 import { countsAsFault } from "../../../scenarios/findings/fault-tally.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
-import { countText } from "../../html.ts";
+import { amountText, countText } from "../../html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { linesOfFinding, linesOfHarms } from "../verdict.ts";
@@ -124,6 +124,10 @@ function isBetterExample(run: ListedRun, other: ListedRun): boolean {
   const size = ({ summary }: ListedRun): number => summary.shrinking?.parts ?? summary.operations;
   return (rank(run) - rank(other) || size(run) - size(other)) < 0;
 }
+
+/** For example "3 runs, also without any fault". */
+export const runsText = ({ runs, needsNoFault }: Cause): string =>
+  `${amountText(runs.length, "run")}${needsNoFault ? ", also without any fault" : ""}`;
 
 /** `leader-killed 3, 17; steady 5; and 20 more`. */
 export function seedsText(runs: readonly ListedRun[]): string {
