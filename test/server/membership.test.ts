@@ -102,12 +102,22 @@ describe("adding", () => {
     ["no address", { ...add(9), peerUrls: [] }, "memberBadUrls"],
     ["an address without a port", { ...add(9), peerUrls: ["http://host"] }, "memberBadUrls"],
     ["an address with a path", { ...add(9), peerUrls: ["http://host:1/a"] }, "memberBadUrls"],
+    ["a socket without a name", { ...add(9), peerUrls: ["unix://"] }, "memberBadUrls"],
     ["an address of another scheme", { ...add(9), peerUrls: ["ftp://host:1"] }, "memberBadUrls"],
   ])("%s is refused", (_, request, refusal) => {
     const cluster = steadyCluster(3);
     expect(cluster.call(cluster.leader, request)).toEqual({ ok: false, refusal });
     expect(membersAt(cluster, cluster.leader)).toHaveLength(3);
   });
+
+  test.each(["unix://127.0.0.1:2101200005", "unixs://localhost", "unix:///run/peer.sock", "unix:peer.sock"])(
+    "the socket %s is a valid address",
+    (socket) => {
+      const cluster = steadyCluster(3);
+      const reply = cluster.call(cluster.leader, { ...add(9, true), peerUrls: [socket] });
+      expect(accepted(reply)).toMatchObject({ member: { peerUrls: [socket] } });
+    },
+  );
 
   test("several addresses are stored in order, whatever order is requested", () => {
     const cluster = steadyCluster(3);

@@ -44,9 +44,11 @@ export function refusalOfRequest(
   }
 }
 
-/** Scheme http, https, unix or unixs, then host and port, and nothing after them. */
-const isMemberUrl = (url: string): boolean =>
-  /^(https?|unixs?):\/\/(\[[0-9a-fA-F:.%]+\]|[^\s/?#:@[\]]*):[0-9]{1,5}$/.test(url);
+/** Scheme http or https, then host and port, and nothing after them. */
+const tcpUrl = /^https?:\/\/(\[[0-9a-fA-F:.%]+\]|[^\s/?#:@[\]]*):[0-9]{1,5}$/;
+/** Scheme unix or unixs, then the name of a file. What looks like a port is a part of that name. */
+const unixUrl = /^unixs?:(\/\/(?!$)(\[[0-9a-fA-F:.%]+\]|[^\s/?#:@[\]]*)(:[0-9]*)?(\/\S*)?|\/?[^\s/]\S*)$/;
+const isMemberUrl = (url: string): boolean => tcpUrl.test(url) || unixUrl.test(url);
 
 /** bcrypt ignores further bytes. */
 const passwordBytesMax = 72;
