@@ -81,6 +81,8 @@ export interface RunResult<Kind = Plan> {
   readonly trace?: readonly TraceEvent[];
   /** The blocked goroutines of the simulated Go servers that stopped answering. Only the run that a page draws has them. */
   readonly goroutines?: string;
+  /** The last lines that a simulated store file has printed. */
+  readonly printed?: readonly string[];
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
 }

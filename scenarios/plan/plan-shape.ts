@@ -229,7 +229,7 @@ export const planShape = objectOf(
     contenders: objectOf({ service: oneOfTexts(["lock", "election"]), clients: wholeNumber({ min: 1, max: 1_000 }) }),
     exercises: plannedExercises,
     builds: listOf(objectOf({ source: name, version: name, hash: name, members: listOf(name) }, { command: name })),
-    store: objectOf({ target: name, hash: name }),
+    store: objectOf({ target: name, hash: name }, { fetch: oneOfTexts(["node"]) }),
     schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     features: listOf(name),
     requires: listOf(oneOfTexts(checkNames)),

@@ -159,6 +159,8 @@ export interface PlannedStore {
   readonly target: string;
   /** Of the file and its packages. Only the same client repeats a run exactly. */
   readonly hash: string;
+  /** The client has Node's own `fetch`. The plans of earlier releases lack this field, and keep their simpler one. */
+  readonly fetch?: "node";
 }
 
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */

@@ -35,7 +35,7 @@ export async function storeTargetOf(text: string): Promise<Required<GuestTarget>
   const untested = built.flatMap((each) => each.untested);
   // A plan must also find its file from another working directory.
   const target = isBuiltIn ? text : `${path}${text.slice(name.length)}`;
-  const store = { target, hash: hashOf(JSON.stringify([bundled.hash, settings])) };
+  const store = { target, hash: hashOf(JSON.stringify([bundled.hash, settings])), fetch: "node" } as const;
   keepScript(store, { ...bundled, target: text, facts, untested });
   return { builds, store };
 }
@@ -45,7 +45,7 @@ async function factsOfScript(bundled: StoreCode): Promise<StoreFacts> {
   const script = new StoreScript(bundled);
   // The first run reports all of these.
   const ignore = (): void => undefined;
-  const sandbox = new ClientSandbox(0, { onUncaught: ignore, onUnsupported: ignore, onLine: ignore });
+  const sandbox = new ClientSandbox({ seed: 0 }, { onUncaught: ignore, onUnsupported: ignore, onLine: ignore });
   try {
     return factsOf(script.evaluate());
   } catch (thrown) {

@@ -7,6 +7,7 @@ import { type Budget, isEmpty, spending } from "../../reports/campaign/budget.ts
 import type { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
+import { replaceTextFile } from "../../reports/files/output.ts";
 import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
@@ -55,6 +56,12 @@ export interface Shrinking extends Pick<FailureShrinking, "pool" | "signal"> {
 export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
   const directory = RunDirectory.create(path, run.plan);
   directory.writeLogs((shrunk ?? run).trace ?? []);
+  const { printed } = shrunk ?? run;
+  if (printed !== undefined)
+    replaceTextFile(
+      directory.memberLog("client"),
+      printed.map((line) => `${line}\n`),
+    );
   const scope = scopeOf(run.plan);
   const { plan } = shrunk ?? run;
   if (!scope.isSmall) directory.writeHistory(run.history);

@@ -72,8 +72,12 @@ async function checkedRunOf<Seen>(
 ) {
   const startedMs = performance.now();
   const findsLeaks = options.untilMs === undefined;
-  const first = await withWorld(plan, { ...options, findsLeaks }, (world) => {
-    const result = resultOfWorld(world);
+  let printed: readonly string[] | undefined;
+  const onPrinted = (lines: readonly string[]): void => {
+    printed = lines;
+  };
+  const first = await withWorld(plan, { ...options, findsLeaks, onPrinted }, (world) => {
+    const result = { ...resultOfWorld(world), ...(printed && { printed }) };
     return { result, seen: look(world, result), isUndecided: world.leaks?.isUndecided };
   });
   const result = first.isUndecided ? await withLeaksDecided(plan, first.result) : first.result;

@@ -41,6 +41,8 @@ export interface WorldOptions {
   readonly untilMs?: number | undefined;
   /** Receives all that enters the digest, with the time of the history. */
   readonly onEffect?: (atMs: number, effect: string, bytes?: Uint8Array) => void;
+  /** Receives the last lines that a store file has printed, if there are any. */
+  readonly onPrinted?: (lines: readonly string[]) => void;
 }
 
 /** The state of a world at the end of its plan. */

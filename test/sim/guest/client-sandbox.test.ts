@@ -8,7 +8,9 @@ import { connect } from "node:net";
 import { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
+import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { byteSocketOf } from "../../../sim/guest/machine/byte-socket.ts";
 import { Network } from "../../../sim/guest/machine/network.ts";
 import { Timeline } from "../../../sim/guest/machine/timeline.ts";
@@ -22,13 +24,14 @@ const origin = `http://${host}:${port}`;
 async function simulated<Result>(
   server: { emit(event: string, stream: Duplex): unknown },
   client: () => Promise<Result>,
+  plan: Pick<Plan, "seed" | "store"> = { seed: 1 },
 ) {
   const timeline = new Timeline();
   const settings = { minDelayNs: 1e7, maxDelayNs: 1e7, lossPpm: 0, bytesPerSecond: 0 };
   const network = new Network({ timeline, random: new SimRandom(1), settings });
   const noted: unknown[] = [];
   const note = (what: unknown): void => void noted.push(what);
-  const sandbox = new ClientSandbox(1, { onUncaught: note, onUnsupported: note, onLine: note });
+  const sandbox = new ClientSandbox(plan, { onUncaught: note, onUnsupported: note, onLine: note });
   const streams: Duplex[] = [];
   const listener = network.listen(serverIp, { ip: serverIp, port });
   if (typeof listener === "number") throw new Error("the port is in use");
@@ -98,17 +101,63 @@ test("an error in a tick is reported once, and the client goes on", async () => 
   expect([value, noted]).toEqual(["later", [error]]);
 });
 
-test("fetch follows a redirect with its body, and keeps its connection", async () => {
+test("fetch follows a redirect with its body", async () => {
   const server = httpServer(async (request, response) => {
     const body = await text(request);
     if (request.url === "/old") response.writeHead(307, { location: "/new" }).end();
     else response.writeHead(201, { "x-method": request.method }).end(body);
   });
-  const { value, nowMs } = await simulated(server, async () => {
+  const { value } = await simulated(server, async () => {
     const response = await fetch(`${origin}/old`, { method: "PUT", body: "hello" });
     return [response.status, response.url, response.headers.get("x-method"), await response.text()];
   });
-  expect([value, nowMs]).toEqual([[201, `${origin}/new`, "PUT", "hello"], 60]);
+  expect(value).toEqual([201, `${origin}/new`, "PUT", "hello"]);
+});
+
+test("fetch unpacks an answer, gives a DELETE its body, and sends the same bytes at the same times in each run", async () => {
+  const run = () =>
+    simulated(
+      httpServer(async (request, response) => {
+        const body = gzipSync(await text(request));
+        response.writeHead(200, { "content-encoding": "gzip" }).end(body);
+      }),
+      async () => {
+        const ask = async (body: string) => (await fetch(origin, { method: "DELETE", body })).text();
+        return [await ask("one"), ...(await Promise.all([ask("two"), ask("three")]))];
+      },
+    );
+  const [first, second] = [await run(), await run()];
+  expect(first).toMatchObject({ value: ["one", "two", "three"], noted: [] });
+  expect(second).toEqual(first);
+});
+
+test("the plan of an earlier release keeps the requests of that release", async () => {
+  const server = httpServer((request, response) => response.end(Object.keys(request.headers).join()));
+  const plan = { seed: 1, store: { target: "./kv.ts", hash: "0" } };
+  const { value } = await simulated(server, async () => (await fetch(origin)).text(), plan);
+  expect(value).toBe("host,connection");
+});
+
+test("http.get works with the default agent, and the error of its handler is only reported", async () => {
+  const error = new Error("in a handler");
+  const { value, noted } = await simulated(
+    httpServer((_request, response) => response.end("body")),
+    async () => {
+      connect(port, host, () => {
+        throw error;
+      });
+      const [response] = await once(get(origin), "response");
+      return text(response);
+    },
+  );
+  expect([value, noted]).toEqual(["body", [error]]);
+});
+
+test("the end of a stream follows all its bytes, also before the connection and beyond the window", async () => {
+  const received: Buffer[] = [];
+  const server = { emit: (_event: string, stream: Duplex) => stream.on("data", (piece) => received.push(piece)) };
+  await simulated(server, () => once(connect(port, host).end(Buffer.alloc(3e6)).resume(), "close"));
+  expect(Buffer.concat(received)).toHaveLength(3e6);
 });
 
 test("fetch fails as in Node at a closed port, and at the time limit of its signal", async () => {

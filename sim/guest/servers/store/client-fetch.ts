@@ -1,66 +1,57 @@
 /*
- * The `fetch` of a store's client in virtual time. Node's own keeps timers and connections from one run to the next, and
- * compiles its parser in real time. This one sends through `node:http`, and returns a response when it is complete.
+ * Lets Node's own `fetch` run in virtual time. It finds the simulated network through `net.connect`, like any client.
+ * Three things would differ from one run to the next: its pool of connections, its parser, and its garbage.
  */
-import { Agent, type IncomingMessage, request as send } from "node:http";
+import { Duplex } from "node:stream";
+import { runInThisContext } from "node:vm";
+import { replace } from "../../../sandbox/replace.ts";
 
-const redirectsMax = 20;
-const withoutBody = [101, 103, 204, 205, 304];
+/** The class `Agent` of undici, the library inside `fetch`. Node does not export it. */
+type Agent = new (options: object) => NonNullable<RequestInit["dispatcher"]>;
 
-interface Outgoing {
-  readonly url: URL;
-  readonly method: string;
-  readonly body: Buffer;
+const nodeFetch = fetch;
+/** Jest gives each test file a copy of the globals. */
+const realGlobal: object = runInThisContext("globalThis");
+/** Where `setGlobalDispatcher` of undici keeps the pool. */
+const poolKey = Symbol.for("undici.globalDispatcher.1");
+
+/** Loads undici, which keeps some of the timers that it finds. Call it before they are replaced. */
+export function agentOfNode(): Agent {
+  new Response("");
+  return Reflect.get(realGlobal, poolKey).constructor;
 }
 
-/** @param onUnsupported receives what the client tries, but cannot do in virtual time */
-export function virtualFetch(onUnsupported: (what: string) => void): typeof fetch {
-  const agent = new Agent({ keepAlive: true });
-  return async (input, init) => {
-    const request = new Request(input, init);
-    const { signal, redirect, method } = request;
-    const headers = Object.fromEntries(request.headers);
-    const exchange = ({ url, method, body }: Outgoing): Promise<IncomingMessage> =>
-      new Promise((resolve, reject) => {
-        if (url.protocol === "https:") onUnsupported("uses TLS, whose random numbers no seed reaches");
-        // The request must stay reachable, because it follows the caller's signal only as long.
-        send(url, { method, headers, agent, signal: request.signal }, resolve).on("error", reject).end(body);
-      });
-    let outgoing: Outgoing = { url: new URL(request.url), method, body: Buffer.from(await request.arrayBuffer()) };
-    try {
-      for (let redirects = 0; redirects <= redirectsMax; redirects++) {
-        const incoming = await exchange(outgoing);
-        const body = Buffer.concat(await incoming.toArray());
-        const next = redirect === "manual" ? undefined : redirectOf(outgoing, incoming);
-        if (next === undefined)
-          return responseOf(incoming, body, { url: outgoing.url.href, redirected: redirects > 0 });
-        if (redirect === "error") throw new Error("unexpected redirect");
-        outgoing = next;
-      }
-      throw new Error("redirect count exceeded");
-    } catch (cause) {
-      throw request.signal.aborted ? signal.reason : new TypeError("fetch failed", { cause });
-    }
+/** Gives `fetch` an empty pool. @returns a function that restores the earlier one */
+export function useNodeFetch(Pool: Agent): () => void {
+  const earlier: unknown = Reflect.get(realGlobal, poolKey);
+  // These limits share a timer that outlives the run. Each call of a store file has an earlier limit.
+  Reflect.set(realGlobal, poolKey, new Pool({ headersTimeout: 0, bodyTimeout: 0, connect: { timeout: 0 } }));
+  // If the collector took a response with an unread body, Node would close its connection at an arbitrary moment.
+  const responses: Response[] = [];
+  const keeping: typeof fetch = async (...given) => {
+    const response = await nodeFetch(...given);
+    responses.push(response);
+    return response;
+  };
+  const restoreFetch = replace(globalThis, { fetch: keeping });
+  return () => {
+    restoreFetch();
+    Reflect.set(realGlobal, poolKey, earlier);
   };
 }
 
-/** Source: the Fetch standard, "HTTP-redirect fetch". */
-function redirectOf(sent: Outgoing, { statusCode = 0, headers: { location } }: IncomingMessage): Outgoing | undefined {
-  if (location === undefined || ![301, 302, 303, 307, 308].includes(statusCode)) return undefined;
-  const url = new URL(location, sent.url);
-  const becomesGet = statusCode === 303 ? sent.method !== "HEAD" : statusCode < 303 && sent.method === "POST";
-  return becomesGet ? { url, method: "GET", body: Buffer.alloc(0) } : { ...sent, url };
-}
+let parser: Promise<unknown> | undefined;
 
-function responseOf(incoming: IncomingMessage, body: Buffer, origin: Pick<Response, "url" | "redirected">): Response {
-  const { statusCode: status = 0, statusMessage: statusText = "", headersDistinct } = incoming;
-  const headers = new Headers();
-  for (const [name, values = []] of Object.entries(headersDistinct))
-    for (const value of values) headers.append(name, value);
-  const response = new Response(withoutBody.includes(status) ? null : new Uint8Array(body), {
-    status,
-    statusText,
-    headers,
+/** undici compiles its parser in real time, and writes the first request of a thread only after that. */
+export function untilParserIsCompiled(Pool: Agent): Promise<unknown> {
+  parser ??= new Promise((resolve) => {
+    const socket = new Duplex({ read: () => undefined, write: resolve });
+    const connect = (_options: unknown, done: (error: null, connected: Duplex) => void): void =>
+      queueMicrotask(() => done(null, socket));
+    const dispatcher = new Pool({ headersTimeout: 0, bodyTimeout: 0, connect });
+    // No answer comes, so the call ends only if Node lacks WebAssembly or has changed.
+    const call = nodeFetch("http://parser.invalid", { dispatcher });
+    call.catch((error: unknown) => resolve(Promise.reject(error)));
   });
-  return Object.defineProperties(response, { url: { value: origin.url }, redirected: { value: origin.redirected } });
+  return parser;
 }

@@ -7,15 +7,18 @@
  * restarts the world's watchdog, which is slow.
  */
 import childProcess from "node:child_process";
+import { Console } from "node:console";
 import os from "node:os";
-import { format } from "node:util";
+import { Writable } from "node:stream";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { detectEscapes } from "../../../sandbox/escapes.ts";
 import { replace } from "../../../sandbox/replace.ts";
 import { ThreadPool } from "../../../sandbox/thread-pool.ts";
 import { catchUncaught } from "../../../sandbox/uncaught.ts";
 import { VirtualTime } from "../../../sandbox/virtual-time.ts";
 import type { Timeline } from "../../machine/timeline.ts";
-import { virtualFetch } from "./client-fetch.ts";
+import { agentOfNode, untilParserIsCompiled, useNodeFetch } from "./client-fetch.ts";
+import { releasedFetch } from "./client-released-fetch.ts";
 import { type ClientMachine, ClientSockets } from "./client-sockets.ts";
 
 export interface SandboxObserver {
@@ -35,6 +38,7 @@ const quietTurnsOfHttp2 = 4;
 export class ClientSandbox {
   readonly #observer: SandboxObserver;
   readonly #time: VirtualTime;
+  readonly #agent = agentOfNode();
   readonly #threadPool = new ThreadPool();
   readonly #restorers: (() => void)[];
   #sockets: ClientSockets | undefined;
@@ -43,19 +47,19 @@ export class ClientSandbox {
   #hasRealImmediate = false;
   #isInTicks = false;
 
-  constructor(seed: number, observer: SandboxObserver) {
-    // These modules keep the timers that they find when they are loaded.
+  constructor({ seed, store }: Pick<Plan, "seed" | "store">, observer: SandboxObserver) {
+    // This module keeps the timers that it finds when it is loaded.
     process.getBuiltinModule("node:http2");
-    new Response("");
-    const print = (...values: unknown[]): void => observer.onLine(format(...values));
+    const { onUncaught } = observer;
     const { execSync, execFileSync, spawnSync } = childProcess;
+    const isReleased = store !== undefined && store.fetch === undefined;
     this.#observer = observer;
-    this.#time = new VirtualTime(seed, { clockOffsetMs: () => 0, startMs: () => 0 }, observer.onUncaught);
+    this.#time = new VirtualTime(seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
     this.#restorers = [
       () => this.#time.restore(),
-      catchUncaught(observer.onUncaught),
-      replace(globalThis, { fetch: virtualFetch(observer.onUnsupported) }),
-      replace(console, { log: print, info: print, warn: print, error: print, debug: print }),
+      catchUncaught(onUncaught),
+      isReleased ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(this.#agent),
+      replace(console, { ...consoleOf(observer.onLine) }),
       replace(childProcess, {
         execSync: this.#beforeRun(execSync),
         execFileSync: this.#beforeRun(execFileSync),
@@ -84,7 +88,7 @@ export class ClientSandbox {
       if (type === "Immediate") this.#hasRealImmediate = true;
       this.#threadPool.adopt(type, resource);
     };
-    this.#sockets = new ClientSockets({ ...machine, onActivity: this.wake, onUnsupported });
+    this.#sockets = new ClientSockets({ ...machine, onActivity: this.wake, onUnsupported, onUncaught });
     this.#restorers.push(
       this.#sockets.restore,
       detectEscapes(onUncaught, () => true, adopt),
@@ -103,6 +107,7 @@ export class ClientSandbox {
    */
   async run(timeline: Timeline, isOver: () => boolean, advance: (step: () => boolean) => void): Promise<void> {
     const step = (): boolean => this.#catchUp() && !isOver() && this.#step(timeline);
+    await untilParserIsCompiled(this.#agent);
     do {
       await this.#turn();
       await this.#outsidePromises(() => advance(step));
@@ -171,4 +176,12 @@ export class ClientSandbox {
     await this.#turn();
     for (const restore of this.#restorers.reverse()) restore();
   }
+}
+
+function consoleOf(onLine: SandboxObserver["onLine"]): Console {
+  const write = (chunk: Buffer, _encoding: string, done: () => void): void => {
+    onLine(String(chunk).replace(/\n$/, ""));
+    done();
+  };
+  return new Console(new Writable({ write }));
 }

@@ -37,21 +37,24 @@ export interface SimulatedStore {
 export const drillAdvice = (target: string): string =>
   `to test it on real processes, run: faultline drill --search-s 300 --target ${shellWord(target)}`;
 
+const printedLines = { inLog: 2_000, inError: 10 };
+
 export class StoreRun {
   readonly #store: SimulatedStore;
   readonly #plan: Plan;
   readonly #sandbox: ClientSandbox;
   #world: GuestWorld | undefined;
   #failure: string | undefined;
+  readonly #printed: string[] = [];
 
   /** Replaces the globals of this thread until `run` has returned. */
   constructor(store: SimulatedStore, plan: Plan) {
     this.#store = store;
     this.#plan = plan;
-    this.#sandbox = new ClientSandbox(plan.seed, {
+    this.#sandbox = new ClientSandbox(plan, {
       onUncaught: this.#noteUncaught,
       onUnsupported: (what) => this.#refuse(`its client ${what}`),
-      onLine: (text) => this.#world?.trace?.note({ lane: "client", text, label: text, isLog: true, isRoutine: true }),
+      onLine: this.#notePrinted,
     });
   }
 
@@ -62,7 +65,12 @@ export class StoreRun {
       world.start();
       await this.#runUntil(world, () => world.isOver);
       await this.#requireLiveClient(world);
+      if (this.#printed.length > 0) options.onPrinted?.(this.#printed);
       return look(world);
+    } catch (error) {
+      if (!(error instanceof BuildError) || this.#printed.length === 0) throw error;
+      const lines = this.#printed.join("\n").split("\n").slice(-printedLines.inError);
+      throw new BuildError([error.message, "The file has printed:", ...lines.map((line) => `  ${line}`)].join("\n"));
     } finally {
       this.#world?.close();
       await this.#sandbox.close();
@@ -154,6 +162,11 @@ export class StoreRun {
     await this.#runUntil(world, () => isDecided);
   }
 
+  readonly #notePrinted = (text: string): void => {
+    if (this.#printed.push(text) > printedLines.inLog) this.#printed.shift();
+    this.#world?.trace?.note({ lane: "client", text, label: text, isLog: true, isRoutine: true });
+  };
+
   readonly #noteUncaught = (thrown: unknown): void => {
     const { script } = this.#store;
     const stray = strayErrorOf(thrown);
@@ -161,6 +174,7 @@ export class StoreRun {
       this.#failure ??= `${script.name}: its client loops without waiting; make it await a timer`;
     else if (thrown instanceof MisuseError) this.#refuse(script.withSources(thrown.message.replace(/;.*/s, "")));
     else if (isStrayFailure(stray, script)) this.#failure ??= errorText(stray, script);
+    else this.#notePrinted(`unhandled: ${script.withSources(stray.stack || stray.message)}`);
   };
 
   #refuse(problem: string): void {

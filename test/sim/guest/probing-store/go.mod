@@ -1,0 +1,3 @@
+module a.test/probing
+
+go 1.24
