@@ -132,9 +132,12 @@ export class Commands {
     return this.#output.goOf(name).tests.results.length > 0;
   }
 
-  /** A `TestMain` may end with exit code 0 after a failed test. */
+  /** A `TestMain` may end with exit code 0 after a failed test. A script that does so is taken at its word. */
   hasFailedTest(name: string): boolean {
-    return this.#output.goOf(name).tests.hasReportedFailure;
+    const { tests } = this.#output.goOf(name);
+    const [program = "", verb] = this.#options.job.words;
+    const isTestCommand = program.endsWith(".test") || (basename(program) === "go" && verb === "test");
+    return tests.hasReportedFailure || (isTestCommand && tests.hasPrintedFailure);
   }
 
   /**
@@ -143,10 +146,11 @@ export class Commands {
    * @param how its stacks if it still runs, and whether it has ended with a failure
    */
   failureWithoutCall(name: string, what: string, { stacks, hasFailed }: WithoutCall): Error {
-    const { tests, complaint, matchesNoTest, hasCrashed } = this.#output.goOf(name);
+    const { tests, complaint, matchesNoTest, hasCrashed, hasBuildError } = this.#output.goOf(name);
     const { results } = tests;
     if (failedTestsIn(results).length > 0) return this.failureOf(name, what);
     if (complaint !== undefined) return new MisuseError(`the command refuses its arguments: ${complaint}`);
+    if (hasBuildError) return new MisuseError(`the tests do not compile${this.quote(name)}`);
     const count = (wanted: string): number => results.filter(({ outcome }) => outcome === wanted).length;
     const matchesNone = matchesNoTest && count("passed") === results.length;
     if (stacks === undefined && (matchesNone || (results.length > 0 && !hasCrashed && count("unfinished") === 0))) {
@@ -164,7 +168,7 @@ export class Commands {
       ? undefined
       : `${slow}let it read $ETCD_ENDPOINTS, or put {endpoints} into its arguments${input}`;
     const failure = this.#output.failureOf(name, { subject: "the command", what, remedy, ...(stacks && { stacks }) });
-    return hasCrashed && failedTestsIn(tests.results).length > 0 ? failure : new MisuseError(failure.message);
+    return hasCrashed && tests.results.length > 0 ? failure : new MisuseError(failure.message);
   }
 
   /** Adds the results of Go tests. In virtual time the world has listed those that did not run. */

@@ -1,6 +1,7 @@
 /*
  * The arguments and the environment of one process of `faultline run`.
  */
+import { spawnSync } from "node:child_process";
 import { fillArguments, placeholdersIn } from "../../cluster/process/placeholders.ts";
 import type { InstanceOptions } from "./instance.ts";
 import type { Job } from "./job.ts";
@@ -95,6 +96,21 @@ function givenIn({ instance, urls, directory, ports, certificates, user }: Surro
   }
   if (user !== undefined) given.push([undefined, "ETCDCTL_USER", `${user.name}:${user.password}`]);
   return given;
+}
+
+/** By the value of the variable, the flags that Go takes from it or from the file of `go env -w`. */
+const goFlags = new Map<string | undefined, string | undefined>();
+
+/** `go test` would answer a later seed from its cache, also inside a script. Go's other commands ignore -count. */
+export function withoutTestCache(): NodeJS.ProcessEnv {
+  const given = process.env["GOFLAGS"];
+  if (!goFlags.has(given)) {
+    const env = { ...process.env, GOTOOLCHAIN: "local" };
+    const { status, stdout } = spawnSync("go", ["env", "GOFLAGS"], { encoding: "utf8", env });
+    goFlags.set(given, status === 0 ? stdout.trim() : given);
+  }
+  // The last flag counts, so the user's own -count stays.
+  return { GOFLAGS: `-count=1 ${goFlags.get(given) ?? ""}`.trim() };
 }
 
 /** An operator's shell may point etcdctl to another cluster. A user without a password would make it wait for input. */

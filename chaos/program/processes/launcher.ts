@@ -13,7 +13,7 @@ import { openProxy } from "../proxy/proxy.ts";
 import type { RealCluster } from "../real-world.ts";
 import { RealTime, type RunTime } from "../waits.ts";
 import { Instance, type InstanceOptions } from "./instance.ts";
-import { commandIn, type Surroundings } from "./launch.ts";
+import { commandIn, type Surroundings, withoutTestCache } from "./launch.ts";
 
 /** An instance or a helper. It does not run before its first `restart`. */
 export type Launched = TargetProcess &
@@ -55,9 +55,11 @@ export async function launchLocally(options: LaunchOptions, { members, clientUrl
   const { name, words, surroundings, transport, isSilent } = options;
   const { certificates, directory } = surroundings;
   const proxy = await openProxy({ transport, members, memberUrls: clientUrls, certificates, isSilent });
+  const command = commandIn(words, { ...surroundings, urls: proxy.urls });
   return new Instance({
     ...options,
-    ...commandIn(words, { ...surroundings, urls: proxy.urls }),
+    words: command.words,
+    env: { ...command.env, ...withoutTestCache() },
     outputFile: join(directory, outputNameOf(name)),
     onClose: proxy.close,
   });

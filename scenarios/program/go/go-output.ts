@@ -27,6 +27,8 @@ export class GoOutput {
   /** The line with which the program has refused its arguments. */
   complaint: string | undefined;
   matchesNoTest = false;
+  /** `go test` could not compile a package. */
+  hasBuildError = false;
   #crash: { readonly lines: string[]; linesAfter: number } | undefined;
 
   read(printed: string): void {
@@ -34,6 +36,7 @@ export class GoOutput {
     const line = json === undefined ? printed : String(JSON.parse(json)).trimEnd();
     this.tests.read(line);
     if (complaint.test(line)) this.complaint ??= line;
+    this.hasBuildError ||= /^FAIL\t.* \[(?:build|setup) failed\]$/.test(line);
     this.matchesNoTest ||= line === "testing: warning: no tests to run";
     if (/^(?:panic|fatal error): /.test(line)) this.#crash = { lines: [], linesAfter: 0 };
     const crash = this.#crash;

@@ -20,9 +20,14 @@ const testName = String.raw`((?:Test|Example|Fuzz|Benchmark)\S*)`;
 const heading = new RegExp(`^=== (RUN|CONT|NAME|PAUSE) +${testName}$`);
 /** Output without a line break may stand before it. */
 const ending = new RegExp(String.raw`--- (PASS|FAIL|SKIP): ${testName} \(-?\d+\.\d+s\)$`);
+/** A benchmark has no heading. Its result has no duration, and its name may end with the number of processors. */
+const benchmark = String.raw`(Benchmark\S*?)(?:-\d+)?`;
+const endingOfBenchmark = new RegExp(`--- (FAIL|SKIP): ${benchmark}$`);
+const measurement = new RegExp(String.raw`^()${benchmark} *\t *\d+\t`);
 const eventOf = new Map<string | undefined, TestEvent>([
   ["RUN", "began"],
   ["PASS", "passed"],
+  ["", "passed"],
   ["FAIL", "failed"],
   ["SKIP", "skipped"],
 ]);
@@ -33,6 +38,9 @@ export class GoTests {
   #current: { readonly test: Test; readonly isIndented: boolean } | undefined;
 
   #reportsToHost = false;
+  /** The last word of the present test binary, and whether an earlier one of `go test` has ended with "FAIL". */
+  #lastWord: string | undefined;
+  #hasEarlierFailure = false;
 
   /** An event that the test binary has reported to the host. From then on, its output decides no result. */
   readonly note = (name: string, event: TestEvent): void => {
@@ -43,6 +51,11 @@ export class GoTests {
   /** Whether a test has failed, whatever the exit code. Output cannot prove that, because a test may print anything. */
   get hasReportedFailure(): boolean {
     return this.#reportsToHost && [...this.#tests.values()].some(({ outcome }) => outcome === "failed");
+  }
+
+  /** Whether a test binary has ended its output with a failure. Tests can print that word too, but not as the last. */
+  get hasPrintedFailure(): boolean {
+    return (this.#hasEarlierFailure || this.#lastWord === "FAIL") && failedTestsIn(this.results).length > 0;
   }
 
   /** With -count, a test runs several times, and one failure decides. */
@@ -57,13 +70,14 @@ export class GoTests {
   }
 
   read(line: string): void {
-    const [, word, name] = heading.exec(line) ?? ending.exec(line) ?? [];
+    const [, word, name] = heading.exec(line) ?? ending.exec(line) ?? endingOfBenchmark.exec(line) ?? measurement.exec(line) ?? [];
     // The heading of a test comes before its first report to the host.
     if (name !== undefined && (!this.#reportsToHost || word === "RUN" || this.#tests.has(name))) {
       const event = eventOf.get(word);
       if (event !== undefined && !this.#reportsToHost) this.#apply(name, event);
       this.#current = { test: this.#testNamed(name), isIndented: !(word === "FAIL" && name.startsWith("Example")) };
-    } else if (line === "FAIL" || line === "PASS") this.#current = undefined;
+    } else if (line === "FAIL" || line === "PASS") [this.#current, this.#lastWord] = [undefined, line];
+    else if (/^ok {2}\t/.test(line)) this.#hasEarlierFailure ||= this.#lastWord === "FAIL";
     else if (this.#current !== undefined && (!this.#current.isIndented || line.startsWith("    "))) {
       const { lines } = this.#current.test;
       if (lines.push(line.trim().replace(/(?!\t)\p{Cc}/gu, "\ufffd")) > linesMax) lines.shift();

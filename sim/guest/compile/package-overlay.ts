@@ -50,16 +50,17 @@ const libraryEdits: readonly Edit[] = [
 
 /** Only for tests, which no cache keeps. The numbers are positions in `testEvents` of `../host/invocation.ts`. */
 const testEdits: readonly Edit[] = [
+  // Each kind of test fails through this method, also a benchmark in a later round. Only examples do not.
+  { file: "testing/testing.go", pattern: /^\tc\.failed = true$/m, replacement: "$&; simTest(c.name, 4)" },
   ...["testing/testing.go", "testing/fuzz.go", "testing/benchmark.go"].map((file) => ({
     file,
     pattern: /(defer )?(\w)\.simEnd\(\)/,
-    replacement:
-      "$1func() { $2.simEnd(); if $2.parent == nil {} else if $2.failed { simTest($2.name, 4) } else { simTest($2.name, 3) } }()",
+    replacement: "$1func() { $2.simEnd(); if $2.parent != nil && !$2.failed { simTest($2.name, 3) } }()",
   })),
   {
     file: "testing/example.go",
     pattern: /simTest\(eg\.Name, simBegan\)/,
-    replacement: "$&; defer func() { if passed { simTest(eg.Name, 3) } }()",
+    replacement: "$&; defer func() { if passed { simTest(eg.Name, 3) } else { simTest(eg.Name, 4) } }()",
   },
 ];
 

@@ -16,9 +16,11 @@ const rows = (taker: Taker, needsRealTime: boolean, names: string): [string, Fla
 
 const flags = new Map([
   ...rows("binary", false, "run= skip= list= count= timeout= parallel= shuffle= cpu= v short failfast fullpath"),
-  ...rows("binary", false, "bench= benchtime= benchmem"),
+  ...rows("binary", false, "bench= benchtime= benchmem outputdir= artifacts"),
+  // These have no effect without a flag that needs real time.
+  ...rows("binary", false, "fuzzminimizetime= memprofilerate= blockprofilerate= mutexprofilefraction="),
   ...rows("build", false, "tags= ldflags= mod= vet= p= trimpath buildvcs modcacherw"),
-  ...rows("build", true, "race msan asan cover covermode= coverpkg= gcflags= asmflags="),
+  ...rows("build", true, "race msan asan cover covermode= coverpkg= gcflags= asmflags= json exec= overlay= modfile= pgo= toolexec="),
   ...rows("binary", true, "coverprofile= cpuprofile= memprofile= blockprofile= mutexprofile= trace= fuzz= fuzztime="),
 ]);
 

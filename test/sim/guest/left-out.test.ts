@@ -27,6 +27,25 @@ test("the flags of go test go to the compiler or to the binary, and the words af
   });
 });
 
+test("each flag of go test reaches the binary under its own name, or is refused", () => {
+  expect(sortTestArguments("-outputdir out -artifacts -fuzzminimizetime 1s -json".split(" "))).toMatchObject({
+    forBinary: ["-test.outputdir", "out", "-test.artifacts", "-test.fuzzminimizetime", "1s"],
+    refused: ["-json"],
+  });
+});
+
+test.each([
+  ["a benchmark fails in its first round", "--- FAIL: BenchmarkA\n    a_test.go:3: wrong\nFAIL", "BenchmarkA", true],
+  ["it fails later", "BenchmarkA/b-2 \t--- FAIL: BenchmarkA/b-2\n    a_test.go:3: wrong\nFAIL", "BenchmarkA/b", true],
+  ["another package passes", "--- FAIL: TestA (0.00s)\n    a_test.go:3: wrong\nFAIL\nok  \ta\nPASS", "TestA", true],
+  ["a test only prints a failure", "--- FAIL: TestA (0.00s)\n    a_test.go:3: wrong\nFAIL\nPASS", "TestA", false],
+])("the output shows the result if %s", (_name, output, name, hasFailed) => {
+  const tests = new GoTests();
+  for (const line of output.split("\n")) tests.read(line);
+  expect(tests.results).toEqual([{ name, outcome: "failed", output: "a_test.go:3: wrong" }]);
+  expect(tests.hasPrintedFailure).toBe(hasFailed);
+});
+
 test.each([
   ["one passes and one skips", "A began, B began, B skipped", ["B"]],
   ["all skip", "A began, A skipped", ["A", ". required"]],
