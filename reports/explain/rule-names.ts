@@ -9,6 +9,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "stale read": "stale-read set-stale read-of-deposed-leader",
   "a read can be stale": `read-not-confirmed answer-without-quorum read-during-recovery read-not-requested read-unasked`,
   "a member went back to older data": "serializable-back",
+  "a client saw an older value after a newer one": "read-goes-back",
   "a read shows a write that has not happened": "seen-too-early serializable-future read-beyond-commit never-called",
   "lost write": "lost-write set-lost acknowledged-entry-dropped leader-incomplete lost-without-notice",
   "a write was lost or misreported": "revision-claimed-twice claimed-twice version-claimed-twice",

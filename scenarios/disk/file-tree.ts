@@ -36,6 +36,8 @@ interface Attributes {
 export interface FileNode extends Attributes {
   readonly type: "file";
   readonly content: FileContent;
+  /** The empty file stands for a Unix socket. */
+  isSocket?: true;
 }
 export interface DirectoryNode extends Attributes {
   readonly type: "directory";

@@ -52,6 +52,7 @@ const rangeOptions: Fields = {
   rangeEnd: bytes,
   limit: wholeNumber({ min: 0, max: 1_000_000_000 }),
   serializable: trueOrFalse,
+  monotonic: trueOrFalse,
   keysOnly: trueOrFalse,
   countOnly: trueOrFalse,
   sortOrder: oneOfTexts(["ascend", "descend"]),

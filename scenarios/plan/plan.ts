@@ -48,7 +48,7 @@ export interface PlannedTxn {
   readonly failure: readonly PlannedKvOperation[];
 }
 /** Reads at the newest revision that this client saw minus `revisionBack`. */
-export interface PlannedPastRange extends Omit<RangeOperation, "revision"> {
+export interface PlannedPastRange extends Omit<RangeOperation, "revision" | "monotonic"> {
   readonly revisionBack: number;
 }
 /** Compacts at the newest revision that this client saw minus `revisionBack`. */

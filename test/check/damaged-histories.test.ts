@@ -18,7 +18,7 @@ import * as keys from "./damage/key-damages.ts";
 import { leases, locks } from "./damage/lease-damages.ts";
 import * as lists from "./damage/list-runs.ts";
 import * as store from "./damage/store-damages.ts";
-import { storeRun } from "./damage/store-runs.ts";
+import { monotonicRun, storeRun } from "./damage/store-runs.ts";
 import { type Damage, type Subject, stalls } from "./damage/subject.ts";
 import { watch } from "./damage/watch-damages.ts";
 
@@ -50,6 +50,7 @@ const keyDamages: readonly StoreRow[] = [
   { promise: "linearizable-writes", check: "linearizable", damages: store.writes },
   { promise: "linearizable-reads", check: "linearizable", damages: store.reads },
   { without: "linearizable-reads", check: "serializable", damages: store.staleReads },
+  { promise: "monotonic-reads", check: "serializable", damages: store.monotonicReads },
   { promise: "durable", check: "durable", damages: store.durable },
   { check: "progress", damages: stalls },
 ];
@@ -107,12 +108,13 @@ const subsetsOf = (promises: readonly StorePromise[]): StorePromise[][] =>
   promises.reduce<StorePromise[][]>((sets, promise) => sets.flatMap((set) => [set, [...set, promise]]), [[]]);
 
 const stores = [
-  ...subsetsOf([...registers.promises, "durable"])
+  ...subsetsOf([...registers.promises.filter((it) => it !== "monotonic-reads"), "durable"])
     .filter((set) => set.includes("linearizable-writes") || !set.includes("linearizable-reads"))
     .map((promises) => {
       const run = (seed: number) => storeRun(seed, !promises.includes("linearizable-reads"));
       return { kind: "keys", promises, all: keyDamages, run };
     }),
+  { kind: "keys", promises: ["monotonic-reads"], all: keyDamages.filter(({ promise }) => promise), run: monotonicRun },
   ...subsetsOf(listWorkload.promises).map((own) => {
     const promises: StorePromise[] = [...own, "durable"];
     const run = (seed: number) => lists.listRun(seed, listPromisesOf({ promises }));

@@ -56,6 +56,26 @@ test.each([
   expect(verdictOf("durable", parts)).toBe(verdict);
 });
 
+/** A monotonic read of the client 1. */
+function sees(value: string | undefined, end?: "unknown", member?: string): HistoryEvent[] {
+  const read = { op: "range", key: "k", serializable: true, monotonic: true } as const;
+  return call(read, end ?? foundAnswer("k", value), member).map((event) => ({ ...event, client: 1 }));
+}
+
+test.each([
+  ["it goes back to a replaced value", "violated", [put("a"), put("b"), sees("b"), sees("a")]],
+  ["the key disappears", "violated", [put("a"), sees("a"), sees(undefined)]],
+  ["two writes overlap", "holds", [overlap(put("a"), put("b")), sees("b"), sees("a")]],
+  ["one of them returns", "violated", [overlap(put("a"), put("b")), sees("b"), sees("a"), sees("b")]],
+  ["a write with an unknown outcome came late", "holds", [put("a", "unknown"), put("b"), sees("b"), sees("a")]],
+  ["a swap has seen that write", "violated", [put("a", "unknown"), swap("a", "b", true), sees("b"), sees("a")]],
+  ["an error has ended the connection", "holds", [put("a"), put("b"), sees("b"), sees("", "unknown"), sees("a")]],
+  ["another node answers", "holds", [put("a"), put("b"), sees("b"), sees("a", undefined, "n2")]],
+  ["another client reads", "holds", [put("a"), put("b"), sees("b"), get("a")]],
+])("monotonic reads: if %s, the verdict is %s", (_case, verdict, parts) => {
+  expect(verdictOf("serializable", parts)).toBe(verdict);
+});
+
 test.each([
   ["an old value", "holds", [put("a"), put("b"), get("a"), get(undefined)]],
   ["the value of a write with an unknown outcome", "holds", [put("a"), put("b", "unknown"), get("b")]],

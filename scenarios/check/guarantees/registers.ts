@@ -11,6 +11,7 @@ import { registers } from "../../workload/registers/registers.ts";
 import { RegisterWrites } from "../../workload/registers/writes.ts";
 import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
 import { resultOfLostWrites } from "./lost-writes.ts";
+import { readsGoingBack } from "./monotonic-reads.ts";
 
 /** Each workload compares its acknowledged writes with its final reads. */
 export const checkDurableValues = (history: CompactHistory): CheckResult =>
@@ -31,5 +32,10 @@ export function checkStaleValues(history: CompactHistory): CheckResult {
     const text = `${opText(op)} returns ${quoteBytes(value)}, which no earlier call can have written`;
     return [{ rule: "unwritten-value", text, calls: [op.id], watches: [] }];
   });
-  return resultOf("serializable", violations, reads.length, `${reads.length} stale reads return only written values`);
+  return resultOf(
+    "serializable",
+    [...violations, ...readsGoingBack(history, writes)],
+    reads.length,
+    `${reads.length} stale reads return only written values`,
+  );
 }

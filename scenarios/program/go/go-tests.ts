@@ -70,7 +70,8 @@ export class GoTests {
   }
 
   read(line: string): void {
-    const [, word, name] = heading.exec(line) ?? ending.exec(line) ?? endingOfBenchmark.exec(line) ?? measurement.exec(line) ?? [];
+    const [, word, name] =
+      heading.exec(line) ?? ending.exec(line) ?? endingOfBenchmark.exec(line) ?? measurement.exec(line) ?? [];
     // The heading of a test comes before its first report to the host.
     if (name !== undefined && (!this.#reportsToHost || word === "RUN" || this.#tests.has(name))) {
       const event = eventOf.get(word);

@@ -108,7 +108,7 @@ function isStoreCall(operation: PlannedOperation): boolean {
   if (isOfStore(operation)) return true;
   const hasOnly = (...fields: string[]) =>
     Object.keys(operation).every((field) => ["op", "key", ...fields].includes(field));
-  if (operation.op === "range") return hasOnly("serializable");
+  if (operation.op === "range") return hasOnly("serializable", "monotonic");
   if (operation.op === "put") return hasOnly("value", "prevKv");
   const put = operation.op === "txn" ? operation.success[0] : undefined;
   const equals = (expected: "absent" | "last-seen") =>

@@ -23,6 +23,8 @@ export interface RangeOperation {
   /** Absent: the current revision. */
   readonly revision?: number;
   readonly serializable?: boolean;
+  /** A store promises that this read shows no older value than the earlier reads of its connection. */
+  readonly monotonic?: boolean;
   readonly keysOnly?: boolean;
   readonly countOnly?: boolean;
   readonly sortOrder?: "ascend" | "descend";

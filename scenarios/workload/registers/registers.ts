@@ -4,7 +4,13 @@
  */
 import { describeValue } from "../../shape.ts";
 import { type Awaitable, notFalse, type Offer, type Workload } from "../workload.ts";
-import { compareAndSetAnswer, foundAnswer, type RegisterAnswer, type RegisterRequest } from "./calls.ts";
+import {
+  compareAndSetAnswer,
+  foundAnswer,
+  type RangeOperation,
+  type RegisterAnswer,
+  type RegisterRequest,
+} from "./calls.ts";
 import { missingEffectOf } from "./effects.ts";
 import { finalValuesOf, RegisterWrites } from "./writes.ts";
 
@@ -35,20 +41,19 @@ export const registers = {
   name: "keys",
   writers: ["write", "compareAndSet"],
   needs: "write or compareAndSet",
-  promises: ["linearizable-writes", "linearizable-reads"],
+  promises: ["linearizable-writes", "linearizable-reads", "monotonic-reads"],
   problemOf({ has, promises }, isAlone) {
     const canRead = has.includes("read");
     if (!has.includes("write") && !has.includes("compareAndSet")) {
       return canRead ? "store.read: no call writes a key; add write or compareAndSet, or remove read" : undefined;
     }
-    const unread = promises.find((it) => !canRead && (it === "linearizable-reads" || (it === "durable" && isAlone)));
+    const unread = promises.find((it) => !canRead && (it.endsWith("-reads") || (it === "durable" && isAlone)));
     if (unread !== undefined) return `store.promises: "${unread}" cannot be checked without read; add read`;
     if (!canRead && !has.includes("compareAndSet")) {
       return "store: no call shows whether a write took effect, so no check could fail; add read or compareAndSet";
     }
-    return promises.includes("linearizable-reads") && !promises.includes("linearizable-writes")
-      ? 'store.promises: "linearizable-reads" needs "linearizable-writes"; add it'
-      : undefined;
+    const ofReads = promises.find((it) => it.endsWith("-reads") && !promises.includes("linearizable-writes"));
+    return ofReads && `store.promises: "${ofReads}" needs "linearizable-writes"; add it`;
   },
   checksOf: ({ has, promises }) => [
     ...(promises.includes("linearizable-writes") ? ["linearizable"] : []),
@@ -96,8 +101,10 @@ export const registers = {
 } as const satisfies Workload<RegisterRequest, RegisterAnswer, keyof typeof registerResults>;
 
 /** A read that may be stale is marked as serializable. */
-export const readOf = (key: string, { promises }: Offer) =>
-  ({ op: "range", key, ...(!promises.includes("linearizable-reads") && { serializable: true }) }) as const;
+export function readOf(key: string, { promises }: Offer): RangeOperation {
+  if (promises.includes("linearizable-reads")) return { op: "range", key };
+  return { op: "range", key, serializable: true, ...(promises.includes("monotonic-reads") && { monotonic: true }) };
+}
 
 function wroteOrNot(result: unknown): boolean | "stale" {
   if (typeof result === "boolean" || result === "stale") return result;

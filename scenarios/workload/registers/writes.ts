@@ -44,6 +44,15 @@ export class RegisterWrites {
     return this.#byKey.get(key)?.findLast((write) => write.value === value)?.op;
   }
 
+  /** Whether the key certainly had the first value before the second. Undefined stands for the absent key. */
+  precedes(key: string, first: string | undefined, second: string | undefined): boolean {
+    const write = this.#byKey.get(key)?.findLast(({ value }) => value === second);
+    if (write === undefined) return false;
+    return (
+      first === undefined || write.expected === first || write.op.call > (this.writerOf(key, first)?.ret ?? Infinity)
+    );
+  }
+
   /** The writes of the key that were acknowledged before the final phase. */
   acknowledged(key: string): readonly Write[] {
     return (this.#byKey.get(key) ?? []).filter(({ op }) => op.outcome === "ok" && op.ret < this.finalAt);

@@ -20,7 +20,11 @@ const flags = new Map([
   // These have no effect without a flag that needs real time.
   ...rows("binary", false, "fuzzminimizetime= memprofilerate= blockprofilerate= mutexprofilefraction="),
   ...rows("build", false, "tags= ldflags= mod= vet= p= trimpath buildvcs modcacherw"),
-  ...rows("build", true, "race msan asan cover covermode= coverpkg= gcflags= asmflags= json exec= overlay= modfile= pgo= toolexec="),
+  ...rows(
+    "build",
+    true,
+    "race msan asan cover covermode= coverpkg= gcflags= asmflags= json exec= overlay= modfile= pgo= toolexec=",
+  ),
   ...rows("binary", true, "coverprofile= cpuprofile= memprofile= blockprofile= mutexprofile= trace= fuzz= fuzztime="),
 ]);
 

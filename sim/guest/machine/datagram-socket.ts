@@ -1,9 +1,9 @@
 /*
- * A socket for UDP. Source: udp(7).
+ * A socket for UDP, or a Unix socket for datagrams. Source: udp(7) and unix(7).
  */
-import { type Address, anyIp, loopback } from "./addresses.ts";
+import { type Address, anyIp, type Binding, loopback } from "./addresses.ts";
 import { errno } from "./errno.ts";
-import { GuestSocket } from "./guest-socket.ts";
+import { families, GuestSocket } from "./guest-socket.ts";
 import type { Datagram } from "./network.ts";
 import { readable } from "./socket.ts";
 
@@ -29,13 +29,32 @@ export class DatagramSocket extends GuestSocket {
 
   bind(wanted: Address): number {
     const { network } = this.machine;
-    const binding = this.bindingOf(wanted, network.datagramPorts);
+    const binding =
+      this.family === families.unix ? this.#localBindingOf(wanted) : this.bindingOf(wanted, network.datagramPorts);
     if (typeof binding === "number") return binding;
     this.#free = network.datagramPorts.bind(binding, this.#receive);
     return 0;
   }
 
+  #localBindingOf(name: Address): Binding | number {
+    const { network, disk, ip } = this.machine;
+    const binding = { machine: ip, ips: [anyIp], port: network.localNames.bind(disk, name.port) };
+    if (!network.datagramPorts.isFree(binding)) return errno.EADDRINUSE;
+    this.address = name;
+    return binding;
+  }
+
+  #localReceiverOf(name: number) {
+    const { network, disk, ip } = this.machine;
+    return network.localReceiverOf(ip, network.localNames.portOf(disk, name));
+  }
+
   connect({ ip, port }: Address): number {
+    if (this.family === families.unix) {
+      if (this.#localReceiverOf(port) === undefined) return errno.ECONNREFUSED;
+      this.peer = { ip, port };
+      return 0;
+    }
     this.peer = { ip: ip || loopback, port };
     this.address = this.#sourceFor(this.peer);
     return 0;
@@ -55,6 +74,11 @@ export class DatagramSocket extends GuestSocket {
   send(bytes: Uint8Array, { ip, port }: Address): number {
     const error = bytes.length > payloadBytesMax ? errno.EMSGSIZE : port === 0 ? errno.EINVAL : this.takeError();
     if (error !== 0) return -error;
+    if (this.family === families.unix) {
+      const receive = this.#localReceiverOf(port);
+      receive?.({ from: this.address ?? { ip: 0, port: 0 }, to: { ip, port }, bytes: Uint8Array.from(bytes) });
+      return receive === undefined ? -errno.ECONNREFUSED : bytes.length;
+    }
     const to = { ip: ip || loopback, port };
     const datagram = { from: this.#sourceFor(to), to, bytes: Uint8Array.from(bytes) };
     this.machine.network.send(this.machine.ip, datagram, this.peer && this.#refused);

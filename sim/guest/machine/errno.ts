@@ -27,6 +27,7 @@ export const errno = {
   ENOTDIR: 54,
   ENOTEMPTY: 55,
   ENOTSOCK: 57,
+  ENXIO: 60,
   EPERM: 63,
   EPIPE: 64,
   ESPIPE: 70,

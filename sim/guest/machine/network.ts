@@ -7,6 +7,7 @@ import { type Address, anyIp, type Binding, ipText, isLoopback, loopback, loopba
 import { errno } from "./errno.ts";
 import { Flow, loopbackNs, type Tap } from "./flow.ts";
 import { Link, type LinkSettings } from "./link.ts";
+import { LocalNames } from "./local-names.ts";
 import { type End, readable, Socket } from "./socket.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -43,19 +44,6 @@ export interface NetworkOptions {
   readonly sharesLoopback?: boolean;
   /** Returns the observers of a new connection, if it has any. */
   readonly tapsOf?: (client: Address, server: Address) => { readonly request: Tap; readonly response: Tap } | undefined;
-}
-
-/** Numbers the names of Unix sockets, so that they can serve as ports. The empty name has 0. */
-class LocalNames {
-  readonly #names = [""];
-
-  numberOf(name: string): number {
-    return this.#names.includes(name) ? this.#names.indexOf(name) : this.#names.push(name) - 1;
-  }
-
-  nameOf(number: number): string | undefined {
-    return this.#names[number];
-  }
 }
 
 export class Network {
@@ -144,16 +132,23 @@ export class Network {
     return near;
   }
 
-  /** For a Unix socket. Returns an error number if its name is in use. */
-  listenLocally(machine: number, { port }: Address): Listener | number {
+  /** For the port of a Unix socket. Returns an error number if it is in use. */
+  listenLocally(machine: number, port: number): Listener | number {
     return listenOn(this.#localListeners, { machine, ips: [anyIp], port }, anyIp);
   }
 
-  /** Returns undefined if no Unix socket with that name listens. */
-  connectLocally(machine: number, to: Address): Socket | undefined {
-    const target = this.#machineOf(this.#localListeners, machine, { ...to, ip: loopback });
-    const [near, far] = Socket.pair(to, this.#options.timeline.later);
+  /** Returns undefined if no Unix socket listens at that port. @param name the address that both ends report */
+  connectLocally(machine: number, port: number, name: Address): Socket | undefined {
+    const to = { ip: loopback, port };
+    const target = this.#machineOf(this.#localListeners, machine, to);
+    const [near, far] = Socket.pair(name, this.#options.timeline.later);
     return offer(far, this.#localListeners.find(target, to)?.owner) ? near : undefined;
+  }
+
+  /** The receiver of the datagrams for the port of a Unix socket. They arrive at once. */
+  localReceiverOf(machine: number, port: number): ((datagram: Datagram) => void) | undefined {
+    const to = { ip: loopback, port };
+    return this.datagramPorts.find(this.#machineOf(this.datagramPorts, machine, to), to)?.owner;
   }
 
   /** @param onRefused runs when the sender learns that no process has bound the port */

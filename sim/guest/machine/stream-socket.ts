@@ -12,7 +12,8 @@ import { readable, type Socket, writable } from "./socket.ts";
 const shutDown = { reading: 1, writing: 2 } as const;
 
 export class StreamSocket extends GuestSocket {
-  #binding: Binding | undefined;
+  /** A number for a Unix socket: its port among `LocalNames`. */
+  #binding: Binding | number | undefined;
   #listener: Listener | undefined;
   #connection: Socket | undefined;
   #shutDown = 0;
@@ -27,10 +28,11 @@ export class StreamSocket extends GuestSocket {
     return this.#listener;
   }
 
-  /** The port of a Unix socket is the number of its name. It is checked when the socket listens. */
+  /** The address of a Unix socket has the number of its name. That is checked when the socket listens. */
   bind(wanted: Address): number {
     if (this.family === families.unix) {
       this.address = wanted;
+      this.#binding = this.machine.network.localNames.bind(this.machine.disk, wanted.port);
       return 0;
     }
     const binding = this.bindingOf(wanted, this.machine.network.listeners);
@@ -41,10 +43,10 @@ export class StreamSocket extends GuestSocket {
 
   listen(): number {
     const { network, ip } = this.machine;
-    if (this.address === undefined) return errno.EINVAL;
+    if (this.address === undefined || this.#binding === undefined) return errno.EINVAL;
     const listener =
-      this.#binding === undefined
-        ? network.listenLocally(ip, this.address)
+      typeof this.#binding === "number"
+        ? network.listenLocally(ip, this.#binding)
         : network.listen(ip, this.address, this.#binding);
     if (typeof listener === "number") return listener;
     this.#listener = listener;
@@ -60,9 +62,11 @@ export class StreamSocket extends GuestSocket {
   }
 
   connect(to: Address): number {
-    const { network, ip } = this.machine;
+    const { network, ip, disk } = this.machine;
     const connection =
-      this.family === families.unix ? network.connectLocally(ip, to) : network.connect(ip, to, this.address);
+      this.family === families.unix
+        ? network.connectLocally(ip, network.localNames.portOf(disk, to.port), to)
+        : network.connect(ip, to, this.address);
     if (connection === undefined) return errno.ECONNREFUSED;
     this.attach(connection);
     return connection.status;

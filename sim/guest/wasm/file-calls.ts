@@ -8,7 +8,7 @@ import { type Descriptor, type OpenFile, rootDescriptor, sizeOf } from "../machi
 import type { Disk } from "../machine/disk.ts";
 import { errno } from "../machine/errno.ts";
 import { DiskCalls, firstTicket } from "./disk-calls.ts";
-import { fileTypes, writeStatus } from "./file-status.ts";
+import { fileTypeOf, fileTypes, writeStatus } from "./file-status.ts";
 import type { Guest } from "./guest.ts";
 import { lockCalls } from "./lock-calls.ts";
 import { lackOfRoom, mappingCalls } from "./mapping-calls.ts";
@@ -190,7 +190,7 @@ function list(open: OpenFile, first: number, target: Buffer): number {
     header.writeBigUInt64LE(BigInt(first + position + 1), 0);
     header.writeBigUInt64LE(BigInt(node.inode), 8);
     header.writeUInt32LE(Buffer.byteLength(name), 16);
-    header[20] = fileTypes[node.type].number;
+    header[20] = fileTypeOf(node).number;
     return [header, Buffer.from(name)];
   });
   return Buffer.concat(records).copy(target);

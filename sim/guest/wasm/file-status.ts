@@ -17,6 +17,9 @@ export const fileTypes = {
   symlink: { number: 7, bits: 0o120000 },
 } as const;
 
+/** The row of a node on a disk. */
+export const fileTypeOf = (node: TreeNode) => fileTypes[node.type === "file" && node.isSocket ? "socket" : node.type];
+
 const fields = { inode: 8, type: 16, mode: 20, links: 24, size: 32, accessed: 40, modified: 48, changed: 56 } as const;
 const recordBytes = 64;
 
@@ -25,7 +28,7 @@ const nsOf = (ms: number): bigint => BigInt(ms) * BigInt(nsPerMs);
 /** @param subject a node, or the type of something that is on no disk */
 export function writeStatus(memory: Memory, at: number, subject: TreeNode | keyof typeof fileTypes): 0 {
   const node = typeof subject === "string" ? undefined : subject;
-  const type = fileTypes[typeof subject === "string" ? subject : subject.type];
+  const type = typeof subject === "string" ? fileTypes[subject] : fileTypeOf(subject);
   const record = memory.bytes(at, recordBytes).fill(0);
   record[fields.type] = type.number;
   record.writeUInt32LE(type.bits | (node?.permissions ?? 0o666), fields.mode);

@@ -190,6 +190,7 @@ function refusalOf(node: TreeNode, flags: number, { isReadable, isWritable }: Ac
   const changes = isWritable || (flags & openFlags.truncate) !== 0;
   if (flags & openFlags.directory && node.type !== "directory") return errno.ENOTDIR;
   if (node.type === "symlink") return errno.ELOOP;
+  if (node.type === "file" && node.isSocket) return errno.ENXIO;
   if (node.type === "directory" && (changes || flags & openFlags.create)) return errno.EISDIR;
   const reads = isReadable || node.type === "directory";
   return (reads && !may("read", node)) || (changes && !may("write", node)) ? errno.EACCES : 0;

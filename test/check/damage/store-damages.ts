@@ -88,6 +88,14 @@ const wrongRead = ([what, wrong]: readonly [string, Wrong]): Damage =>
 export const staleReads: readonly Damage[] = [...unwritten, future].map(wrongRead);
 export const reads: readonly Damage[] = [...staleReads, ...stale.map(wrongRead)];
 
+const olderThanSeen: Wrong = (subject, key, read) => {
+  const { answer } = subject.ops.findLast((op) => keyOf(op) === key && op.ret < read.call) ?? {};
+  const seen = answer?.op === "range" ? answer.kvs[0]?.value : undefined;
+  const values = [undefined, ...valuesOf(writesOf(subject, key))];
+  return values.slice(0, values.indexOf(seen));
+};
+export const monotonicReads = [wrongRead(["an older value than its connection has seen", olderThanSeen])];
+
 export const durable: readonly Damage[] = [...stale, ...unwritten].map(([what, wrong]) =>
   damage(`the final reads return ${what}`, (subject) => {
     const finals = subject.ops.filter(({ call }) => call > subject.positionOf("final"));

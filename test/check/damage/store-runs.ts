@@ -20,6 +20,24 @@ const nodes = ["n1", "n2", "n3"];
 const keys = ["a", "b", "c"];
 const callsMax = 3;
 
+/** One connection writes a key and reads it. Its reads lag, but never go back. */
+export function monotonicRun(seed: number): Subject {
+  const random = new HistoryRandom(seed);
+  const events: HistoryEvent[] = [foreignMeta("store", unreported)];
+  const values: (string | undefined)[] = [undefined];
+  for (let id = 1, seen = 0; id <= 30; id++) {
+    if (random.percent(50)) {
+      values.push(`v${id}`);
+      events.push(foreignCall(id, 1, { op: "put", key: "a", value: `v${id}` }), foreignAnswer(id, 1, { op: "put" }));
+    } else {
+      seen += random.below(values.length - seen);
+      const read = { op: "range", key: "a", serializable: true, monotonic: true } as const;
+      events.push(foreignCall(id, 1, read), foreignAnswer(id, 1, foundAnswer("a", values[seen])));
+    }
+  }
+  return new Subject(`monotonic store ${seed}`, events);
+}
+
 /** @param hasStaleReads reads before the healing may return any of the last three values */
 export function storeRun(seed: number, hasStaleReads: boolean): Subject {
   const random = new HistoryRandom(seed);

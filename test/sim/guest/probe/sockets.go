@@ -167,6 +167,21 @@ func localSockets() {
 	listener.SetUnlinkOnClose(false)
 	listener.Close()
 	show("stale", errorOf(net.Dial("unix", "socket")), errorOf(net.Listen("unix", "socket")))
+	show("type", value(os.Lstat("socket")).Mode().Type(), value(os.ReadDir("."))[0].Type(), errorOf(os.Open("socket")))
+	os.Remove("socket")
+	old := value(net.Listen("unix", "socket"))
+	os.Rename("socket", "moved")
+	show("a name is free without its file", errorOf(net.Listen("unix", "socket")))
+	io.WriteString(value(net.Dial("unix", "moved")), "x")
+	show("a listener follows its file", value(value(old.Accept()).Read(make([]byte, 9))))
+
+	notified := value(net.ListenPacket("unixgram", "notify"))
+	sender := value(net.Dial("unixgram", "notify"))
+	io.WriteString(sender, "READY=1")
+	io.WriteString(sender, "STOPPING=1")
+	size, _, err := notified.ReadFrom(make([]byte, 99))
+	notified.Close()
+	show("unixgram", size, err, errorOf(net.Dial("unixgram", "notify")))
 
 	reader, writer, _ := os.Pipe()
 	go func(writer *os.File) {

@@ -1,8 +1,11 @@
 /*
  * Three NATS servers with JetStream, and a key-value bucket with three replicas. NATS documents that the writes of a
- * stream are linearizable, and that a replica may answer a read with an old value. With `sync=default` it syncs its
- * files every two minutes, and documents that a power loss can then lose acknowledged writes. The file claims "durable"
- * nevertheless, so that a search shows how that happens.
+ * stream are linearizable, that reads are monotonic, and that a replica may answer a read with an old value.
+ *
+ * - `reads=any` lets any replica answer, also the final reads. `reads=leader` asks only the leader of the stream.
+ * - `claims=all` also checks monotonic reads, and that a refused compare-and-set has no effect.
+ * - With `sync=default` NATS syncs its files every two minutes, and documents that a power loss can then lose
+ *   acknowledged writes. The file claims "durable" nevertheless, so that a search shows how that happens.
  */
 import { writeFileSync } from "node:fs";
 import { Kvm } from "@nats-io/kv";
@@ -11,6 +14,11 @@ import { setting, store } from "faultline";
 
 const version = setting("version", "2.15.3");
 const sync = setting("sync", ["always", "default"]);
+const reads = setting("reads", ["any", "leader"]);
+const claims = setting("claims", ["usual", "all"]);
+
+/** The code of "wrong last sequence: N". A refusal without the number may rest on a write that is never committed. */
+const wrongLastSequence = 10_071;
 
 async function askJetStream(nats: NatsConnection, subject: string): Promise<void> {
   const { error } = (await nats.request(`$JS.API.${subject}`)).json<{ error?: { description: string } }>();
@@ -21,7 +29,7 @@ export default store({
   go: { "nats-server": `github.com/nats-io/nats-server/v2@v${version}` },
   nodes: 3,
   ports: ["client", "route"],
-  promises: ["linearizable-writes", "durable"],
+  promises: ["linearizable-writes", "durable", ...(claims === "all" ? (["monotonic-reads"] as const) : [])],
   // A server whose disk fails switches JetStream off, or stops its Raft groups.
   needsRestartAfterDiskError: true,
   failoverMs: 5_000,
@@ -45,7 +53,7 @@ export default store({
   async connect({ host, ports }) {
     // The client stays with its node, and never sends a message twice.
     const nats = await connect({ servers: `${host}:${ports.client}`, reconnect: false, ignoreClusterUpdates: true });
-    return { nats, bucket: await new Kvm(nats).open("keys", { allow_direct: true }) };
+    return { nats, bucket: await new Kvm(nats).open("keys", { allow_direct: reads === "any" }) };
   },
   close: ({ nats }) => nats.close(),
   setUp: ({ nats }) => new Kvm(nats).create("keys", { replicas: 3 }),
@@ -56,10 +64,15 @@ export default store({
   async compareAndSet({ bucket }, key, expected, value) {
     const found = await bucket.get(key);
     if (found?.string() !== expected) return "stale";
-    // The error "wrong last sequence" stays an unknown outcome. Just after a partition has healed, the old and the new
-    // leader can both get the message: the old one refuses it, and the new one commits it.
-    await bucket.put(key, value, { previousSeq: found?.revision ?? 0 });
-    return true;
+    try {
+      await bucket.put(key, value, { previousSeq: found?.revision ?? 0 });
+      return true;
+    } catch (error) {
+      // Just after a partition has healed, the old and the new leader can both get the message: the old one refuses it,
+      // and the new one commits it. So a refusal is usually taken for an unknown outcome.
+      if (claims === "all" && Object(error).code === wrongLastSequence) return false;
+      throw error;
+    }
   },
   operations: { stepDown: ({ nats }) => askJetStream(nats, "STREAM.LEADER.STEPDOWN.KV_keys") },
   remove: ({ bucket }, key) => bucket.purge(key),
