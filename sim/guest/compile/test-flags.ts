@@ -23,7 +23,7 @@ const flags = new Map([
   ...rows(
     "build",
     true,
-    "race msan asan cover covermode= coverpkg= gcflags= asmflags= json exec= overlay= modfile= pgo= toolexec=",
+    "race msan asan cover covermode= coverpkg= gcflags= asmflags= exec= overlay= modfile= pgo= toolexec=",
   ),
   ...rows("binary", true, "coverprofile= cpuprofile= memprofile= blockprofile= mutexprofile= trace= fuzz= fuzztime="),
 ]);

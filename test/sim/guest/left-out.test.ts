@@ -28,9 +28,9 @@ test("the flags of go test go to the compiler or to the binary, and the words af
 });
 
 test("each flag of go test reaches the binary under its own name, or is refused", () => {
-  expect(sortTestArguments("-outputdir out -artifacts -fuzzminimizetime 1s -json".split(" "))).toMatchObject({
+  expect(sortTestArguments("-outputdir out -artifacts -fuzzminimizetime 1s -exec sudo".split(" "))).toMatchObject({
     forBinary: ["-test.outputdir", "out", "-test.artifacts", "-test.fuzzminimizetime", "1s"],
-    refused: ["-json"],
+    refused: ["-exec"],
   });
 });
 

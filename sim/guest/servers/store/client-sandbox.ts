@@ -57,7 +57,11 @@ export class ClientSandbox {
     this.#time = new VirtualTime(seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
     this.#restorers = [
       () => this.#time.restore(),
-      catchUncaught(onUncaught),
+      catchUncaught((thrown) => {
+        onUncaught(thrown);
+        // Node runs the remaining ticks in an immediate of its own, which is virtual now. An idle thread would end instead.
+        realImmediate(() => undefined);
+      }),
       isReleased ? replace(globalThis, { fetch: releasedFetch(observer.onUnsupported) }) : useNodeFetch(this.#agent),
       replace(console, { ...consoleOf(observer.onLine) }),
       replace(childProcess, {
