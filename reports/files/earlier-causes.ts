@@ -1,9 +1,12 @@
 /*
- * Decides whether a directory of an earlier format excuses a finding. Those formats gave a run one cause for all checks of
- * the stored data, and did not tell a crash of all members from that of one. Such a directory excuses the violation that
- * it can have recorded, and what the history proves to be the same damage.
+ * Decides whether a directory of an earlier format excuses a finding. It excuses the violation that it can have recorded,
+ * and what the run proves to be the same damage.
+ *
+ * Version 3 had the last line of a crash, the line of an assertion, one leak of a run, and no evidence for a halt.
+ * Versions 1 and 2 also gave a run one cause for all checks of the stored data, and did not tell a crash of all members
+ * from that of one.
  */
-
+import { assertionsCheck } from "../../scenarios/drive/assertions.ts";
 import { failedFunctionOf } from "../../scenarios/drive/crash-log.ts";
 import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
 import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/findings/circumstances.ts";
@@ -15,9 +18,12 @@ import { fileNameOf } from "./run-directory.ts";
 export type EarlierRecord = { readonly plan: AnyPlan } & (
   | { readonly version: 1; readonly name: string }
   | { readonly version: 2; readonly cause: string }
+  | { readonly version: 3; readonly cause: string; readonly example: string }
 );
 
-export function excuses(record: EarlierRecord, finding: Finding): boolean {
+export function excuses(record: EarlierRecord, present: Finding): boolean {
+  if (record.version === 3) return excusesInVersion3(record, present);
+  const finding = { ...present, ...asOfVersion3(present) };
   if (!hasCrashOf(record.plan, finding)) return false;
   const recorded = finding.recordedAs?.flatMap(({ check, onset }) => recordedEvidenceOf(check, onset)) ?? [
     withInnermostPlace(finding),
@@ -27,6 +33,25 @@ export function excuses(record: EarlierRecord, finding: Finding): boolean {
   const { rule, place } = finding.violation;
   if (rule === "lost-write" || place !== undefined) return false;
   return recorded.some((evidence) => fileNameOf(causeOfVersion1(evidence)) === record.name);
+}
+
+function asOfVersion3({ check, violation, circumstance, earlierCircumstance = circumstance }: Evidence): Evidence {
+  const { identity: _, ...recorded } = violation;
+  // It had no words of the member for these.
+  const { message: _message, place: _place, ...bare } = recorded;
+  return { check, violation: check === "shutdowns" ? bare : recorded, circumstance: earlierCircumstance };
+}
+
+function excusesInVersion3({ cause, example }: { readonly cause: string; readonly example: string }, finding: Finding) {
+  const { check, violation, origin } = finding;
+  const isRecorded = (evidence: Evidence): boolean => causeTextOf(asOfVersion3(evidence)) === cause;
+  // The example has the whole message, so the record outlives a change of the line and hides no other assertion.
+  if (check === assertionsCheck && example.includes(" broke its assertion ")) {
+    return cause.startsWith(`${check}: ${violation.rule}`) && example.includes(` "${violation.message}" `);
+  }
+  // The simulator recorded a panic that etcd had survived without its message.
+  if (violation.rule === "survived-panic" && cause === `${check}: ${violation.rule}`) return true;
+  return isRecorded(finding) || (violation.heldBy !== undefined && origin !== undefined && isRecorded(origin));
 }
 
 /** Version 2 named the innermost function of a crash, even if that only raised a recovered panic again. */

@@ -19,11 +19,14 @@ import { fileNameOf } from "./run-directory.ts";
 import { readJsonFile } from "./text-file.ts";
 
 const format = "faultline-cause";
-/** Version 1 has no cause.json: the name of its directory is its cause. earlier-causes.ts has the meaning of 1 and 2. */
-const version = 3;
+/** Version 1 has no cause.json: the name of its directory is its cause. earlier-causes.ts has the meaning of 1 to 3. */
+const version = 4;
 const nameLengthMax = 120;
 /** The folder of `--out` for the causes that `--accepted` lacks. */
 const proposalsFolder = "new-causes";
+
+const vagueRemedy =
+  "other bugs can have this cause too, so it cannot be accepted. Repair the bug, or let the server log a constant message about it";
 
 export class KnownCauses {
   readonly #failures: KnownFailures;
@@ -31,6 +34,8 @@ export class KnownCauses {
   readonly #proposals: string | undefined;
   /** The names of the causes that this command has written there. */
   readonly #proposed = new Set<string>();
+  /** The causes that are too vague to record. */
+  readonly #refused = new Set<string>();
   /** The directories at the start. A cause that this search adds stays new to it. */
   readonly #names: readonly string[];
   readonly #nameByCause = new Map<string, string>();
@@ -57,13 +62,13 @@ export class KnownCauses {
 
   /** The name of the directory that excuses the finding; undefined if its cause is new. */
   nameOf(finding: Finding): string | undefined {
-    return (
-      this.#nameByCause.get(finding.cause) ?? [...this.#earlier].find(([, record]) => excuses(record, finding))?.[0]
-    );
+    const name = finding.isVague ? undefined : this.#nameByCause.get(finding.cause);
+    return name ?? [...this.#earlier].find(([, record]) => excuses(record, finding))?.[0];
   }
 
   /** Stores a new cause, or a smaller plan for it. */
-  offer({ cause, violation }: Finding, plan: AnyPlan): void {
+  offer({ cause, violation, isVague }: Finding, plan: AnyPlan): void {
+    if (isVague) return void this.#refused.add(cause);
     const name = directoryNameOf(cause);
     const failures = this.#proposals === undefined ? this.#failures : new KnownFailures(this.#proposals, "--out");
     requireWritableDirectory(failures.flag, failures.directoryOf(name));
@@ -74,12 +79,13 @@ export class KnownCauses {
     if (failures !== this.#failures) this.#proposed.add(name);
   }
 
-  /** For `--accepted`: keeps the smallest plan of each new cause, and returns the commands that accept them. */
+  /** Keeps the smallest plan of each cause that `--accepted` lacks. Returns the commands that accept them, and the refusals. */
   settleProposals(): string[] {
     const proposals = this.#proposals;
-    if (proposals === undefined || this.#proposed.size === 0) return [];
+    const refusals = [...this.#refused].map((cause) => `refused  ${cause}: ${vagueRemedy}`);
+    if (proposals === undefined || this.#proposed.size === 0) return refusals;
     new KnownFailures(proposals, "--out").settle();
-    return [...this.#proposed].map((name) => this.#acceptLine(join(proposals, name)));
+    return [...[...this.#proposed].map((name) => this.#acceptLine(join(proposals, name))), ...refusals];
   }
 
   /** Whether a directory of this name was there at the start. */
@@ -99,22 +105,23 @@ export class KnownCauses {
   }
 }
 
-/** The hash keeps causes apart whose names are equal, and gives all shards the same name. */
+/** The hash keeps causes apart whose names are equal, gives all shards the same name, and spares earlier versions. */
 const directoryNameOf = (cause: string): string =>
-  `${fileNameOf(cause).slice(0, nameLengthMax)}-${createHash("sha256").update(cause).digest("hex").slice(0, 6)}`;
+  `${fileNameOf(cause).slice(0, nameLengthMax)}-${createHash("sha256").update(`${version} ${cause}`).digest("hex").slice(0, 6)}`;
 
 const causeFileIn = (directory: string): string => join(directory, "cause.json");
 
-function readCause(
-  file: string,
-): { readonly cause: string } & ({ readonly version: 2 } | { readonly version: typeof version }) {
+function readCause(file: string) {
   const record = readJsonFile(file);
   const fields = isRecord(record) && record["format"] === format ? record : undefined;
-  const [found, cause] = [fields?.["version"], fields?.["cause"]];
-  const isReadable = found === 2 || found === version;
-  if (isReadable && typeof cause === "string") return { version: found, cause };
+  const { version: found, cause, example } = fields ?? {};
+  const isReadable = found === 2 || found === 3 || found === version;
+  if (isReadable && typeof cause === "string") {
+    if (found === version) return { version, cause } as const;
+    return found === 2 ? ({ version: 2, cause } as const) : ({ version: 3, cause, example: String(example) } as const);
+  }
   const problem = fields === undefined || isReadable ? "is not a known cause" : `has version ${JSON.stringify(found)}`;
   throw new UsageError(
-    `${file} ${problem}; this program reads versions 2 and ${version}. Restore the file, or move its directory elsewhere`,
+    `${file} ${problem}; this program reads versions 2 to ${version}. Restore the file, or move its directory elsewhere`,
   );
 }

@@ -34,6 +34,23 @@ export interface Violation extends BrokenRule {
   readonly stack?: string;
   /** Where a member or a program failed: a place in its code, an exercise, or which command ended how. */
   readonly place?: string;
+  /**
+   * What tells this bug from others that break the same rule. It has no time, path or line, and takes the place of
+   * `message` and `place` in the cause.
+   */
+  readonly identity?: string;
+  /** For a halt: what the nodes show about it. Worlds differ in that, so it is a circumstance of the cause. */
+  readonly signs?: string;
+  /** Other bugs can have the same `identity`, so no recorded cause excuses the violation. */
+  readonly isVague?: true;
+  /** When a member broke an assertion or recovered from a panic. */
+  readonly atMs?: number;
+  /** For a halt: the last error in the log of each member. */
+  readonly logged?: readonly { readonly member: string; readonly text: string; readonly atMs?: number }[];
+  /** For a leak: the identity of a leak of goroutines that grows at the same rate, and so may hold these resources. */
+  readonly heldBy?: string;
+  /** For an exercise: the kind of the call that was not refused. */
+  readonly call?: string;
   /** For a wrong answer: the part of the right answer that differs. */
   readonly expected?: string;
   /** The event that a watch lacks. `beforeProgress`: a progress notification revealed the gap. */
@@ -103,6 +120,8 @@ export interface CheckResult {
   readonly isPartlyUndecided?: true;
   /** Number of operations or events that were checked. 0: the check could not have failed, and `detail` says why. */
   readonly judged: number;
+  /** The names of its parts that had evidence, such as assertions. A run lists the others as not tested. */
+  readonly parts?: readonly string[];
   /** The check is unknown only because the run tested too little. It hides no violation. */
   readonly lacksEvidence?: true;
   /** The check has judged nothing, because the run had no fault that tests it. That is no gap, even if it is required. */
@@ -154,13 +173,13 @@ export const withoutValues = (text: string): string =>
 export const violationsMax = 10;
 
 /**
- * Returns the first {@link violationsMax} violations of each rule, in their order. Those with another message, place or
- * missed event count separately, because they have another cause.
+ * Returns the first {@link violationsMax} violations of each rule, in their order. Those with another identity, message,
+ * place or missed event count separately, because they have another cause.
  */
 export function firstOfEachRule(violations: readonly Violation[]): Violation[] {
   const counts = new Map<string, number>();
-  return violations.filter(({ rule, message = "", place, missed }) => {
-    const kind = [rule, withoutValues(message), place, missed?.type, missed?.beforeProgress].join("\n");
+  return violations.filter(({ rule, message = "", identity = withoutValues(message), place, missed }) => {
+    const kind = [rule, identity, place, missed?.type, missed?.beforeProgress].join("\n");
     const count = (counts.get(kind) ?? 0) + 1;
     counts.set(kind, count);
     return count <= violationsMax;
@@ -212,6 +231,10 @@ export const unorderedResult = (name: string, judged: number, subjects: string):
 /** Whether the check has reached a verdict on something that could have broken it. */
 export const hasEvidence = ({ verdict, judged, meant }: CheckResult): boolean =>
   verdict === "violated" || (verdict === "holds" && (judged > 0 || meant !== undefined));
+
+/** The names of the checks and of their parts that had evidence. A command lists only the others as not tested. */
+export const testedNamesOf = (checks: readonly CheckResult[]): string[] =>
+  checks.flatMap((check) => [...(hasEvidence(check) ? [check.name] : []), ...(check.parts ?? [])]);
 
 /** The check that is unknown if a run ends before its plan does. */
 export const runCompleteCheck = "run-complete";

@@ -1,9 +1,11 @@
 /*
  * The check of a Go program's own assertions: its calls of the package `assert` in Antithesis' SDK. Faultline compiles its
- * own code in place of that package (sim/guest/compile/package-overlay), which reports them as JSON.
+ * own code in place of that package (sim/guest/compile/package-overlay), which reports them as JSON. As in the SDK, the
+ * message is the identity of an assertion.
  */
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
+import { exactIdentityOf, identityOf, printable } from "../log/identity.ts";
 
 export const assertionsCheck = "assertions";
 
@@ -11,8 +13,8 @@ export interface Assertion {
   /** A function such as AlwaysGreaterThan has the kind of its first word. */
   readonly kind: "Always" | "AlwaysOrUnreachable" | "Unreachable" | "Sometimes" | "Reachable";
   readonly message: string;
-  /** False for Unreachable, true for Reachable. */
-  readonly condition: boolean;
+  /** False for Unreachable, true for Reachable. Null: the program only declares the assertion, at its start. */
+  readonly condition: boolean | null;
   /** Begins with the path of its module. */
   readonly file: string;
   readonly line: number;
@@ -20,62 +22,67 @@ export interface Assertion {
   readonly details: string;
 }
 
-interface Circumstances {
+/** What a world knows about the moment at which a node reports something. */
+export interface Circumstances {
   /** The time of the history. */
-  readonly atMs?: number;
+  readonly atMs?: number | undefined;
   /** A fault has made a call to the disk of the node fail. */
-  readonly hasDiskFailed?: boolean;
+  readonly hasDiskFailed?: boolean | undefined;
 }
 
-const diskError = /input\/output error|I\/O error|no space left on device|read-only file system/i;
+export const diskError = /input\/output error|I\/O error|no space left on device|read-only file system/i;
 const rules = { Always: "always", AlwaysOrUnreachable: "always", Unreachable: "unreachable" } as const;
+/** More messages from one line that differ only in their numbers contain a value. */
+const variantsMax = 10;
+
+/** A real process writes these lines. See `send` in sim_native.go. */
+const marker = "faultline: assertion";
 const jsonText = String.raw`"(?:[^"\\\x00-\x1f]|\\["\\bfnrt]|\\u[\da-f]{4})*"`;
 /** A line that a kill has cut does not match. */
-const brokenLine = new RegExp(
-  String.raw`faultline: broken assertion (\{"condition":false,"details":${jsonText},"file":${jsonText},"kind":"(?:Always|AlwaysOrUnreachable|Unreachable)","line":\d+,"message":${jsonText}\})`,
-  "g",
+const assertionLine = new RegExp(
+  String.raw`${marker} ?(\{"condition":(?:true|false|null),"details":${jsonText},"file":${jsonText},"kind":"(?:Always|AlwaysOrUnreachable|Unreachable|Sometimes|Reachable)","line":\d+,"message":${jsonText}\})?$`,
 );
+
+/** Faultline's code has written it, and not the server. */
+export const isAssertionLine = (line: string): boolean => line.includes(marker);
 
 /** Collects the assertions of all processes of one run. */
 export class Assertions {
   #isInUse = false;
   readonly #evaluated = new Set<string>();
   readonly #broken = new Map<string, Violation>();
+  readonly #variants = new Map<string, Set<string>>();
   readonly #setAside = new Set<string>();
   readonly #met = new Set<string>();
+  /** The assertions that some run must meet, with the reason why this run may not have. */
+  readonly #expected = new Map<string, string>();
 
   /** @param assertion undefined: a process that has assertions starts */
-  note(node: string, assertion: Assertion | undefined, { atMs, hasDiskFailed }: Circumstances = {}): void {
+  note(node: string, assertion: Assertion | undefined, circumstances: Circumstances = {}): void {
     this.#isInUse = true;
     if (assertion === undefined) return;
-    const { kind, message, condition, file, line, details } = assertion;
-    if (kind === "Sometimes" || kind === "Reachable") {
-      if (condition) this.#met.add(`${kind}: ${message}`);
-      return;
+    const { kind, message, condition, details } = assertion;
+    const name = `${kind}: ${exactIdentityOf(message)}`;
+    const isPoint = kind === "Sometimes" || kind === "Reachable";
+    if (isPoint || kind === "Always") {
+      this.#expected.set(name, `this assertion was never ${kind === "Sometimes" ? "true" : "reached"}`);
     }
-    const key = `${file}:${line} ${message}`;
-    // Some servers assert that their code for disk errors is unreachable. A disk fault is meant to reach that code.
-    if (kind === "Unreachable" && hasDiskFailed === true && diskError.test(`${message} ${details}`)) {
-      this.#setAside.add(message);
-      return;
+    if (condition === null) return;
+    if (isPoint) {
+      if (condition) this.#met.add(name);
+    } else if (kind === "Unreachable" && circumstances.hasDiskFailed && diskError.test(`${message} ${details}`)) {
+      // Some servers assert that their code for disk errors is unreachable. A disk fault is meant to reach that code.
+      this.#setAside.add(exactIdentityOf(message));
+    } else {
+      this.#evaluated.add(name);
+      if (!condition) this.#noteBroken(node, { ...assertion, kind }, circumstances);
     }
-    this.#evaluated.add(key);
-    if (condition || this.#broken.has(`${node} ${key}`)) return;
-    const when = atMs === undefined ? "" : ` after ${Math.round(atMs)} ms`;
-    this.#broken.set(`${node} ${key}`, {
-      rule: rules[kind],
-      text: `${node} broke its assertion ${kind} "${message}"${when} at ${file}:${line}${details && `, with ${details}`}`,
-      calls: [],
-      watches: [],
-      member: node,
-      message,
-      place: `${file.split("/").slice(-2).join("/")}:${line}`,
-    });
   }
 
-  /** A real process prints only its broken assertions. */
-  noteLog(node: string, log: string, circumstances: Circumstances): void {
-    for (const [, json = ""] of log.matchAll(brokenLine)) this.note(node, JSON.parse(json), circumstances);
+  /** Takes any line of a real process. */
+  noteLine(node: string, line: string, circumstances: Circumstances): void {
+    const match = isAssertionLine(line) ? assertionLine.exec(line) : null;
+    if (match !== null) this.note(node, match[1] === undefined ? undefined : JSON.parse(match[1]), circumstances);
   }
 
   /** The points Sometimes and Reachable that the run has met, such as `Sometimes: a follower installs a snapshot`. */
@@ -84,20 +91,48 @@ export class Assertions {
   }
 
   get untested(): readonly Untested[] {
-    return [...this.#setAside].map((message) => ({
-      kind: "check",
-      name: assertionsCheck,
-      reason: `Unreachable "${message}" was reached, but only reports the error of a disk that a fault has broken`,
+    const setAside = [...this.#setAside].map((message) => ({
+      name: `Unreachable: ${message}`,
+      reason: "this assertion was reached, but only reports the error of a disk that a fault has broken",
     }));
+    const unmet = [...this.#expected]
+      .filter(([name]) => !this.#met.has(name) && !this.#evaluated.has(name))
+      .map(([name, reason]) => ({ name, reason }));
+    return [...setAside, ...unmet].map((entry) => ({ kind: "check", ...entry }));
   }
 
   /** Empty if no process has assertions. `judged` counts the different assertions that could have been broken. */
   get checks(): readonly CheckResult[] {
+    if (!this.#isInUse) return [];
     const judged = this.#evaluated.size;
     const holds =
       judged === 0
         ? "the program reached no assertion Always or Unreachable"
         : `the program broke none of its own assertions; it evaluated ${judged} of them`;
-    return this.#isInUse ? [resultOf(assertionsCheck, [...this.#broken.values()], judged, holds)] : [];
+    const parts = [...this.#met, ...this.#evaluated].filter((name) => this.#expected.has(name));
+    return [{ ...resultOf(assertionsCheck, [...this.#broken.values()], judged, holds), parts }];
+  }
+
+  #noteBroken(node: string, assertion: Assertion & { kind: keyof typeof rules }, { atMs }: Circumstances): void {
+    const { kind, message, file, line, details } = assertion;
+    const [exact, general] = [exactIdentityOf(message), identityOf(message)];
+    const variants = this.#variants.get(`${file}:${line} ${general}`) ?? new Set<string>();
+    this.#variants.set(`${file}:${line} ${general}`, variants.size < variantsMax ? variants.add(exact) : variants);
+    const identity = variants.has(exact) ? exact : `${general} (with many different values)`;
+    const key = `${node} ${file}:${line} ${identity}`;
+    if (this.#broken.has(key)) return;
+    const when = atMs === undefined ? "" : ` after ${Math.round(atMs)} ms`;
+    this.#broken.set(key, {
+      rule: rules[kind],
+      text: `${node} broke its assertion ${kind} "${exact}"${when} at ${printable(`${file}:${line}${details && `, with ${details}`}`)}`,
+      calls: [],
+      watches: [],
+      member: node,
+      message,
+      place: `${file.split("/").slice(-2).join("/")}:${line}`,
+      identity,
+      ...(atMs !== undefined && { atMs }),
+      ...(!variants.has(exact) && { isVague: true }),
+    });
   }
 }

@@ -7,10 +7,12 @@
  * own, but reports tell it with the cause that it follows.
  */
 import { type CheckResult, type Violation, withoutValues } from "../check/verdict.ts";
+import { printable } from "../log/identity.ts";
 import type { RunCause } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
-import { FaultEvidence } from "./fault-evidence.ts";
+import { circumstancesIn } from "./fault-evidence.ts";
+import { haltEvidenceOf } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 
@@ -60,7 +62,8 @@ export function findingsOf(run: CheckedRun): Finding[] {
       const continues = check === "watch" && told.some((earlier) => continuesWatch(violation, earlier));
       told.push(violation);
       if (continues) continue;
-      others.push({ check, violation, circumstance: circumstanceOf(run, check, violation) });
+      const origin = others.find((it) => violation.heldBy !== undefined && it.violation.identity === violation.heldBy);
+      others.push({ check, violation, ...circumstanceOf(run, check, violation), ...(origin && { origin }) });
     }
   }
   const findings = new Map<string, Finding>();
@@ -68,7 +71,13 @@ export function findingsOf(run: CheckedRun): Finding[] {
     const cause = causeTextOf(evidence);
     const follows = evidence.origin && causeTextOf(evidence.origin);
     if (findings.has(cause)) continue;
-    findings.set(cause, { ...evidence, cause, follows, mechanism: mechanismOf(evidence, ofStore) });
+    findings.set(cause, {
+      ...evidence,
+      cause,
+      follows,
+      mechanism: mechanismOf(evidence, ofStore),
+      isVague: evidence.isVague === true || evidence.violation.isVague === true,
+    });
   }
   return [...findings.values()];
 }
@@ -91,13 +100,16 @@ export function harmsOf(origin: string, runs: readonly (readonly ToldCause[])[])
   return [...new Set(untold.filter(({ follows }) => follows === origin).map(({ cause }) => cause))];
 }
 
-function circumstanceOf(run: CheckedRun, check: string, violation: Violation): string {
-  if (check === "watch") return watchCircumstanceOf(run, violation);
+function circumstanceOf(run: CheckedRun, check: string, violation: Violation): Omit<Evidence, "check" | "violation"> {
+  if (check === "watch") return { circumstance: watchCircumstanceOf(run, violation) };
   const [lastCall] = violation.calls;
-  if (check !== "final-reads" || lastCall === undefined) return "";
+  if (check === "progress" || (check === "final-reads" && lastCall === undefined)) {
+    return { ...haltEvidenceOf(run.history, violation), earlierCircumstance: "" };
+  }
+  if (check !== "final-reads" || lastCall === undefined) return { circumstance: "" };
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
-  return new FaultEvidence(run.history).ofLosses({ ...violation, losses })?.circumstance ?? "";
+  return circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.circumstance ?? "");
 }
 
 /**
@@ -156,10 +168,14 @@ export function withViolationFirst(checks: readonly CheckResult[], name: string,
 
 const messageLengthMax = 200;
 
-function symptomOf(check: string, violation: Pick<Violation, "rule" | "message" | "place" | "missed">): string {
-  const { place, message = "" } = violation;
+function symptomOf(
+  check: string,
+  violation: Pick<Violation, "rule" | "identity" | "message" | "place" | "missed">,
+): string {
+  const { identity, place, message = "" } = violation;
   // The calls around a stale read or a missed event decide which of several rules it breaks first.
   const rule = violation.missed ? "watch-gap" : violation.rule === "seen-too-early" ? "real-time" : violation.rule;
-  const parts = [check, rule === check ? "" : rule, withoutValues(message).slice(0, messageLengthMax).trim()];
-  return `${parts.filter((part) => part !== "").join(": ")}${place === undefined ? "" : ` at ${place}`}`;
+  const words = identity ?? printable(withoutValues(message).slice(0, messageLengthMax).trim());
+  const parts = [check, rule === check ? "" : rule, words].filter((part) => part !== "");
+  return `${parts.join(": ")}${identity !== undefined || place === undefined ? "" : ` at ${place}`}`;
 }

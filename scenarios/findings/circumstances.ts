@@ -26,6 +26,8 @@ interface Call {
 
 export const compactedRead = "after a writing transaction that read a compacted revision";
 export const deniedWrite = "after a write that a member denied";
+export const compactedDelete = "of a delete at the compaction revision";
+export const afterSnapshot = "after a snapshot";
 
 /** Damaged data shows only when it is read, which can be long after the crash that damaged it. */
 const dataRules = ["wrong-answer", "no-order", "lost-write", "replica-hash"];
@@ -103,8 +105,8 @@ export class StoreOnset {
 /** What the history shows about the first violation of one watch. */
 export function watchCircumstanceOf({ history, plan, situations }: FailedRun, violation: Violation): string {
   const { rule, revision, missed, watches } = violation;
-  const afterSnapshot = (situations?.snapshotInstalled ?? 0) > 0 ? "after a snapshot" : "";
-  if (missed === undefined) return /^watch-(?:before-start|repeat|order)$/.test(rule) ? afterSnapshot : "";
+  const snapshot = (situations?.snapshotInstalled ?? 0) > 0 ? afterSnapshot : "";
+  if (missed === undefined) return /^watch-(?:before-start|repeat|order)$/.test(rule) ? snapshot : "";
   if (missed.beforeProgress) return "before a progress notification";
   const opened = history.findIndex((event) => event.type === "watchOpen" && watches.includes(event.watch));
   const compacted = history.findIndex(
@@ -112,12 +114,12 @@ export function watchCircumstanceOf({ history, plan, situations }: FailedRun, vi
   );
   if (compacted >= 0 && missed.type === "delete") {
     const hasCrashed = crashesIn(history.slice(compacted, opened)).length > 0;
-    return `of a delete at the compaction revision${hasCrashed ? " after a crash" : ""}`;
+    return `${compactedDelete}${hasCrashed ? " after a crash" : ""}`;
   }
   const open = history[opened];
   const watchers = plan !== undefined && "watches" in plan ? plan.watches : [];
   const planned = watchers.find(({ client }) => open?.type === "watchOpen" && client === open.client);
-  return planned !== undefined && planned.slowByMs + (planned.stallMs ?? 0) > 0 ? "of a slow watcher" : afterSnapshot;
+  return planned !== undefined && planned.slowByMs + (planned.stallMs ?? 0) > 0 ? "of a slow watcher" : snapshot;
 }
 
 function callsOf(history: readonly HistoryEvent[]): Call[] {

@@ -24,6 +24,7 @@ export class Consequences {
   readonly #hasAlarm: boolean;
   /** The members that had crashed, and were down while the cluster had to serve again. */
   readonly #down: ReadonlySet<string | undefined>;
+  readonly #crashes: readonly Violation[];
 
   /** @param damages the violations that prove wrong stored data */
   constructor({ history, checks }: CheckedRun, damages: readonly StoreOnset[]) {
@@ -32,6 +33,7 @@ export class Consequences {
     this.#hasDiverged = damages.some(({ violation }) => violation.rule === "replica-hash");
     this.#hasAlarm = damages.length > 0 && history.some(showsCorruption);
     const crashes = checks.find(({ name }) => name === "members-stay-up")?.violations ?? [];
+    this.#crashes = crashes;
     this.#down = new Set(crashes.filter((crash) => isDownAfterHealing(history, crash)).map(({ member }) => member));
   }
 
@@ -65,7 +67,10 @@ export class Consequences {
     }
   }
 
-  #followsCrash(check: string, { rule, member }: Violation): boolean {
+  #followsCrash(check: string, { rule, member, identity = "" }: Violation): boolean {
+    // The member has logged the panic that then ended it.
+    if (rule === "survived-panic")
+      return identity !== "" && this.#crashes.some((it) => it.identity?.includes(identity));
     if (this.#down.size === 0) return false;
     // A story calls every member. Only its wrong answers do not depend on that.
     if (check === "exercises") return rule === "call-fails-when-healed";

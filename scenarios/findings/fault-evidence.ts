@@ -6,6 +6,7 @@ import type { Violation } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { compareText } from "../history/operations.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
+import { operationsIn } from "./circumstances.ts";
 import { type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 import { type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
 
@@ -34,21 +35,40 @@ const wordsOfSteps: { readonly [fault: string]: string } = {
   damageDisk: "after the damage of a disk",
 };
 
+/** The end of a cause, and the end that version 3 of the recorded causes had. */
+export interface Circumstances {
+  readonly circumstance: string;
+  readonly earlierCircumstance?: string;
+}
+
+/** Returns a function that answers a question about the faults of a history by the rules of both versions. */
+export function circumstancesIn(history: readonly HistoryEvent[]) {
+  const [present, earlier] = [new FaultEvidence(history), new FaultEvidence(history, 3)];
+  return (question: (faults: FaultEvidence) => string): Circumstances => ({
+    circumstance: question(present),
+    earlierCircumstance: question(earlier),
+  });
+}
+
 /** The times of the calls of a history, and its faults. */
 export class FaultEvidence {
   readonly #calledMs = new Map<number | undefined, number>();
   readonly #returnedMs = new Map<number | undefined, number>();
   readonly #crashes: readonly Crash[];
+  readonly #wipingCrashes: readonly Crash[];
   readonly #periods: readonly FaultPeriod[];
   readonly #steps: readonly { readonly atMs: number; readonly words: string }[];
 
-  constructor(history: readonly HistoryEvent[]) {
+  /** @param version 3 also names a fault that lasts for the whole run, and only crashes after the last lost write */
+  constructor(history: readonly HistoryEvent[], version: 3 | 4 = 4) {
     for (const event of history) {
       if (event.type === "call") this.#calledMs.set(event.id, event.atMs);
       else if (event.type === "return") this.#returnedMs.set(event.id, event.atMs);
     }
     this.#crashes = crashesIn(history);
-    this.#periods = faultPeriodsOf(history).filter(({ name }) => isFaultName(name));
+    this.#wipingCrashes = version === 3 ? [] : wipingCrashesOf(history, this.#crashes);
+    const periods = faultPeriodsOf(history).filter(({ name }) => isFaultName(name));
+    this.#periods = version === 3 ? periods : withoutConditions(history, periods);
     this.#steps = history.flatMap((event) => {
       if (event.type !== "fault" || event.result !== "done") return [];
       const words = wordsOfSteps[event.fault];
@@ -65,6 +85,11 @@ export class FaultEvidence {
   ofLosses({ calls: [first], losses }: Violation): LossEvidence | undefined {
     const [firstMs, lastMs] = [this.#returnedMs.get(first), this.#returnedMs.get(losses?.lastCall)];
     if (losses === undefined || firstMs === undefined || lastMs === undefined) return undefined;
+    const wiping = this.#wipingCrashes.find(({ event: { atMs } }) => firstMs <= atMs && atMs < lastMs);
+    if (wiping !== undefined) {
+      const circumstance = crashTextOf([wiping]) ?? "";
+      return { firstMs, lastMs, during: [], crashes: [wiping], next: undefined, circumstance };
+    }
     // The answer to the last write can arrive after the crash that lost it.
     const fromMs = this.#calledMs.get(losses.lastCall) ?? lastMs;
     const keptMs = this.#returnedMs.get(losses.keptCall) ?? Number.POSITIVE_INFINITY;
@@ -106,6 +131,39 @@ export class FaultEvidence {
     const ended = isOutage(latest) ? crashTextOf(crashesSince(latest.fromMs)) : undefined;
     return ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`;
   }
+}
+
+/**
+ * The crashes of all members after which no read shows an older value. Such a store loses
+ * its data in each crash, so the first one explains a loss, and not the last.
+ */
+function wipingCrashesOf(history: readonly HistoryEvent[], crashes: readonly Crash[]): Crash[] {
+  const writtenAt = new Map<string, number>();
+  const reads: { readonly position: number; readonly value: string | undefined }[] = [];
+  for (const [position, event] of history.entries()) {
+    if (event.type === "call") {
+      for (const it of operationsIn(event.operation)) if (it.op === "put") writtenAt.set(it.value, position);
+    } else if (event.type === "return" && event.outcome === "ok" && event.answer.op === "range") {
+      reads.push({ position, value: event.answer.kvs[0]?.value });
+    }
+  }
+  return crashes.filter(({ position, extent }) => {
+    const later = reads.filter((read) => read.position > position);
+    const isOlder = (value: string | undefined): boolean =>
+      value !== undefined && (writtenAt.get(value) ?? 0) < position;
+    return extent !== "one of several members" && later.length > 0 && !later.some(({ value }) => isOlder(value));
+  });
+}
+
+/** A slow disk or a slow link from the first answer to the healing is a condition of the run, and explains no moment of it. */
+function withoutConditions(history: readonly HistoryEvent[], periods: readonly FaultPeriod[]): FaultPeriod[] {
+  const answer = history.find((event) => event.type === "return" && event.outcome === "ok");
+  const healing = history.find((event) => event.type === "phase" && event.phase !== "safety");
+  const fromMs = answer?.type === "return" ? answer.atMs : 0;
+  const toMs = healing?.type === "phase" ? healing.atMs : Number.POSITIVE_INFINITY;
+  const isMild = (period: FaultPeriod): boolean =>
+    kindOf(period) === kindsByRepair.mendDisk || kindOf(period) === kindsByRepair.healNetwork;
+  return periods.filter((period) => !(isMild(period) && period.fromMs <= fromMs && toMs <= period.toMs));
 }
 
 const repairOf = ({ name }: FaultPeriod) => (isFaultName(name) ? faultTable[name].repair : undefined);

@@ -5,7 +5,7 @@
  * "holds" means that everything that was requested took place and was decided, and that no new violation was found.
  */
 import { missingViolations } from "../check/expected-violation.ts";
-import { type CheckResult, hasEvidence, type VerdictWord, worstVerdict } from "../check/verdict.ts";
+import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
 import { sumUntested, type Untested } from "./untested.ts";
 
@@ -18,7 +18,7 @@ export type JudgedRun = Pick<
 export interface CountedRuns {
   readonly scenario: string;
   readonly runs: number;
-  /** The checks that had evidence in one of them. */
+  /** The checks, and the parts of checks, that had evidence in one of them. */
   readonly testedChecks?: readonly string[];
   readonly untested?: readonly Untested[];
 }
@@ -188,7 +188,7 @@ function shardsText({ numbers, count }: NonNullable<Work["missingShards"]>): str
 /** The most frequent first. A command that holds has replaced or excused all that its runs required. */
 function untestedOf({ runs, unlisted = [], untested = [] }: Work, verdict: VerdictWord): Untested[] {
   const tested = new Set(unlisted.flatMap((counted) => counted.testedChecks ?? []));
-  for (const { checks } of runs) for (const check of checks) if (hasEvidence(check)) tested.add(check.name);
+  for (const { checks } of runs) for (const name of testedNamesOf(checks)) tested.add(name);
   const ofRuns = [...runs, ...unlisted]
     .flatMap((run) => run.untested ?? [])
     .filter(({ kind, name }) => kind !== "check" || !tested.has(name))

@@ -2,7 +2,7 @@
  * Names the mechanism that several causes can share. A campaign tells the causes of one mechanism together, and shrinks one
  * of them. An excuse never refers to a mechanism, so a wrong guess here cannot let a further harm pass.
  */
-import type { StoreOnset } from "./circumstances.ts";
+import { afterSnapshot, compactedDelete, type StoreOnset } from "./circumstances.ts";
 import { crashTextOf, widestOf } from "./crashes.ts";
 import type { Evidence, StoreFinding } from "./store-findings.ts";
 
@@ -17,6 +17,8 @@ export function mechanismOf(evidence: Evidence, ofStore: readonly StoreFinding[]
     return damage === undefined ? own.onset && ofRareEvent(own.onset) : ofDamage(damage);
   }
   if (check === "watch") return ofWatch(evidence);
+  // One halt stops both the writes and the final reads.
+  if (violation.signs !== undefined) return `a halt: ${violation.signs}`;
   if (check === "exercises") return ofExercise(evidence);
   // etcd refuses to start with data that differs from that of its peers.
   const refusesDamage = check === "members-stay-up" && violation.message?.includes("found data inconsistency");
@@ -41,14 +43,9 @@ function ofPlainCrash({ crashes }: StoreOnset): string | undefined {
 }
 
 /** Exercises and procedures share their steps. The same wrong answer can thus show in several, and for each caller. */
-function ofExercise({ violation: { rule, place = "" } }: Evidence): string | undefined {
-  const call = /: (.+?)(?: at N (?:by|without) .*)?$/.exec(place)?.[1];
-  // A member that does not look into inner transactions lets every operation pass there.
-  if (rule === "allowed-without-right")
-    return call && `${call.replace(/^a nested .*/, "a nested call")} needs no right`;
-  // An invalid request stands in a random place of a transaction.
-  if (rule === "invalid-request-accepted")
-    return `${call?.replace(/^an? (?:transactional|unreached|nested) /, "a ")} is accepted`;
+function ofExercise({ violation: { rule, call } }: Evidence): string | undefined {
+  if (rule === "allowed-without-right") return call && `${call} needs no right`;
+  if (rule === "invalid-request-accepted") return call && `${call} is accepted`;
   // Many bugs make a call fail, so only the exercise tells them apart.
   return rule === "call-fails-when-healed" ? undefined : rule;
 }
@@ -57,7 +54,7 @@ function ofWatch({ violation: { rule, missed }, circumstance }: Evidence): strin
   if (missed?.beforeProgress || rule === "watch-after-progress" || rule === "watch-progress-back") {
     return "progress notifications are not ordered with events";
   }
-  if (circumstance.startsWith("of a delete at the compaction revision")) return "a compaction removes its last delete";
+  if (circumstance.startsWith(compactedDelete)) return "a compaction removes its last delete";
   const goesBack = rule === "watch-repeat" || rule === "watch-order";
-  return goesBack && circumstance === "after a snapshot" ? "a watch goes back after a snapshot" : undefined;
+  return goesBack && circumstance === afterSnapshot ? "a watch goes back after a snapshot" : undefined;
 }

@@ -8,7 +8,7 @@ import type { CheckResult, Violation } from "../check/verdict.ts";
 import { unreported } from "../history/operations.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset } from "./circumstances.ts";
-import { FaultEvidence } from "./fault-evidence.ts";
+import { type Circumstances, circumstancesIn } from "./fault-evidence.ts";
 
 /** A violation, with what the history shows about its mechanism. */
 export interface Evidence {
@@ -16,7 +16,11 @@ export interface Evidence {
   readonly violation: Violation;
   /** The end of the cause. May be empty. */
   readonly circumstance: string;
-  /** The violation of another check that proves the same damage. */
+  /** The circumstance that version 3 of the recorded causes had. Absent: the same. */
+  readonly earlierCircumstance?: string | undefined;
+  /** Other bugs can have the same cause, so no recorded cause excuses this one. */
+  readonly isVague?: boolean;
+  /** Another violation that proves the same damage. */
   readonly origin?: Evidence;
 }
 
@@ -61,11 +65,11 @@ function episodesOf(run: CheckedRun): readonly Violation[] {
 
 /** Lost writes come first. */
 function findingsByTimes(run: CheckedRun): StoreFinding[] {
-  const faults = new FaultEvidence(run.history);
+  const ask = circumstancesIn(run.history);
   const recorded = (check: string, violations: readonly Violation[]): StoreFinding["recordedAs"] =>
     violations.map((violation) => ({ check, onset: new StoreOnset(run, violation) }));
-  const own = (check: string, violation: Violation, circumstance: string): StoreFinding => {
-    return { check, violation, circumstance, recordedAs: recorded(check, [violation]) };
+  const own = (check: string, violation: Violation, words: Circumstances): StoreFinding => {
+    return { check, violation, ...words, recordedAs: recorded(check, [violation]) };
   };
   const wrong = violationsOf(run, "linearizable");
   const stale = wrong.filter(({ rule }) => rule === "stale-read");
@@ -73,26 +77,35 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
     "linearizable",
     stale.map((violation) => ({ ...violation, rule: "no-order" })),
   );
-  const circumstances = stale.map(({ calls }) => faults.ofAnswer({ right: calls.at(-2), wrong: calls.at(-1) }));
+  const circumstances = stale.map((violation) => ({ violation, ...ofLastCalls(ask, violation) }));
   // If reads are stale without a fault, then no fault is evidence for a mechanism.
-  const needsFault = !circumstances.includes("");
+  const needsFault = circumstances.every(({ circumstance }) => circumstance !== "");
   return [
-    ...episodesOf(run).map((violation) => own("durable", violation, faults.ofLosses(violation)?.circumstance ?? "")),
+    ...episodesOf(run).map((violation) =>
+      own(
+        "durable",
+        violation,
+        ask((faults) => faults.ofLosses(violation)?.circumstance ?? ""),
+      ),
+    ),
     ...wrong
       .filter((violation) => !stale.includes(violation))
-      .map((it) => own("linearizable", it, faults.ofAnswer({ right: it.calls[0], wrong: it.calls.at(-1) })))
+      .map((it) =>
+        own(
+          "linearizable",
+          it,
+          ask((faults) => faults.ofAnswer({ right: it.calls[0], wrong: it.calls.at(-1) })),
+        ),
+      )
       // An earlier release may have recorded one of the stale reads under the same rule.
       .map((finding) => (stale.length === 0 ? finding : { ...finding, recordedAs: [] })),
-    ...stale.flatMap((violation, position) => {
-      const circumstance = circumstances[position] ?? "";
-      return needsFault || circumstance === ""
-        ? { check: "linearizable", violation, circumstance, recordedAs: staleAs }
-        : [];
-    }),
+    ...circumstances
+      .filter(({ circumstance }) => needsFault || circumstance === "")
+      .map((evidence) => ({ check: "linearizable", ...evidence, recordedAs: staleAs })),
     ...violationsOf(run, "replicas")
       .slice(0, 1)
-      .map((violation) => own("replicas", violation, "")),
-    ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, faults)),
+      .map((violation) => own("replicas", violation, { circumstance: "" })),
+    ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)),
   ];
 }
 
@@ -100,16 +113,23 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
  * A wrong item stays in its list and shows again after other faults, so only the first violation of a rule is evidence.
  * Its fault lies between the last of its other calls and its read.
  */
-function findingsOfWorkload(run: CheckedRun, check: string, faults: FaultEvidence): StoreFinding[] {
+function findingsOfWorkload(run: CheckedRun, check: string, ask: Ask): StoreFinding[] {
   const firsts = new Map<string, Violation>();
   for (const violation of violationsOf(run, check)) {
     if (!firsts.has(violation.rule)) firsts.set(violation.rule, violation);
   }
-  return [...firsts.values()].map((violation) => {
-    const circumstance = faults.ofAnswer({ right: violation.calls.at(-2), wrong: violation.calls.at(-1) });
-    return { check, violation, circumstance, recordedAs: [] };
-  });
+  return [...firsts.values()].map((violation) => ({
+    check,
+    violation,
+    ...ofLastCalls(ask, violation),
+    recordedAs: [],
+  }));
 }
+
+type Ask = ReturnType<typeof circumstancesIn>;
+
+const ofLastCalls = (ask: Ask, { calls }: Violation): Circumstances =>
+  ask((faults) => faults.ofAnswer({ right: calls.at(-2), wrong: calls.at(-1) }));
 
 function findingsByRevisions(run: CheckedRun): StoreFinding[] {
   const own = (check: string, violation: Violation): StoreFinding => {
@@ -120,7 +140,7 @@ function findingsByRevisions(run: CheckedRun): StoreFinding[] {
   const wrong = violationsOf(run, "linearizable").map((violation) => own("linearizable", violation));
   const replicas = violationsOf(run, "replicas");
   const diverged = replicas.find(({ rule }) => rule === "replica-hash");
-  const faults = new FaultEvidence(run.history);
+  const ask = circumstancesIn(run.history);
   // Members that differ until the end contradict each other again and again, whatever faults follow.
   const lost = episodesOf(run)
     .slice(0, diverged === undefined ? undefined : 1)
@@ -130,8 +150,11 @@ function findingsByRevisions(run: CheckedRun): StoreFinding[] {
         (other) => isSameLoss(finding, other) || (diverged !== undefined && other.damage !== undefined),
       );
       if (same !== undefined) return showing(finding, same, diverged !== undefined);
-      const { during = [], circumstance = "" } = faults.ofLosses(violation) ?? {};
-      return during.length > 0 && diverged === undefined ? { ...finding, circumstance } : finding;
+      const words = ask((faults) => {
+        const { during = [], circumstance = "" } = faults.ofLosses(violation) ?? {};
+        return during.length > 0 && diverged === undefined ? circumstance : finding.circumstance;
+      });
+      return { ...finding, ...words };
     });
   const damaged = [...wrong, ...lost].find(({ damage }) => damage !== undefined);
   const different = [diverged ?? replicas[0]].flatMap((violation) => (violation ? own("replicas", violation) : []));
@@ -162,5 +185,6 @@ function showing(finding: StoreFinding, origin: StoreFinding, lasts: boolean): S
   const { rule, calls } = finding.violation;
   const follows = origin.damage !== undefined && (rule === "replica-hash" || origin.damage.meets(calls, lasts));
   const recordedAs = [...finding.recordedAs, ...origin.recordedAs];
-  return { ...finding, circumstance, recordedAs, ...(follows && { origin }) };
+  const { earlierCircumstance } = origin;
+  return { ...finding, circumstance, earlierCircumstance, recordedAs, ...(follows && { origin }) };
 }

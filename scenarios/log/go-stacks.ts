@@ -73,6 +73,15 @@ export const frameText = ({ function: name, file, line }: Frame): string =>
 /** Keeps the name of the package. The last folder of a module's top package is its major version. */
 export const withoutPath = (name: string): string => name.replace(/\/v\d+\./, ".").replace(/^[^[(]*\//, "");
 
+/**
+ * The name of a function as a part of a cause. The name of a closure begins with the callers into which the compiler has
+ * inlined its function. They change with unrelated edits, so they are left out.
+ */
+export const stableNameOf = (name: string): string =>
+  withoutPath(name)
+    .replaceAll("[...]", "")
+    .replace(/^([^.]+\.).*?((?:\(\*\w+\)\.)?[^.]+\.func\d+)/, "$1$2");
+
 /** The top-level test that the goroutine runs. A test that waits for its turn is not to blame for anything. */
 export function testOf({ frames }: Goroutine): string | undefined {
   if (frames.some((frame) => frame.function === "testing.(*T).Parallel")) return undefined;

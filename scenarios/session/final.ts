@@ -66,6 +66,8 @@ const lateErrors = [
 const pauseMs = 200;
 export const stepBoundMs = 15_000;
 const lagMsMax = 1_000;
+/** A stale read that must be fresh is a violation already. Its repetition only shows whether the write is also lost. */
+const staleMsMax = 5_000;
 /** Enough for the leases of a run to end, after which no key changes. */
 const roundsMax = 5;
 
@@ -242,11 +244,11 @@ export class FinalSession {
     this.#lacking.set(read, lacking);
     this.#advance();
     if (missed === undefined) return;
-    this.#catchUpEndsMs ??= nowMs + this.#boundMs;
+    this.#catchUpEndsMs ??= nowMs + (read.isFresh ? Math.min(this.#boundMs, staleMsMax) : this.#boundMs);
     if (nowMs < this.#catchUpEndsMs) {
       this.#position -= this.#leader === undefined ? step.member + 1 : 1;
       this.#notBeforeMs = nowMs + pauseMs;
-    } else lacking.set(step.member, missed.id);
+    } else if (!read.isFresh) lacking.set(step.member, missed.id);
   }
 
   /** A write that all members lack is lost, which the check `durable` reports. */

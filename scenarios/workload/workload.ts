@@ -60,7 +60,9 @@ export interface FinalWrites {
 
 export interface FinalRead<Request = Tagged, Answer = Tagged> {
   readonly request: Request;
-  /** Returns an acknowledged write that a stale answer has yet to show. The read is then repeated. */
+  /** The store promises that the answer is not stale. */
+  readonly isFresh: boolean;
+  /** Returns an acknowledged write that the answer lacks. The read is then repeated: only a write that stays away is lost. */
   awaited(answer: Answer): Call | undefined;
 }
 

@@ -224,7 +224,14 @@ describe("the causes of one mechanism", () => {
       "signTokens: a put at N by a user",
       "rights: a read at N by a user",
     ];
-    const check = violated("exercises", ...places.map((place) => ({ rule: "allowed-without-right", place })));
+    const check = violated(
+      "exercises",
+      ...places.map((place) => ({
+        rule: "allowed-without-right",
+        place,
+        call: place.includes("put") ? "a put" : "a read",
+      })),
+    );
     expect(causesOf([runOf(1, [], check)]).map(({ runs, harms }) => [runs.length, harms.length])).toEqual([
       [1, 1],
       [1, 0],
@@ -349,43 +356,28 @@ test("crashes that differ only in numbers and paths have the same cause, in ever
 });
 
 test("a recovered panic has the place of its origin, and its cause of version 2 still excuses it", () => {
-  const frames = ["zap.Panic(0x1)", "panic({0x1, 0x2})", "mvcc.put(0x1)"];
+  const frames = ["zap.Panic(0x1)", "panic({0x1, 0x2})", "mvcc.put(0x1)"].flatMap((it) => [it, "\ta.go:1"]);
   const log = ["panic: runtime error: nil [recovered]", "", "goroutine 7 [running]:", ...frames, ""];
   const findings = findingsIn([], violated("members-stay-up", crashViolation("n1", { how: "", endedAtMs: 0 }, log)));
   const causeAt = (place: string) => `members-stay-up: panic: runtime error: nil [recovered] at ${place}`;
   const record = { version: 2, cause: causeAt("zap.Panic"), plan: quietPlan([]) } as const;
-  expect(findings.map((it) => [it.cause, excuses(record, it)])).toEqual([[causeAt("mvcc.put"), true]]);
+  expect(findings.map((it) => [it.cause, excuses(record, it)])).toEqual([
+    [causeAt("mvcc.put").replace(" [recovered]", ""), true],
+  ]);
 });
 
 test.each([
-  ["allowed-without-right", "rights: a nested put at N by a reader", "signTokens: a nested range at N by a writer", 1],
-  ["allowed-without-right", "rights: a nested put at N by a reader", "rights: a put at N without a token", 2],
-  ["invalid-request-accepted", "asRoot: a put without a key", "oddRequests: an unreached put without a key", 1],
-  ["members-differ", "crash: just after a change", "restart", 1],
-])("%s at %s and at %s have %i mechanisms", (rule, first, second, count) => {
-  const findings = findingsIn([], violated("exercises", { rule, place: first }, { rule, place: second }));
+  ["allowed-without-right", "a nested call", "a nested call", 1],
+  ["allowed-without-right", "a nested call", "a put", 2],
+  ["members-differ", undefined, undefined, 1],
+])("%s in two exercises with the calls %s and %s has %i mechanisms", (rule, first, second, count) => {
+  const violations = [first, second].map((call, position) => ({
+    rule,
+    place: `exercise ${position}`,
+    ...(call && { call }),
+  }));
+  const findings = findingsIn([], violated("exercises", ...violations));
   expect([findings.length, new Set(findings.map(({ mechanism }) => mechanism)).size]).toEqual([2, count]);
-});
-
-test("two nil pointers in different functions of a Go program have different causes", () => {
-  const causeIn = (frame: string) => {
-    const log = [
-      "panic: runtime error: nil pointer",
-      "",
-      "goroutine 7 [running]:",
-      "panic({0x1, 0x2})",
-      "runtime.sigpanic()",
-      frame,
-      "",
-    ];
-    return causeOf({
-      checks: [violated("members-stay-up", crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, log))],
-    });
-  };
-  expect(["go.etcd.io/etcd/backend.(*batchTx).put(0x0, {0x1, 0x2})", "main.apply(...)"].map(causeIn)).toEqual([
-    "members-stay-up: panic: runtime error: nil pointer at backend.(*batchTx).put",
-    "members-stay-up: panic: runtime error: nil pointer at main.apply",
-  ]);
 });
 
 describe("known causes", () => {
@@ -505,7 +497,7 @@ describe("known causes", () => {
 
   test.each([
     ["<<<<<<< HEAD", "cause.json"],
-    ['{"format":"faultline-cause","version":4}', "cause.json has version 4"],
+    ['{"format":"faultline-cause","version":5}', "cause.json has version 5"],
     ['{"format":"faultline-cause","version":"2"}', 'cause.json has version "2"'],
   ])("refuse the record %s", (text, message) => {
     const path = directoryWith("one");

@@ -50,6 +50,9 @@ class Store {
   killOne = (): this => this.#fault("kill", ["n1"], { powerLoss: true }).#fault("restart", ["n1"]);
   killAll = (): this => this.#fault("killAll", members, { powerLoss: true }).#fault("restart", members);
 
+  crashAll = (): this => this.#fault("killAll", members).#fault("restart", members);
+  slowDisk = (): this => this.#fault("slowDisk", ["n1"]);
+
   /** The last fault had no effect. */
   withdraw(): this {
     const event = this.#events.findLast((each) => each.type === "fault");
@@ -137,6 +140,16 @@ test.each([
   [
     "at any time before the last crash",
     store().loses().killOne().loses().cut().loses().heal().loses().killAll().keeps(),
+    ["after a power loss of all members"],
+  ],
+  [
+    "in each crash, on a disk that is slow from the start",
+    store().slowDisk().loses().crashAll().loses().killAll(),
+    ["after a crash of all members"],
+  ],
+  [
+    "in a power loss, on a disk that is slow from the start",
+    store().slowDisk().keeps().loses().killAll(),
     ["after a power loss of all members"],
   ],
   ["just before a cut", store().keeps().loses().cut().keeps().heal().killAll(), ["after a cut"]],

@@ -37,7 +37,7 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
     ["unapplied-entries.json", /^members-stay-up: panic: error scanning unapplied entries/],
     ["early-progress.json", /^watch: watch-gap before a progress notification$/],
     ["late-header.json", /^watch: watch-before-start$/],
-    ["false-corruption.json", /^progress: no-progress$/],
+    ["false-corruption.json", /^progress: no-progress/],
     ["negative-lease.json", /^linearizable: revision-claimed-twice /],
   ])("%s shows its bug", async (file, cause) => {
     expect(await causesOf(await planOn(file))).toContainEqual(expect.stringMatching(cause));

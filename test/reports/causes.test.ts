@@ -40,7 +40,7 @@ test("each cause of a run has its own place on the page, and a panic shows its s
   const anchors = findingsOf(run).map(({ cause }) => causeAnchor(cause));
   expect(anchors.length).toBeGreaterThan(1);
   expect(page.match(/(?<= id=")cause-\w+/g)).toEqual(anchors);
-  const anchor = causeAnchor("members-stay-up: panic: nil pointer");
+  const anchor = causeAnchor("members-stay-up: panic: nil pointer at main.apply");
   expect(page).toContain(`href="#${anchor}"`);
   const section = page.split(` id="${anchor}"`)[1]?.split("</section>")[0];
   expect(section).toMatch(/a member crashed<\/h3>.*<pre class="stack">panic: nil pointer.*apply\.go:12/s);

@@ -7,7 +7,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, rmSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../core/text.ts";
 import { ExitGuard } from "./exit-guard.ts";
@@ -114,7 +114,8 @@ export class Supervisor {
     // This process may be killed before it learns the child's id.
     this.#updateGuard(tree.killScript);
     const child = spawn(start.command, [...start.args], {
-      env: { ...start.env, ...tree.variables },
+      // The assertions of a Go server write to the log by its name.
+      env: { ...start.env, ...tree.variables, FAULTLINE_NODE_LOG: resolve(start.logFile) },
       cwd: start.cwd,
       stdio: ["ignore", log, log, ...marker],
       detached: true,

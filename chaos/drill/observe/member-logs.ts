@@ -79,7 +79,9 @@ export class MemberLogs {
     const assertions = new Assertions();
     for (const [member, file] of this.#files) {
       const log = sizeOf(file) === 0 ? "" : readFileSync(file, "utf8");
-      assertions.noteLog(member, log, { hasDiskFailed: hasDiskFailed(member, log.split("\n")) });
+      const lines = log.split("\n");
+      const circumstances = { hasDiskFailed: hasDiskFailed(member, lines) };
+      for (const line of lines) assertions.noteLine(member, line, circumstances);
     }
     return assertions.checks.filter(({ verdict }) => verdict === "violated");
   }

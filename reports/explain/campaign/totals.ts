@@ -3,7 +3,7 @@
  * more than a gigabyte, in memory and in each result file.
  */
 
-import { hasEvidence } from "../../../scenarios/check/verdict.ts";
+import { testedNamesOf } from "../../../scenarios/check/verdict.ts";
 import type { CountedRuns } from "../../../scenarios/findings/judgement.ts";
 import { sumUntested } from "../../../scenarios/findings/untested.ts";
 import type { RunSummary } from "../../../scenarios/run.ts";
@@ -45,10 +45,10 @@ export class RunCounter {
   count(run: Pick<RunSummary, "scenario" | "operations" | "wallMs" | "checks" | "untested">): void {
     const { scenario } = run;
     const { runs = 0, operations = 0, wallMs = 0, testedChecks = [], untested = [] } = this.#totals.get(scenario) ?? {};
-    const newlyTested = run.checks.filter((check) => hasEvidence(check) && !testedChecks.includes(check.name));
+    const newlyTested = testedNamesOf(run.checks).filter((name) => !testedChecks.includes(name));
     this.#totals.set(scenario, {
       ...{ scenario, runs: runs + 1, operations: operations + run.operations, wallMs: wallMs + run.wallMs },
-      testedChecks: [...testedChecks, ...newlyTested.map(({ name }) => name)],
+      testedChecks: [...testedChecks, ...newlyTested],
       untested: run.untested?.length ? sumUntested([...untested, ...run.untested]) : untested,
     });
   }

@@ -49,6 +49,7 @@ export interface StoreFacts extends Omit<Store, "connect" | "operations" | (type
 const word: Shape = (value, place) => (typeof value === "number" || value === "" ? undefined : name(value, place));
 export const commandShape = listOf(word);
 const milliseconds = wholeNumber({ min: 100, max: 600_000 });
+const growth = wholeNumber({ min: 0, max: 1_000_000 });
 const goPackages: Shape = (value, place) => {
   if (!isRecord(value) || Object.keys(value).length === 0) {
     return { place, problem: "it names no command", remedy: 'write { kv: "./cmd/kv" }' };
@@ -91,6 +92,7 @@ const storeShape = objectOf(
     operations: namedFunctions,
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
     startMs: milliseconds,
+    mayGrow: objectOf({}, { goroutines: growth, descriptors: growth, memoryMb: growth }),
     version: commandShape,
     install: name,
     go: goPackages,

@@ -63,6 +63,8 @@ export interface Store<Port extends string = string, Client = unknown> extends W
   readonly failoverMs?: number;
   /** Time limit for a new cluster to become ready, on an idle machine. Default: 8,000. */
   readonly startMs?: number;
+  /** How far each pool or cache of a node may grow before it counts as a leak. Default: 1,024, 1,024 and 64. */
+  readonly mayGrow?: { readonly goroutines?: number; readonly descriptors?: number; readonly memoryMb?: number };
   /** A command that prints the server's version, for reports. */
   readonly version?: StoreCommand;
   /** The shell command that installs the server. The drill prints it if the server is missing. */

@@ -87,9 +87,10 @@ export const lists = {
   },
 
   finalReadsOf(history, store) {
-    const catchesUp = store.promises.includes("durable") && !store.promises.includes("fresh-lists");
+    const catchesUp = store.promises.includes("durable");
     return [...listCallsOf(history)].map(([list, calls]) => ({
       request: readOf(list, store),
+      isFresh: store.promises.includes("fresh-lists"),
       awaited: (answer) =>
         catchesUp && answer.op === "readAll" ? acknowledgedWithout(calls, answer.items)[0] : undefined,
     }));

@@ -89,9 +89,10 @@ export const registers = {
   },
   finalReadsOf(history, store) {
     const writes = new RegisterWrites(history);
-    const catchesUp = store.promises.includes("durable") && !store.promises.includes("linearizable-reads");
+    const catchesUp = store.promises.includes("durable");
     return (store.has.includes("read") ? writes.keys : []).map((key) => ({
       request: readOf(key, store),
+      isFresh: store.promises.includes("linearizable-reads"),
       awaited: (answer) =>
         catchesUp && answer.op === "range" ? writes.replacing(key, answer.kvs[0]?.value) : undefined,
     }));

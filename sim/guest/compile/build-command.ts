@@ -8,6 +8,7 @@ import { BuildError } from "./build-error.ts";
 import { type BuildObserver, build, type Recipe, requireUnchanged, type Workshop } from "./builder.ts";
 import { type CachedProgram, factsPathOf, hashOf, isCachedAs } from "./cache.ts";
 import { type CommandSource, commandSourceOf, type GoCommand } from "./command-source.ts";
+import { declareAssertions } from "./declared-assertions.ts";
 import { failedAs } from "./go-failure.ts";
 import { goSetting } from "./go-flags.ts";
 import type { GoPackage } from "./go-package.ts";
@@ -104,7 +105,9 @@ async function compileNative(module: ModuleCopy, { go, work, output }: Workshop)
   const overlay = new Overlay({ goRoot: go.goRoot, work });
   const packages = module.flags.hasAssertions ? await module.list(["-deps", "."], here) : [];
   const ofAssertions = packages.filter(({ ImportPath: path }) => isOfAssertions(path));
-  changeModules(overlay, await openForOverlay(ofAssertions, module, overlay));
+  const folders = await openForOverlay(ofAssertions, module, overlay);
+  changeModules(overlay, folders);
+  declareAssertions(overlay, folders, packages);
   const flags = [`-overlay=${overlay.write()}`, "-trimpath", ...module.flags.native];
   await module.run(["build", "-v", ...flags, "-o", output, "."], here);
 }

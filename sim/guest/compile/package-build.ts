@@ -10,6 +10,7 @@ import { explainFailure } from "./build-failure.ts";
 import type { Workshop } from "./builder.ts";
 import { hashOf } from "./cache.ts";
 import { blamedIn, complaintsIn } from "./complaints.ts";
+import { declareAssertions } from "./declared-assertions.ts";
 import { storagePackages } from "./file-edits.ts";
 import { GoFailure } from "./go-failure.ts";
 import type { GoPackage } from "./go-package.ts";
@@ -155,6 +156,7 @@ class PackageBuild {
     );
     const folders = await openForOverlay(known, this.#module, overlay);
     changeModules(overlay, new Map([...folders].filter(([path]) => this.#changed.has(path))));
+    declareAssertions(overlay, folders, this.packages);
     for (const [path, change] of files) useLinuxFiles(overlay, folders.get(path) ?? "", change);
     return `-overlay=${overlay.write()}`;
   }

@@ -2,7 +2,13 @@
  * Describes the goroutines that explain a failure. A server has about a hundred, and nearly all of them wait for work
  * at the same places as just after its start.
  */
-import { countedStacks, type Frame, type Goroutine, withoutPath } from "../../../scenarios/log/go-stacks.ts";
+import {
+  countedStacks,
+  type Frame,
+  type Goroutine,
+  stableNameOf,
+  withoutPath,
+} from "../../../scenarios/log/go-stacks.ts";
 
 const framesMax = 8;
 
@@ -19,13 +25,24 @@ export interface StuckProcess {
 }
 
 /** @param calm the goroutines of all nodes before the first fault */
-export function blockedText({ name, goroutines, isOwn }: StuckProcess, calm: readonly Goroutine[]): string {
+export function blockedText(process: StuckProcess, calm: readonly Goroutine[]): string {
+  const blocked = blockedIn(process, calm);
+  const heading = `${process.name}: ${blocked.length} blocked, ${process.goroutines.length - blocked.length} idle and left out`;
+  return [heading, ...countedStacks(blocked, linesOf, 8)].join("\n\n");
+}
+
+/** The innermost function of the server for each blocked goroutine. They tell one deadlock from another. */
+export const blockedFunctionsOf = (process: StuckProcess, calm: readonly Goroutine[]): string[] =>
+  blockedIn(process, calm)
+    .filter(({ state }) => !/^(?:runn|sleep|syscall)/.test(state))
+    .flatMap(({ frames }) => frames.find((frame) => process.isOwn(frame.function)) ?? [])
+    .map((frame) => stableNameOf(frame.function));
+
+function blockedIn({ goroutines, isOwn }: StuckProcess, calm: readonly Goroutine[]): Goroutine[] {
   const idlePlaces = new Set(calm.map(placeOf));
   const isUnusual = (it: Goroutine): boolean =>
     it.state !== "IO wait" && !idlePlaces.has(placeOf(it)) && it.frames.some((frame) => isOwn(frame.function));
-  const blocked = [...goroutines.filter(isStuck), ...goroutines.filter((it) => !isStuck(it) && isUnusual(it))];
-  const heading = `${name}: ${blocked.length} blocked, ${goroutines.length - blocked.length} idle and left out`;
-  return [heading, ...countedStacks(blocked, linesOf, 8)].join("\n\n");
+  return [...goroutines.filter(isStuck), ...goroutines.filter((it) => !isStuck(it) && isUnusual(it))];
 }
 
 /** The newest goroutines come first, because the oldest may be those of the calm server. */

@@ -16,6 +16,8 @@ export interface Holding {
   readonly place: string;
   readonly count: number;
   readonly goroutines: readonly Goroutine[];
+  /** Different files that exist, each open once. A server may keep all its files open, so they can grow with its data. */
+  readonly mayBeData?: boolean;
 }
 
 /** By kind and place. */
@@ -23,8 +25,9 @@ export type Holdings = ReadonlyMap<string, Holding>;
 
 export function holdingsOf(node: GuestNode, goroutines: readonly Goroutine[]): Holdings {
   const holdings = new Map<string, Holding & { count: number; goroutines: Goroutine[] }>();
-  const add = (kind: Holding["kind"], place: string): Goroutine[] => {
-    const holding = holdings.get(keyOf({ kind, place })) ?? { kind, place, count: 0, goroutines: [] };
+  const add = (kind: Holding["kind"], place: string, mayBeData = false): Goroutine[] => {
+    const empty = { kind, place, mayBeData, count: 0, goroutines: [] };
+    const holding = holdings.get(keyOf(empty)) ?? empty;
     holdings.set(keyOf(holding), holding);
     holding.count += 1;
     return holding.goroutines;
@@ -34,9 +37,11 @@ export function holdingsOf(node: GuestNode, goroutines: readonly Goroutine[]): H
   for (const descriptor of node.process?.descriptors ?? []) {
     if (descriptor.type === "socket") add("socket", portOf(descriptor));
     if (descriptor.type !== "file") continue;
-    // A server may keep each of its files open once, so their number grows with its data.
     const { node: file } = descriptor;
-    if (opened.has(file) || file.links === 0) add("file", pathOf(file).replace(/[\da-f]*\d[\da-f]*/g, "N") || "/");
+    const mayBeData = !opened.has(file) && file.links > 0;
+    // Recorded causes have the second pattern, which also takes the end of a word such as "upload7".
+    const number = mayBeData ? /(?<![a-z])[\da-f]*\d[\da-f]*|\d+/g : /[\da-f]*\d[\da-f]*/g;
+    add("file", pathOf(file).replace(number, "N") || "/", mayBeData);
     opened.add(file);
   }
   return holdings;
@@ -51,7 +56,16 @@ export function memoryHolding(heapBytes: number, { readBytes }: GuestProcess): H
   return { kind: "memory", place: "the heap", count, goroutines: [] };
 }
 
-export const keyOf = ({ kind, place }: Pick<Holding, "kind" | "place">): string => `${kind} ${place}`;
+export const keyOf = ({ kind, place, mayBeData = false }: Holding): string => `${kind} ${mayBeData} ${place}`;
+
+const nouns = {
+  goroutine: "goroutines from",
+  file: "descriptors of",
+  socket: "sockets with",
+  gauge: "objects of the gauge",
+  memory: "memory in",
+};
+export const textOf = ({ kind, place }: Holding): string => `${nouns[kind]} ${place}`;
 
 /** A library such as net/http creates the goroutines of all handlers, so the server's outermost function is added. */
 function originOf({ creator, frames }: Goroutine, { isOwn }: GuestNode): string {

@@ -1,9 +1,10 @@
 /*
  * The check `leaks`. After the end of a plan it disconnects all clients, and compares what each process holds with the
  * calm cluster. A surplus alone proves nothing: a pool stops growing, and a timer ends later. So a leak must survive all
- * timeouts, and grow again in each repetition of the plan. Only a run with a surplus pays for that proof.
+ * timeouts, and grow again in each repetition of the plan until it passes the limit of pools and caches. Only a run with
+ * a surplus pays for that proof.
  */
-import { type CheckResult, resultOf, untestedResult, type Violation } from "../../../scenarios/check/verdict.ts";
+import { type CheckResult, resultOf, untestedResult } from "../../../scenarios/check/verdict.ts";
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
 import { launch, sleep, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
@@ -11,8 +12,9 @@ import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestProcess } from "../machine/process.ts";
-import { leakedText } from "./goroutines.ts";
-import { copiesMax, type Holding, type Holdings, holdingsOf, keyOf, memoryHolding } from "./holdings.ts";
+import { limitOf, type MayGrow } from "./growth-limits.ts";
+import { type Holding, type Holdings, holdingsOf, keyOf, memoryHolding, textOf } from "./holdings.ts";
+import { growthText, type Leak, violationsOf } from "./leak-violations.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 
@@ -22,6 +24,8 @@ export interface LeakWorld extends Pick<Stage, "plan" | "timeline" | "network"> 
   readonly nodes: readonly GuestNode[];
   /** The goroutines of each node before the first call. */
   readonly calm: ReadonlyMap<GuestNode, readonly Goroutine[]>;
+  /** The field of a store file, or `{}` if it has none. Undefined for etcd. */
+  readonly mayGrow?: MayGrow | undefined;
   /** Runs a plan and its exercises on the cluster as it is, without a history. Repetitions count from 1. */
   readonly run: (plan: Plan, repetition: number, done: () => void) => void;
 }
@@ -34,32 +38,37 @@ const pooledPerPeer = 10;
 const heapSlackKib = { perRun: 1_024, perCall: 2 };
 /** For a garbage collection, or for an answer with gauges. */
 const measureMs = 10;
-const repetitions = 3;
+/** The check makes the first number, and goes on only if a suspect can reach its limit within the second. */
+const repetitions = { min: 3, max: 40 };
 /** For the nodes to notice that their clients are gone. */
 const disconnectMs = 30;
 const hourMs = 3_600_000;
 const endedByRestart = "a procedure restarted the members while one held more than in the calm cluster";
 
-/** For each of the `hours`, all clocks skip one, and the nodes then run for `runMs`. */
+/** So many times, all clocks skip `skipMs`, and the nodes then run for `runMs`. */
 interface Wait {
-  readonly hours: number;
+  readonly times: number;
+  readonly skipMs: number;
   readonly runMs: number;
 }
 
 const shortWaits: readonly Wait[] = [
-  { hours: 1, runMs: 200 },
-  { hours: 2, runMs: 600 },
+  { times: 1, skipMs: hourMs, runMs: 200 },
+  { times: 2, skipMs: hourMs, runMs: 600 },
 ];
-/** For timeouts that follow each other, and then for those that count ticks. */
+/** For timeouts that follow each other, for those that count ticks, and for keys that expire after days. */
 const longWaits: readonly Wait[] = [
-  { hours: 24, runMs: 500 },
-  { hours: 1, runMs: 60_000 },
+  { times: 24, skipMs: hourMs, runMs: 500 },
+  { times: 1, skipMs: hourMs, runMs: 60_000 },
+  { times: 5, skipMs: 6 * 24 * hourMs, runMs: 500 },
 ];
 
 interface Suspect {
   readonly node: GuestNode;
   readonly process: GuestProcess;
   readonly key: string;
+  /** After the plan, and now. */
+  first: Holding;
   holding: Holding;
   /** In the calm cluster, after the plan, and after each repetition so far. */
   readonly counts: number[];
@@ -100,8 +109,7 @@ export class LeakSearch {
   get check(): CheckResult {
     if (this.#lack !== undefined) return untestedResult(leaksCheck, this.#lack);
     const holds = "no process gathers goroutines, open files, sockets or memory";
-    // Leaked goroutines keep their files, sockets and memory, so those are the same bug.
-    return resultOf(leaksCheck, this.#suspects.slice(0, 1).map(violationOf), this.#judged, holds);
+    return resultOf(leaksCheck, violationsOf(this.#suspects.map(this.#leakOf)), this.#judged, holds);
   }
 
   get hasCounted(): boolean {
@@ -121,7 +129,8 @@ export class LeakSearch {
   /** Replaces `begin` in a run that goes on. Skipped time and repetitions would break the expectations of that run. */
   countOnly(done: () => void): void {
     launch(this.#findSuspects(), () => {
-      this.#lack = this.#suspects.length > 0 ? endedByRestart : undefined;
+      this.#lack = this.#suspects.some(({ holding }) => !holding.mayBeData) ? endedByRestart : undefined;
+      this.#suspects = [];
       this.#world.network.admitClients();
       done();
     });
@@ -136,37 +145,75 @@ export class LeakSearch {
   }
 
   *#steps(): Work {
-    const { nodes, plan, run, network } = this.#world;
     yield* this.#findSuspects();
     yield* this.#settle(shortWaits, this.#hasSurplus);
-    for (let turn = 0; turn < repetitions; turn++) {
-      const [first] = this.#suspects;
-      if (first === undefined) break;
-      for (const { counts, holding } of this.#suspects) counts.push(holding.count);
-      const faults = plan.faults.flatMap(({ atMs, fault }) => {
-        const repeated = repeatedFault(fault, nodes.find((it) => it !== first.node && it.isRunning)?.name);
-        return repeated === undefined ? [] : { atMs, fault: repeated };
-      });
-      network.admitClients();
-      yield* waitFor((done) => run({ ...plan, faults }, turn + 1, done));
-      const examined = this.#suspects;
-      yield* this.#wait(disconnectMs);
-      yield* this.#settle(shortWaits, this.#hasGrown);
-      if (turn > 0 || faults.length === plan.faults.length) continue;
-      for (const suspect of examined.filter((it) => !this.#suspects.includes(it) && this.#hasSurplus(it))) {
-        this.#leaveOut(suspect, "they did not grow again, but some faults of the plan cannot be repeated");
-      }
-    }
+    for (const suspect of this.#suspects) suspect.first = suspect.holding;
+    let turn = 0;
+    while (turn < repetitions.min) yield* this.#repeat(++turn);
     yield* this.#settle(longWaits, this.#hasGrown);
+    const canPassLimit = (suspect: Suspect): boolean => {
+      const growth = suspect.holding.count - (suspect.counts.at(-1) ?? 0);
+      const room = this.#roomOf(suspect);
+      return room >= 0 && room < growth * (repetitions.max - turn);
+    };
+    while (this.#suspects.some(canPassLimit)) yield* this.#repeat(++turn);
+    this.#suspects = this.#suspects.filter((suspect) => {
+      const limit = limitOf(suspect.holding, this.#world.mayGrow);
+      const needsProof = limit?.isStated === true || suspect.holding.mayBeData === true;
+      if (!needsProof || (limit !== undefined && this.#roomOf(suspect) < 0)) return true;
+      const why = limit ? `they grow too slowly to pass ${limit.text}` : "they may grow with its data";
+      this.#leaveOut(suspect, `${growthText(suspect)}; ${why}`);
+      return false;
+    });
     this.#lack = undefined;
   }
+
+  *#repeat(turn: number): Work {
+    const { nodes, plan, run, network } = this.#world;
+    const examined = this.#suspects;
+    const [first] = examined;
+    if (first === undefined) return;
+    for (const { counts, holding } of examined) counts.push(holding.count);
+    const others = nodes.filter((it) => it !== first.node && it.isRunning);
+    const other = others.find((it) => examined.every(({ node }) => node !== it)) ?? others[0];
+    const faults = plan.faults.flatMap(({ atMs, fault }) => {
+      const repeated = repeatedFault(fault, other?.name);
+      return repeated === undefined ? [] : { atMs, fault: repeated };
+    });
+    network.admitClients();
+    yield* waitFor((done) => run({ ...plan, faults }, turn, done));
+    yield* this.#wait(disconnectMs);
+    yield* this.#settle(shortWaits, this.#hasGrown);
+    if (turn > 1 || faults.length === plan.faults.length) return;
+    for (const suspect of examined.filter((it) => !this.#suspects.includes(it) && this.#hasSurplus(it))) {
+      this.#leaveOut(suspect, "they did not grow again, but some faults of the plan cannot be repeated");
+    }
+  }
+
+  /** How far it was below its limit before the last repetition. Negative: it has grown although it was above. */
+  #roomOf({ holding, counts }: Suspect): number {
+    const limit = limitOf(holding, this.#world.mayGrow);
+    return limit === undefined ? -1 : (counts[0] ?? 0) + limit.count - (counts.at(-1) ?? 0);
+  }
+
+  readonly #leakOf = (suspect: Suspect): Leak => {
+    const limit = limitOf(suspect.holding, this.#world.mayGrow);
+    const passed =
+      this.#roomOf(suspect) < 0
+        ? `That is more than ${limit?.text} allows`
+        : `They grow too slowly to reach ${limit?.text}`;
+    return {
+      ...suspect,
+      remedy: limit && `${passed}; if it is a pool or a cache, give its limit in that field of the store file`,
+    };
+  };
 
   *#suspectsOf(node: GuestNode): Work<Suspect[]> {
     const { process } = node;
     if (process === undefined || node.isRemoved || node.membership !== "now") return [];
     this.#judged += 1;
     return [...(yield* this.#holdingsOf(node))]
-      .map(([key, holding]) => ({ node, process, key, holding, counts: [this.#calmCountOf(holding)] }))
+      .map(([key, holding]) => ({ node, process, key, first: holding, holding, counts: [this.#calmCountOf(holding)] }))
       .filter(this.#hasSurplus);
   }
 
@@ -220,10 +267,10 @@ export class LeakSearch {
 
   /** Waits while a suspect remains. Skipping the clocks costs nothing, and an idle second as much as five calls. */
   *#settle(waits: readonly Wait[], remains: (suspect: Suspect) => boolean): Work {
-    for (const { hours, runMs } of waits) {
+    for (const { times, skipMs, runMs } of waits) {
       if (this.#suspects.length === 0) return;
-      for (let hour = 0; hour < hours; hour++) {
-        for (const node of this.#world.nodes) node.skipTime(hourMs);
+      for (let time = 0; time < times; time++) {
+        for (const node of this.#world.nodes) node.skipTime(skipMs);
         yield* this.#wait(runMs);
       }
       yield* this.#count();
@@ -242,7 +289,9 @@ export class LeakSearch {
     for (const suspect of this.#suspects) {
       const { node, process, key, holding } = suspect;
       if (node.process !== process) {
+        const hasTwin = this.#suspects.some((it) => it.key === key && it.node.process === it.process);
         if (node.process === undefined) this.#leaveOut(suspect, `it then ended: ${crashReasonIn(node.lines)}`);
+        else if (!hasTwin) this.#leaveOut(suspect, "a fault of the plan then restarted it");
         suspect.holding = { ...holding, count: 0 };
         continue;
       }
@@ -279,28 +328,4 @@ function repeatedFault(fault: Fault, other: string | undefined): Fault | undefin
     return other === undefined ? undefined : { ...fault, target: other };
   }
   return mayStopMember(fault) || unrepeatable.includes(fault.fault) ? undefined : fault;
-}
-
-const nouns = {
-  goroutine: "goroutines from",
-  file: "descriptors of",
-  socket: "sockets with",
-  gauge: "objects of the gauge",
-  memory: "memory in",
-};
-const textOf = ({ kind, place }: Holding): string => `${nouns[kind]} ${place}`;
-
-function violationOf({ node, holding, counts: [calm, first, ...later] }: Suspect): Violation {
-  const { kind, place, count, goroutines } = holding;
-  const growth = `${calm} in the calm cluster, ${first} after the plan, and ${later.join(", ")} and ${count} after each repetition of it`;
-  const unit = kind === "memory" ? `. The figures are KiB, less ${copiesMax} times the bytes that it has read` : "";
-  return {
-    rule: `${kind}-leak`,
-    text: `${node.name} gathers ${textOf(holding)}: ${growth}. They stay for a day after the last client has disconnected${unit}`,
-    calls: [],
-    watches: [],
-    member: node.name,
-    place,
-    ...(kind === "goroutine" && { stack: leakedText(goroutines) }),
-  };
 }

@@ -10,6 +10,7 @@ import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { DamageKind } from "../../../scenarios/plan/fault-fields.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
+import type { MayGrow } from "./growth-limits.ts";
 import type { GuestNode } from "./node.ts";
 import type { Exit, Stage } from "./stage.ts";
 import type { Decoder } from "./trace-recorder.ts";
@@ -49,6 +50,8 @@ export interface Server {
   /** Absent: no fault damages its files. */
   readonly survivesDamage?: readonly DamageKind[] | undefined;
   readonly restartsAfterDiskError?: boolean | undefined;
+  /** Absent: no file can state a limit for its pools and caches. */
+  readonly mayGrow?: MayGrow;
   /** What its builds lack, or what of the plan it leaves out. */
   readonly untested?: readonly Untested[];
   /** Starts the initial nodes, and calls `onServing` when all of them serve. Otherwise it gives the run up. */

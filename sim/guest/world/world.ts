@@ -265,7 +265,13 @@ export class GuestWorld<Described extends Server = Server> implements Watched {
     // The count before the procedures changes the schedule, so a trace of the same plan needs it too.
     if (!this.#findsLeaks && plan.exercises === undefined) return;
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
-    this.#leaks = new LeakSearch({ ...this.#stage, nodes: server.nodes, calm: this.calm, run: this.#repeat });
+    this.#leaks = new LeakSearch({
+      ...this.#stage,
+      nodes: server.nodes,
+      mayGrow: server.mayGrow,
+      calm: this.calm,
+      run: this.#repeat,
+    });
   }
 
   readonly #handleExit = (name: string, exit: Exit): void => {

@@ -64,7 +64,7 @@ export class Stage {
     guests?.close();
     const run = this.cluster.finish();
     if (guests === undefined) return run;
-    const untested = [...(run.untested ?? []), ...guests.untested];
+    const untested = [...(run.untested ?? []), ...guests.untested, ...guests.assertions.untested];
     const { digest, events } = guests.timeline;
     const checks = [...run.checks, ...guests.assertions.checks];
     return { ...run, checks, digest: hashOf(`${run.digest} ${digest}`), events: (run.events ?? 0) + events, untested };

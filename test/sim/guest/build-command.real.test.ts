@@ -33,9 +33,10 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const { assertions, reports } = runBuild(hash);
     const { checks, met } = assertions;
     expect(checks).toMatchObject([{ judged: 5, violations: brokenInProgram.map((text) => ({ text })) }]);
-    expect(symptomsOf({ checks })[0]).toBe("assertions: always: few at kv/main.go:5");
+    expect(symptomsOf({ checks })[0]).toBe("assertions: always: few");
     expect(met).toEqual(["Reachable: loop", "Sometimes: seven"]);
-    expect(reports).toBe(12);
+    // Five of them are declarations at the start.
+    expect(reports).toBe(17);
   });
 
   test("only the file that needs Linux is given up, and neither folder nor cache changes the bytes", async () => {

@@ -44,7 +44,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   });
 
   test.for([
-    ["goroutine-leak", /^leaks: goroutine-leak at main\.hold/],
+    ["goroutine-leak", /^leaks: goroutine-leak: main\.hold/],
     ["memory-leak", /^leaks: memory-leak/],
     ["garbage", /^none$/],
   ] as const)("the check of leaks judges a server with %s on the newest release", async ([server, cause]) => {

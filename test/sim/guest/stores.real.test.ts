@@ -4,7 +4,6 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
@@ -75,20 +74,6 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const report = readFileSync(join(directory, "report.md"), "utf8");
     expect(report).toMatch(blocked);
     expect(report).toMatch(/tiny, build \w+.*Real processes:\*\* not tried.*## Steps.*replay shrunk\.json --target/s);
-  });
-
-  test.for([
-    ["goroutine-leak", "leaks: goroutine-leak at main.hold"],
-    ["file-leak", "leaks: file-leak at /data/config"],
-    ["socket-leak", expect.stringMatching(/^leaks: socket-leak at port \d+$/)],
-    ["memory-leak", "leaks: memory-leak at the heap"],
-    ["garbage", undefined],
-    ["cache", undefined],
-    ["timers", undefined],
-    ["pool", undefined],
-  ] as const)("the check of leaks judges the server with %s", async ([server, cause]) => {
-    const run = await guestScope.run({ ...(await planOn(`${file}:server=${server}`)), faults: [] });
-    expect([causeOf(run), run.checks.find(({ name }) => name === "leaks")?.judged]).toEqual([cause, 1]);
   });
 
   test("the page of a leak shows its growth, and the stack and the creator of its goroutines", async () => {

@@ -32,7 +32,7 @@ import { rights } from "./rights.ts";
 import type { ExercisedCluster } from "./story/exercised-cluster.ts";
 import { Journal, withJournal } from "./story/journal.ts";
 import { type ApiOptions, MemberApi, type MemberSession, sessionOf } from "./story/member-api.ts";
-import { type EarlyEnd, lostRevision, Mismatch, Mismatches, Unsettled } from "./story/outcomes.ts";
+import { type EarlyEnd, lostRevision, Mismatch, Mismatches, NotRefused, Unsettled } from "./story/outcomes.ts";
 import { type Exercise, type Fact, type Stage, Story, sleep, unless } from "./story/story.ts";
 import { v2 } from "./v2.ts";
 import { watches } from "./watches.ts";
@@ -323,6 +323,7 @@ export class ExerciseRun {
 
   #report(name: string, end: EarlyEnd, { steps }: Journal, rule = end.rule): void {
     const place = end.call === undefined ? name : `${name}: ${withoutValues(end.call)}`;
-    this.#violations.push({ rule, text: `${name}: ${end.message}`, place, steps, calls: [], watches: [] });
+    const call = end instanceof NotRefused && { call: end.kind };
+    this.#violations.push({ rule, text: `${name}: ${end.message}`, place, ...call, steps, calls: [], watches: [] });
   }
 }

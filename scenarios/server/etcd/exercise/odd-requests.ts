@@ -164,10 +164,10 @@ function* invalidRequests(story: Story, text: string, lease: bigint): Work {
       { request: { case: "requestPut", value: { key, lease, ignoreLease: true } } },
     ],
   ];
-  const calls: Invalid<Send>[] = [
-    ...operations.map(([what, refusal, operation]): Invalid<Send> => {
+  const calls: [...Invalid<Send>, kind?: string][] = [
+    ...operations.map(([what, refusal, operation]): [...Invalid<Send>, string] => {
       const place = oneOf(story.random, placeNames);
-      return [textOfCall({ name: what, place }), refusal, sendingOperation(places[place](operation))];
+      return [textOfCall({ name: what, place }), refusal, sendingOperation(places[place](operation)), what];
     }),
     ["a compaction in the future", "futureRevision", sending(KV.method.compact, { revision: 2n ** 40n })],
     ["a hash in the future", "futureRevision", sending(Maintenance.method.hashKV, { revision: 2n ** 40n })],
@@ -193,8 +193,8 @@ function* invalidRequests(story: Story, text: string, lease: bigint): Work {
       "memberBadUrls",
       sending(Cluster.method.memberUpdate, { ID, peerURLs: [name] }),
     ]);
-  for (const [what, refusal, send] of calls) {
+  for (const [what, refusal, send, kind] of calls) {
     const call = send(story.anyMember(), { isGrpc: true });
-    yield* expectRefusal("invalid-request-accepted", what, call, new RegExp(refusals[refusal].text));
+    yield* expectRefusal("invalid-request-accepted", what, call, new RegExp(refusals[refusal].text), kind);
   }
 }

@@ -159,8 +159,10 @@ function* tryCall(
   if (lacking.length === 0 && call.isHarmful) return undefined;
   const journal = new Journal(stage.cluster.nowMs);
   const [what, sent] = [`${textOfCall(call)} at ${member.name} ${how}`, call.send(member, { token, journal })];
+  // A member that does not look into inner transactions lets every operation pass there.
+  const kind = call.place === "nested" ? "a nested call" : textOfCall(call);
   const end = yield* earlyEndOf(
-    lacking.length > 0 ? expectRefusal("allowed-without-right", what, sent, denied) : unless(unknownMethod, sent),
+    lacking.length > 0 ? expectRefusal("allowed-without-right", what, sent, denied, kind) : unless(unknownMethod, sent),
   );
   if (end !== undefined) stage.journal.append(journal);
   return end;
@@ -213,6 +215,7 @@ function* takeRightsAway(story: Story, as: Login): Work {
       `a put of a user at ${member.name} after ${how}`,
       use(member),
       denied,
+      `a put of a user after ${how}`,
     );
   }
   if (newPassword !== undefined) {

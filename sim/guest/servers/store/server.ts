@@ -66,6 +66,10 @@ export class StoreServer implements Server {
     this.#roles = facts.has.includes("isLeader") ? new Roles(this.nodes, this.#ask) : undefined;
   }
 
+  get mayGrow() {
+    return this.#parts.facts.mayGrow ?? {};
+  }
+
   get runningPositions(): readonly number[] {
     return this.nodes.flatMap(({ isRunning }, position) => (isRunning ? [position] : []));
   }

@@ -1,5 +1,5 @@
 // One node that keeps keys in a log. Each line of a connection is "get KEY" or "put KEY VALUE". The variable FLAW
-// plants a mistake.
+// plants mistakes, joined by "+".
 package main
 
 import (
@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -31,7 +33,12 @@ func must[Value any](value Value, err error) Value {
 func answer(log *os.File, words []string) string {
 	mutex.Lock()
 	defer mutex.Unlock()
-	hold()
+	for _, each := range strings.Split(flaw, "+") {
+		hold(each, words[0] == "put")
+		if hasRecovered && words[0] == "put" {
+			fail(each)
+		}
+	}
 	if words[0] == "put" {
 		if flaw == "deadlock" && hasRecovered {
 			mutex.Lock()
@@ -48,16 +55,25 @@ func answer(log *os.File, words []string) string {
 var (
 	forgotten []any
 	workers   = make(chan bool, 40)
+	large     = make(chan bool, 1000)
 	buffers   sync.Pool
 )
 
 const bufferBytes = 32 << 10
 
 // hold takes resources for a request. Garbage, a timer, and a pool or a cache with a limit are no mistakes.
-func hold() {
+func hold(flaw string, isPut bool) {
 	switch flaw {
 	case "goroutine-leak":
 		go func() { make(chan bool) <- true }()
+	case "second-leak":
+		if isPut {
+			go func() { make(chan bool) <- true }()
+		}
+	case "open-files":
+		forgotten = append(forgotten, must(os.CreateTemp(filepath.Dir(os.Args[1]), "upload")))
+	case "expiry":
+		go time.Sleep(48 * time.Hour)
 	case "file-leak":
 		forgotten = append(forgotten, must(os.Open(os.Args[1])))
 	case "memory-leak":
@@ -76,12 +92,31 @@ func hold() {
 			}
 			file.Close()
 		}()
-	case "pool":
+	case "pool", "large-pool":
 		select {
-		case workers <- true:
+		case map[string]chan bool{"pool": workers, "large-pool": large}[flaw] <- true:
 			go func() { select {} }()
 		default:
 		}
+	}
+}
+
+// fail makes the mistakes of a put after a restart.
+func fail(flaw string) {
+	switch flaw {
+	case "port-error", "index-error":
+		fmt.Println(time.Now().Format("2006/01/02 15:04:05"), "error:", flaw, "in", os.Args[1])
+		fmt.Println("server stopped")
+		os.Exit(1)
+	case "recovers":
+		defer func() { fmt.Printf("recovered from panic: %v\n%s", recover(), debug.Stack()) }()
+		var counts map[string]int
+		counts[flaw]++
+	case "gives-up":
+		fmt.Println("error: the index does not match the log")
+		select {}
+	case "waits":
+		<-make(chan bool)
 	}
 }
 

@@ -8,7 +8,9 @@ import { connect } from "node:net";
 import { setting, store } from "faultline";
 
 const resources = ["goroutine-leak", "file-leak", "socket-leak", "memory-leak", "timers", "pool", "garbage", "cache"];
-const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources]);
+const growths = ["second-leak", "goroutine-leak+second-leak", "open-files", "expiry", "large-pool"];
+const failures = ["port-error", "index-error", "recovers", "gives-up", "waits"];
+const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources, ...growths, ...failures]);
 const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
 
 async function ask(socket, line) {
@@ -30,6 +32,8 @@ export default store({
   ports: ["client"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: 200,
+  // Low limits keep the runs with a leak short.
+  mayGrow: server === "large-pool" ? {} : { goroutines: 40, descriptors: 5, memoryMb: server === "cache" ? 10 : 1 },
   prepare: ({ host, ports, directory }) => writeFileSync(`${directory}/config`, `${host}:${ports.client} ${directory}/log`),
   start: ({ directory }) => ["env", `FLAW=${server}`, "tiny", `${directory}/config`],
   async connect({ host, ports }) {

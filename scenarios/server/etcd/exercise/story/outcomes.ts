@@ -17,6 +17,16 @@ export abstract class EarlyEnd extends Error {
 /** An answer that no correct member gives, whatever the faults are. */
 export class Mismatch extends EarlyEnd {}
 
+/** A call that must be refused has succeeded. */
+export class NotRefused extends Mismatch {
+  readonly kind: string;
+
+  constructor(rule: string, text: string, call: { readonly text: string; readonly kind: string }) {
+    super(rule, text, call.text);
+    this.kind = call.kind;
+  }
+}
+
 /** Wrong answers to calls that do not depend on each other. */
 export class Mismatches extends Error {
   readonly all: readonly Mismatch[];

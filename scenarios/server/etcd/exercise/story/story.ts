@@ -13,7 +13,7 @@ import { anyMagnitude, someOf, withProbability } from "../../../../random-values
 import type { ExercisedCluster } from "./exercised-cluster.ts";
 import type { Journal } from "./journal.ts";
 import type { CallOptions, MemberApi, Method } from "./member-api.ts";
-import { CallFailed, EarlyEnd, Mismatch, Unsettled } from "./outcomes.ts";
+import { CallFailed, EarlyEnd, Mismatch, NotRefused, Unsettled } from "./outcomes.ts";
 
 /** Verifies at one member what a finished story has left. It must hold for the rest of the run. */
 export type Fact = (member: MemberApi) => Work;
@@ -182,14 +182,20 @@ export function expectEqual(rule: string, what: string, actual: unknown, expecte
   expectEqual(rule, `${what} (${sizes}), item ${position + 1}`, actual[position], expected[position]);
 }
 
-/** @throws Mismatch if the call succeeds; CallFailed if it fails for another reason */
-export function* expectRefusal(rule: string, what: string, call: Work<unknown>, reason: RegExp): Work {
+/**
+ * @param kind equal for the calls that one bug lets pass, whichever member and caller they have
+ * @throws Mismatch if the call succeeds; CallFailed if it fails for another reason
+ */
+export function* expectRefusal(rule: string, what: string, call: Work<unknown>, reason: RegExp, kind = what): Work {
   const succeeds = function* (): Work<true> {
     yield* call;
     return true;
   };
   if (yield* unless(reason, succeeds())) {
-    throw new Mismatch(rule, `${what} succeeded; expected the refusal "${reason.source.split("|")[0]}"`, what);
+    throw new NotRefused(rule, `${what} succeeded; expected the refusal "${reason.source.split("|")[0]}"`, {
+      text: what,
+      kind,
+    });
   }
 }
 

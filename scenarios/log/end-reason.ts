@@ -1,0 +1,82 @@
+/*
+ * Chooses the entries of a log that say why its process has ended. The last line seldom does: a server logs its error, and
+ * then "server stopped". Errors about the network do not either, because each fault causes some.
+ */
+import type { LogEntry } from "./entries.ts";
+
+export interface EndReason {
+  readonly reason: LogEntry;
+  /** Other entries that may be the true reason. A cause has them too, so that it hides no other bug. */
+  readonly others: readonly LogEntry[];
+  /** No entry reports an error, so the reason is only the last one. */
+  readonly isGuess?: true;
+}
+
+/** A server logs at most so many entries, and for so long, between its error and its end. */
+const shutdown = { entriesMax: 40, secondsMax: 60 };
+/** An error that leads to another one stands this close before it. */
+const lead = { entriesMax: 3, secondsMax: 1 };
+
+/** Undefined if the log names no reason. */
+export function endReasonOf(log: readonly LogEntry[]): EndReason | undefined {
+  const final = log.findLastIndex((entry) => entry.endsProcess);
+  const entries = log.slice(0, final < 0 ? undefined : final + 1).filter((entry) => !saysNothing(entry));
+  const last = entries.at(-1);
+  if (last === undefined) return undefined;
+  if (last.isRuntimeError && last.level !== "routine") return { reason: last, others: [] };
+  const isFailure = (entry: LogEntry): boolean =>
+    reportsError(entry) && (entry === last || entry.level === "fatal" || !isOfNetwork(entry));
+  const failures = [...entriesBefore(entries, last, shutdown), last].filter(isFailure);
+  const reason = failures.findLast(({ level }) => level === "fatal") ?? failures.at(-1);
+  // Go's `log.Fatal` names no level.
+  const guess = [...entriesBefore(entries, last, lead), last].findLast(
+    ({ level, message }) => level === undefined || errorWords.test(message),
+  );
+  if (reason === undefined) return guess && { reason: guess, others: [], isGuess: true };
+  const earlier = entriesBefore(entries, reason, lead).findLast(isFailure);
+  const later = guess === last && !isOfNetwork(last) ? last : failures.at(-1);
+  // zap logs the message of a panic with its error, and then raises the panic.
+  const others = [earlier, later].flatMap((it) => (it === undefined || reason.message.includes(it.message) ? [] : it));
+  return { reason, others };
+}
+
+function entriesBefore(entries: readonly LogEntry[], end: LogEntry, within: typeof lead): LogEntry[] {
+  const position = entries.indexOf(end);
+  const secondsBefore = ({ atSeconds }: LogEntry): number =>
+    atSeconds === undefined || end.atSeconds === undefined ? 0 : (end.atSeconds - atSeconds + 86_400) % 86_400;
+  return entries
+    .slice(Math.max(0, position - within.entriesMax), position)
+    .filter((it) => secondsBefore(it) <= within.secondsMax);
+}
+
+/** A line has one of these words if {@link reportsError} can be true for it. This test is much cheaper than reading it. */
+export const mayReportError = (line: string): boolean =>
+  errorWords.test(line) || /\b(?:ERRO?|FTL|FATA|SEVERE|CRIT)|^[EF]\d{4} /i.test(line);
+
+const errorWords =
+  /error|exception|fail|fatal|panic|cannot|can't|unable|\bnot\b|invalid|corrupt|mismatch|unexpected|missing|denied|no such|no space|\bin use\b|\bbad\b|wrong|broken|violat|inconsisten/i;
+
+/** The entry has the level of an error, or no level and the words of one. */
+export const reportsError = ({ level, message }: Pick<LogEntry, "level" | "message">): boolean =>
+  level === "error" || level === "fatal" || (level === undefined && errorWords.test(message));
+
+const networkWords =
+  /connection (?:refused|reset|closed|lost)|broken pipe|i\/o timeout|timed out|deadline exceeded|context canceled|\bdial\b|no route|is unreachable|closed network|: EOF$|="?EOF\b|failed to (?:contact|connect)|no leader|not (?:the )?leader|leadership lost/i;
+
+/** Faults of the network and crashes of other nodes cause such errors in a correct server. */
+export const isOfNetwork = ({ message }: Pick<LogEntry, "message">): boolean => networkWords.test(message);
+
+const emptyWords = new Set(
+  `a abnormally abort aborted aborting after all an and application at be been bye cannot clean close closed closing code
+  complete completed connections continue daemon database db done down due end ended ending error errors exit exited exiting
+  failed failure fatal finished for from gave giving goodbye graceful gracefully halting has http grpc in is it its jvm listener
+  listening main member node now occurred of on panic port process program quit quitting ready requests run running see above
+  server service serving shut shutdown shutting start started starting status stop stopped stopping store terminated
+  terminating the this to unexpected unexpectedly unrecoverable up was will with`.split(/\s+/),
+);
+
+/** Such as "server stopped", "exiting due to an error" or "listening on 10.0.0.1:80". */
+export const saysNothing = ({ message, function: name }: Pick<LogEntry, "message" | "function">): boolean =>
+  (name === undefined || !message.startsWith("panic")) &&
+  !/\b(?:error|errno)[ :#]+\d/i.test(message) &&
+  (message.toLowerCase().match(/(?<![\p{L}\d])\p{L}+(?![\p{L}\d])/gu) ?? []).every((word) => emptyWords.has(word));

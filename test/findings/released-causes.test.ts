@@ -1,0 +1,72 @@
+/*
+ * The files in released/ were written by the release with version 3 of cause.json.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { KnownCauses } from "../../reports/files/known-causes.ts";
+import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { type CheckResult, resultOf } from "../../scenarios/check/verdict.ts";
+import { Assertions } from "../../scenarios/drive/assertions.ts";
+import { crashViolation } from "../../scenarios/drive/crash-log.ts";
+import { findingsOf } from "../../scenarios/findings/causes.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import type { Holding } from "../../sim/guest/world/holdings.ts";
+import { violationsOf } from "../../sim/guest/world/leak-violations.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { quietPlan } from "../sim/quiet-plan.ts";
+
+const plan = quietPlan([]);
+const open = (path: string) => new KnownCauses(new KnownFailures(join(path, "known")), join(path, "out"));
+
+function acceptedBy(name: string, ...checks: readonly CheckResult[]): boolean[] {
+  const record = readFileSync(join(import.meta.dirname, "released", `${name}.json`), "utf8");
+  const known = open(temporaryFolder({ "known/a/plan.json": serialisePlan(plan), "known/a/cause.json": record }));
+  return findingsOf({ history: [], checks }).map((finding) => known.nameOf(finding) !== undefined);
+}
+
+const crash = (...log: readonly string[]) =>
+  resultOf("members-stay-up", [crashViolation("n1", { how: "exit code 1", endedAtMs: 0 }, log)], 1, "");
+
+test("a released assertion stays accepted after an edit, and hides no other of its line", () => {
+  const assertions = new Assertions();
+  const assertion = { kind: "Always", condition: false, details: "", file: "example.com/kv/modes.go" } as const;
+  assertions.note("n1", { ...assertion, message: "invariant 1", line: 31 });
+  assertions.note("n1", { ...assertion, message: "invariant 2", line: 30 });
+  expect(acceptedBy("invariant-1", ...assertions.checks)).toEqual([true, false]);
+});
+
+test("a released crash stays accepted, although its cause now has its error", () => {
+  const lines = ["error: the port for metrics is in use", "server stopped"].map(
+    (text) => `2026/01/01 00:00:01 ${text}`,
+  );
+  expect([acceptedBy("port-error", crash(...lines)), acceptedBy("port-error", crash("panic: other"))]).toEqual([
+    [true],
+    [false],
+  ]);
+});
+
+test("a released leak stays accepted with the sockets that it holds, and hides no leak of another rate", () => {
+  const node = { name: "n1", isOwn: () => true };
+  const leak = (kind: Holding["kind"], place: string, count: number) => {
+    const goroutine = { state: "select", frames: [], creator: { function: place, file: "a.go", line: 1 } };
+    const holding = { kind, place, count, goroutines: Array.from({ length: count }, () => goroutine) };
+    return { node, first: { ...holding, count: 0, goroutines: [] }, holding, counts: [0, 0], remedy: undefined };
+  };
+  const leaks = [
+    leak("goroutine", "main.leakOnCall", 312),
+    leak("goroutine", "main.leakOnPut", 171),
+    leak("socket", "port 80", 312),
+  ];
+  expect(acceptedBy("leak", resultOf("leaks", violationsOf(leaks), 1, ""))).toEqual([true, false, true]);
+});
+
+test("a cause that other bugs can have too is not recorded, and the command says why", () => {
+  const path = temporaryFolder();
+  const [known, [finding = expect.unreachable()]] = [open(path), findingsOf({ history: [], checks: [crash()] })];
+  known.offer(finding, plan);
+  expect([open(path).nameOf(finding), known.settleProposals()]).toEqual([
+    undefined,
+    [expect.stringContaining("cannot be accepted")],
+  ]);
+});

@@ -1,0 +1,105 @@
+/*
+ * Recovered panics in the logs of nodes, and the errors that tell halts apart.
+ */
+import { expect, test } from "vitest";
+import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { crashViolation } from "../../../scenarios/drive/crash-log.ts";
+import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+
+function logsOf(lines: readonly string[], hasDiskFailed = false): NodeLogs {
+  const logs = new NodeLogs();
+  logs.started("n1");
+  for (const line of lines) logs.read("n1", line, { atMs: 7, hasDiskFailed });
+  return logs;
+}
+
+const causesOf = ({ checks }: Pick<NodeLogs, "checks">) =>
+  findingsOf({ history: [], checks }).map(({ cause }) => cause);
+const nilMap = "assignment to entry in nil map";
+const stackOf = (name: string): string[] => [
+  ...["goroutine 9 [running]:", "runtime/debug.Stack()", "\truntime/debug/stack.go:26 +0x1"],
+  ...["main.recovering.func1()", "\t/a/main.go:5 +0x1", "panic({0x1, 0x2})", "\truntime/panic.go:7 +0x1"],
+  ...[`main.${name}(0x1)`, "\t/a/main.go:20 +0x1"],
+];
+
+test.for<[string, (name: string) => string[]]>([
+  ["net/http", (name) => [`2026/01/01 00:00:01 http: panic serving 10.0.0.9:4711: ${nilMap}`, ...stackOf(name)]],
+  [
+    "slog",
+    (name) => [
+      JSON.stringify({
+        level: "ERROR",
+        msg: `http: panic serving 10.0.0.9:80: ${nilMap}\n${stackOf(name).join("\n")}`,
+      }),
+    ],
+  ],
+  [
+    "zap",
+    (name) => [
+      JSON.stringify({ level: "error", msg: "recovered from panic", panic: nilMap, stack: stackOf(name).join("\n") }),
+    ],
+  ],
+  ["Println", (name) => [`panic: ${nilMap}`, ...stackOf(name)]],
+])("each panic that %s logs is a violation with its function", ([, logged]) => {
+  const causes = causesOf(logsOf([...logged("put"), "next request", ...logged("put"), ...logged("get")]));
+  expect(causes.map((cause) => cause.replace(": panic:", ":"))).toEqual(
+    ["put", "get"].map((name) => `member-logs: survived-panic: ${nilMap} at main.${name}`),
+  );
+});
+
+test("a panic that ends its process has only the cause of the crash", () => {
+  const dump = [`panic: ${nilMap}`, "", "goroutine 9 [running]:", "main.put(0x1)", "\t/a/main.go:20 +0x1"];
+  const log = [`recovered from panic: ${nilMap}`, ...stackOf("put"), ...dump];
+  const crash = resultOf("members-stay-up", [crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, log)], 1, "");
+  expect(causesOf(logsOf(dump))).toEqual([]);
+  expect(causesOf({ checks: [crash, ...logsOf(log).checks] })).toEqual([
+    `members-stay-up: panic: ${nilMap} at main.put`,
+  ]);
+});
+
+test.for([
+  ["sync /data/log: input/output error", true, 0],
+  ["sync /data/log: input/output error", false, 1],
+  [nilMap, true, 1],
+] as const)("a recovered panic with %j and a failed disk: %s gives %i violations", ([value, hasDiskFailed, count]) => {
+  const logs = logsOf([`http: panic serving 10.0.0.9:80: ${value}`, ...stackOf("put")], hasDiskFailed);
+  expect([causesOf(logs).length, logs.untested.length]).toEqual([count, 1 - count]);
+});
+
+test("a line that only mentions panics is none", () => {
+  expect(causesOf(logsOf(["INFO panic recovery is enabled", "level=info msg=set log-level=panic"]))).toEqual([]);
+});
+
+function haltOf({
+  log = [] as readonly string[],
+  error = "no answer within 400 ms",
+  blocked = [] as readonly string[],
+}) {
+  const progress = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
+  const history: HistoryEvent[] = [{ type: "return", id: 1, client: 1, atMs: 1, outcome: "unknown", error }];
+  const [{ cause, isVague } = expect.unreachable()] = findingsOf({
+    history,
+    checks: logsOf(log).explainHalts([progress], () => blocked),
+  });
+  return isVague ? `vague ${cause}` : cause;
+}
+
+test("a halt has the cause of its logged error, its refusal or its blocked functions", () => {
+  const noise = [
+    "2026/01/01 00:00:02 [ERROR] raft: dial tcp 10.0.0.2:81: connection refused",
+    "2026/01/01 00:00:03 [INFO] not yet",
+  ];
+  expect([
+    haltOf({ log: ["2026/01/01 00:00:01 [ERROR] apply 17 failed", ...noise], blocked: ["main.put"] }),
+    haltOf({ error: "the store is read-only since 17" }),
+    haltOf({ log: noise, blocked: ["main.put", "main.compact", "main.put"] }),
+    haltOf({ log: noise }),
+  ]).toEqual([
+    "progress: no-progress (the log says: apply N failed)",
+    "progress: no-progress (writes fail with: the store is read-only since N)",
+    "progress: no-progress (blocked in main.compact, main.put)",
+    "vague progress: no-progress",
+  ]);
+});

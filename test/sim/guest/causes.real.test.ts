@@ -1,0 +1,60 @@
+/*
+ * The causes of the mistakes of a tiny Go server. No two mistakes share a cause, and each keeps its cause.
+ */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { buildMsMax, whyNoGo } from "./go.ts";
+
+const file = join(import.meta.dirname, "tiny-store/tiny.mjs");
+const kill = [at(300).kill("n1"), at(400).restart("n1")];
+const otherFaults = [at(100).pause("n1"), at(200).resume("n1"), at(500).powerLoss("n1"), at(700).restart("n1")];
+
+async function runOf(server: string, faults: readonly PlannedFault[], seed = 1) {
+  const subject = subjectOf((await guestOfTarget(`${file}:server=${server}`)) ?? expect.unreachable());
+  return guestScope.run({ ...subject.planOf(subject.searched, 1), seed, faults });
+}
+
+const causesOf = async (...run: Parameters<typeof runOf>) => findingsOf(await runOf(...run)).map(({ cause }) => cause);
+
+const expected: { readonly [server: string]: readonly unknown[] } = {
+  "goroutine-leak": ["leaks: goroutine-leak: main.hold.func1 [chan send]"],
+  "second-leak": ["leaks: goroutine-leak: main.hold.func2 [chan send]"],
+  "file-leak": ["leaks: file-leak: config"],
+  "open-files": ["leaks: file-leak: uploadN"],
+  "socket-leak": [expect.stringMatching(/^leaks: socket-leak: port \d+$/)],
+  "memory-leak": ["leaks: memory-leak: the heap"],
+  "port-error": ["members-stay-up: error: port-error in config"],
+  "index-error": ["members-stay-up: error: index-error in config"],
+};
+
+const noGo = whyNoGo();
+
+describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
+  test("each mistake has causes of its own, also under other faults", async () => {
+    const all: string[] = [];
+    for (const [server, causes] of Object.entries(expected)) {
+      const found = await causesOf(server, kill);
+      expect.soft([found, await causesOf(server, otherFaults, 2)], server).toEqual([causes, found]);
+      all.push(...found);
+    }
+    expect(all).toEqual([...new Set(all)]);
+  });
+
+  test("a run reports each of its leaks, with the limit that it has passed", async () => {
+    const findings = findingsOf(await runOf("goroutine-leak+second-leak", []));
+    expect(findings.map(({ cause }) => [cause])).toEqual([expected["goroutine-leak"], expected["second-leak"]]);
+    expect(findings[0]?.violation.text).toMatch(/more than mayGrow: \{ goroutines: 40 \} allows; if it is a pool/);
+  });
+
+  test.for(["garbage", "cache", "timers", "expiry", "pool", "large-pool"])("%s is no leak", async (server) => {
+    const { checks, untested = [] } = await runOf(server, []);
+    expect(checks.find(({ name }) => name === "leaks")).toMatchObject({ verdict: "holds", judged: 1 });
+    expect(untested.filter(({ name }) => name === "leaks")).toEqual([]);
+  });
+});
