@@ -23,6 +23,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^seedrandom/,
       /^fast-check$/,
       /^piscina$/,
+      /^koffi$/,
       /^esbuild$/,
       /^@sinonjs\/fake-timers$/,
       /^@bufbuild\/protobuf\/wire$/,

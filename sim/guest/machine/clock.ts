@@ -5,7 +5,7 @@ import type { Random } from "../../../core/index.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
 
 /** Every run begins on 1 January 2026. */
-const firstWallUs = 1_767_225_600_000_000;
+export const firstWallUs = 1_767_225_600_000_000;
 /** Leaves time before the run, in which saved processes were initialized. */
 const firstMonotonicNs = 60_000 * nsPerMs;
 /** Less than a packet needs between two machines, so none arrives before it was sent. */

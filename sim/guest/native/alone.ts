@@ -1,0 +1,57 @@
+/*
+ * Runs native programs on a machine without a world around it.
+ */
+import { SimRandom } from "../../random.ts";
+import type { Machine } from "../machine/machine.ts";
+import { Stalls } from "../machine/stalls.ts";
+import { loneMachine } from "../wasm/program.ts";
+import { NativeGuest, type NativeOptions } from "./guest.ts";
+import { homePath } from "./kernel/system-files.ts";
+
+/** How a run ended. With neither a code nor an obstacle, its programs still ran or waited. */
+export interface LoneOutcome {
+  readonly exitCode: number | undefined;
+  readonly obstacle: string | undefined;
+  readonly lines: readonly string[];
+  /** The real paths of the files of this computer that its programs have read. */
+  readonly hostFiles: ReadonlySet<string>;
+}
+
+export type LoneOptions = Pick<NativeOptions, "commands"> & Partial<NativeOptions>;
+
+/** A machine without faults and without peers, which has an empty data directory. */
+export function machineWithData(
+  { name, ip }: Pick<Machine, "name" | "ip"> = { name: "lone", ip: 0x0a00_0001 },
+): Machine {
+  const machine = { ...loneMachine(0), name, ip, stalls: new Stalls(() => true) };
+  const { tree } = machine.disk;
+  machine.network.addHost(name, ip);
+  tree.add({ directory: tree.root, name: homePath.slice(1) }, tree.newDirectory(0o700));
+  return machine;
+}
+
+/** Runs until the first command ends, or for this virtual time. */
+export function runAlone(machine: Machine, options: LoneOptions, limitMs: number): LoneOutcome {
+  const { timeline } = machine;
+  const lines: string[] = [];
+  let [exitCode, obstacle]: [number?, string?] = [];
+  const guest = new NativeGuest({
+    machine,
+    random: new SimRandom(0),
+    onLine: (line) => lines.push(line),
+    onExit: (code) => {
+      exitCode = code;
+    },
+    onObstacle: (reason) => {
+      obstacle = reason;
+    },
+    ...options,
+  });
+  try {
+    const endMs = timeline.nowMs + limitMs;
+    while ((exitCode ?? obstacle) === undefined && timeline.nextUs <= 1_000 * endMs) timeline.step();
+  } finally {
+    guest.kill(false);
+  }
+  return { exitCode, obstacle, lines, hostFiles: guest.kernel.files.host.opened };
+}

@@ -1,0 +1,149 @@
+/*
+ * The calls that read or set the attributes of files, and the working directory.
+ * Source: stat(2), statx(2), access(2), chmod(2) and utimensat(2).
+ */
+import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+import { DiskEntry } from "../files/disk-files.ts";
+import { type Entry, entryOfOpen, NamedFile, rights } from "../files/entry.ts";
+import { fileType, guestUser } from "../files/open-file.ts";
+import { type Caller, type Calls, each, here } from "../kernel/caller.ts";
+import { cText, get64, ints, longs, padded, pageBytes, roundUp } from "../linux/bytes.ts";
+import { E, Refusal } from "../linux/errors.ts";
+import { type FileStatus, statusBytes } from "../linux/x86-64.ts";
+import { atFlags } from "./names.ts";
+
+const diskBytes = 2 ** 36;
+const [ext4, nowNs, omittedNs] = [0xef53, 2 ** 30 - 1, 2 ** 30 - 2];
+
+function entryOfDescriptor(caller: Caller, descriptor: number): Entry {
+  const file = caller.file(descriptor);
+  return file instanceof NamedFile ? file.entry : entryOfOpen(file, "");
+}
+
+/** What a call with a directory, a path and flags means. */
+function entryAt(caller: Caller, from: number, pathAt: number, flags = 0): Entry {
+  const mayBeEmpty = flags & atFlags.emptyPath;
+  const path = pathAt === 0 && mayBeEmpty ? "" : caller.path(pathAt);
+  if (path !== "" || !mayBeEmpty) return caller.entry(from, path, !(flags & atFlags.noFollow));
+  return (from | 0) === here ? caller.process.directory : entryOfDescriptor(caller, from);
+}
+
+function ownNode(entry: Entry): TreeNode {
+  if (entry instanceof DiskEntry) return entry.node;
+  throw new Refusal(E.PERM);
+}
+
+/** `struct statx`, with the basic fields. */
+function extendedStatusBytes({
+  device,
+  inode,
+  links,
+  mode,
+  owner,
+  size,
+  times: [accessed, modified, changed],
+}: FileStatus): Buffer {
+  const sizes = longs(inode, size, roundUp(size) / 512, 0);
+  const times = [accessed, longs(0, 0), changed, modified];
+  return padded(256, ints(0x7ff, pageBytes, 0, 0, links, owner, owner, mode), sizes, ...times, ints(0, 0, 0, device));
+}
+
+function fileSystemBytes(entry: Entry): Buffer {
+  const freeBytes = Math.min(diskBytes / 2, entry instanceof DiskEntry ? entry.volume.disk.tree.freeBytes : diskBytes);
+  const free = Math.floor(freeBytes / pageBytes);
+  return padded(120, longs(ext4, pageBytes, diskBytes / pageBytes, free, free, 2 ** 22, 2 ** 21, 0, 255, pageBytes));
+}
+
+const access = (entry: Entry, wanted: number): number =>
+  wanted & ~7 ? E.INVAL : entry.allows(wanted & 7) ? 0 : E.ACCES;
+
+function readLink(caller: Caller, from: number, pathAt: number, at: number, room: number): number {
+  const entry = entryAt(caller, from, pathAt, atFlags.noFollow | ((from | 0) === here ? 0 : atFlags.emptyPath));
+  if (entry.type !== fileType.symlink || (room | 0) <= 0) return E.INVAL;
+  const bytes = Buffer.from(entry.target?.() ?? "").subarray(0, room | 0);
+  return caller.write(at, bytes) || bytes.length;
+}
+
+function setMode(entry: Entry, mode: number): number {
+  if (entry.type === fileType.symlink) return E.OPNOTSUPP;
+  // A socket or a pipe without a name has a mode that nothing reads.
+  if (entry.path === "") return 0;
+  const node = ownNode(entry);
+  node.permissions = (node.permissions & fileType.mask) | (mode & 0o7777);
+  return 0;
+}
+
+function setOwner(entry: Entry, ...ids: readonly number[]): number {
+  return entry.status().owner === guestUser && ids.every((id) => (id | 0) === -1 || (id | 0) === guestUser)
+    ? 0
+    : E.PERM;
+}
+
+/** @param unitNs 1,000 reads two of `timeval` */
+function setTimes(caller: Caller, entry: Entry, at: number, unitNs: number): number {
+  const node = ownNode(entry);
+  const given = at === 0 ? longs(0, nowNs, 0, nowNs) : caller.read(at, 32);
+  for (const [position, field] of (["givenAccessNs", "givenModifiedNs"] as const).entries()) {
+    const rest = get64(given, 16 * position + 8);
+    if (rest === nowNs) node[field] = BigInt(caller.machine.clock.wallUs) * 1_000n;
+    else if (rest !== omittedNs)
+      node[field] = given.readBigInt64LE(16 * position) * 1_000_000_000n + BigInt(rest * unitNs);
+  }
+  return 0;
+}
+
+function enter({ process }: Caller, entry: Entry): number {
+  if (entry.type !== fileType.directory) return E.NOTDIR;
+  if (!entry.allows(rights.execute)) return E.ACCES;
+  process.directory = entry;
+  return 0;
+}
+
+export const attributeCalls: Calls = {
+  newfstatat: (caller, from, pathAt, at, flags) =>
+    caller.write(at, statusBytes(entryAt(caller, from, pathAt, flags).status())),
+  stat: (caller, pathAt, at) => caller.write(at, statusBytes(entryAt(caller, here, pathAt).status())),
+  lstat: (caller, pathAt, at) =>
+    caller.write(at, statusBytes(entryAt(caller, here, pathAt, atFlags.noFollow).status())),
+  fstat: (caller, descriptor, at) => caller.write(at, statusBytes(caller.file(descriptor).status())),
+  statx: (caller, from, pathAt, flags, _fields, at) =>
+    caller.write(at, extendedStatusBytes(entryAt(caller, from, pathAt, flags).status())),
+  statfs: (caller, pathAt, at) => caller.write(at, fileSystemBytes(entryAt(caller, here, pathAt))),
+  fstatfs: (caller, descriptor, at) => caller.write(at, fileSystemBytes(entryOfDescriptor(caller, descriptor))),
+  access: (caller, pathAt, wanted) => access(entryAt(caller, here, pathAt), wanted),
+  faccessat: (caller, from, pathAt, wanted) => access(entryAt(caller, from, pathAt), wanted),
+  faccessat2: (caller, from, pathAt, wanted, flags) => access(entryAt(caller, from, pathAt, flags), wanted),
+  readlinkat: readLink,
+  readlink: (caller, pathAt, at, room) => readLink(caller, here, pathAt, at, room),
+  chmod: (caller, pathAt, mode) => setMode(entryAt(caller, here, pathAt), mode),
+  fchmod: (caller, descriptor, mode) => setMode(entryOfDescriptor(caller, descriptor), mode),
+  fchmodat: (caller, from, pathAt, mode) => setMode(entryAt(caller, from, pathAt), mode),
+  fchmodat2: (caller, from, pathAt, mode, flags) => setMode(entryAt(caller, from, pathAt, flags), mode),
+  chown: (caller, pathAt, user, group) => setOwner(entryAt(caller, here, pathAt), user, group),
+  lchown: (caller, pathAt, user, group) => setOwner(entryAt(caller, here, pathAt, atFlags.noFollow), user, group),
+  fchown: (caller, descriptor, user, group) => setOwner(entryOfDescriptor(caller, descriptor), user, group),
+  fchownat: (caller, from, pathAt, user, group, flags) => setOwner(entryAt(caller, from, pathAt, flags), user, group),
+  utimensat: (caller, from, pathAt, at, flags) =>
+    setTimes(caller, entryAt(caller, from, pathAt, pathAt === 0 ? atFlags.emptyPath : flags), at, 1),
+  futimesat: (caller, from, pathAt, at) => setTimes(caller, entryAt(caller, from, pathAt), at, 1_000),
+  utimes: (caller, pathAt, at) => setTimes(caller, entryAt(caller, here, pathAt), at, 1_000),
+  // Some file systems of Linux have no extended attributes either.
+  ...each(
+    "getxattr lgetxattr fgetxattr setxattr lsetxattr fsetxattr removexattr lremovexattr fremovexattr",
+    () => E.OPNOTSUPP,
+  ),
+  ...each("listxattr llistxattr flistxattr", () => E.OPNOTSUPP),
+  chdir: (caller, pathAt) => enter(caller, entryAt(caller, here, pathAt)),
+  fchdir: (caller, descriptor) => enter(caller, entryOfDescriptor(caller, descriptor)),
+  getcwd(caller, at, room) {
+    const { directory } = caller.process;
+    const bytes = cText(directory.path);
+    if (directory.status().links === 0) return E.NOENT;
+    return bytes.length > room ? E.RANGE : caller.write(at, bytes) || bytes.length;
+  },
+  umask({ process }, mask) {
+    const old = process.umask;
+    process.umask = mask & 0o777;
+    return old;
+  },
+};

@@ -1,0 +1,148 @@
+/*
+ * The calls that create, copy, control and close descriptors. Source: dup(2), fcntl(2), ioctl(2) and pipe(2).
+ */
+import { O } from "../files/open-file.ts";
+import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
+import type { Call, Caller, Calls } from "../kernel/caller.ts";
+import { get64, ints, pageBytes } from "../linux/bytes.ts";
+import { E, lack } from "../linux/errors.ts";
+import { describeInterface, interfaceList, requestBytes } from "../sockets/interfaces.ts";
+import { SocketFile } from "../sockets/socket-file.ts";
+import { lockCommands, lockRange } from "./locks.ts";
+
+const commands = {
+  ...{ copy: 0, getDescriptorFlags: 1, setDescriptorFlags: 2, getFlags: 3, setFlags: 4, setOwner: 8, getOwner: 9 },
+  ...{
+    copyClosing: 1_030,
+    setPipeSize: 1_031,
+    getPipeSize: 1_032,
+    addSeals: 1_033,
+    getSeals: 1_034,
+    setWriteHint: 1_036,
+  },
+};
+const requests = {
+  ...{ unsentBytes: 0x5411, unreadBytes: 0x541b, setNonBlocking: 0x5421, keepOnExec: 0x5450, closeOnExec: 0x5451 },
+  ...{ signalsIo: 0x5452, atUrgentMark: 0x8905, listInterfaces: 0x8912 },
+};
+const [changeableFlags, signalsIo] = [O.append | O.nonBlocking, 0o20000];
+
+function copyTo(caller: Caller, from: number, to: number, flags: number): number {
+  const { process } = caller;
+  const file = caller.file(from);
+  if ((to | 0) < 0 || (to | 0) >= process.descriptorsMax) return E.BADF;
+  return (from | 0) === (to | 0) ? to | 0 : process.descriptors.set(to | 0, file, (flags & O.closeOnExec) !== 0);
+}
+
+function addPipe(caller: Caller, at: number, flags: number): number {
+  if (flags & ~(O.closeOnExec | O.nonBlocking)) lack("a pipe of packets");
+  const pipe = new Pipe();
+  const ends = [O.readOnly, O.writeOnly].map((access) => caller.process.add(new PipeEnd(pipe, access | flags), flags));
+  return caller.write(at, ints(...ends));
+}
+
+function addCounter(caller: Caller, count: number, flags: number): number {
+  const counter = new Counter(O.readWrite | (flags & O.nonBlocking));
+  counter.count = BigInt(count >>> 0);
+  counter.isSemaphore = (flags & 1) !== 0;
+  return caller.process.add(counter, flags);
+}
+
+function fcntl(caller: Caller, descriptor: number, given: number, value: number): ReturnType<Call> {
+  const { process } = caller;
+  const [slot, command] = [process.descriptors.slot(descriptor), given | 0];
+  const { file } = slot;
+  if (lockCommands.includes(command)) return lockRange(caller, file, command, value);
+  switch (command) {
+    case commands.copy:
+    case commands.copyClosing:
+      if ((value | 0) < 0 || (value | 0) >= process.descriptorsMax) return E.INVAL;
+      return process.add(file, command === commands.copy ? 0 : O.closeOnExec, value | 0);
+    case commands.getDescriptorFlags:
+      return Number(slot.closesOnExec);
+    case commands.setDescriptorFlags:
+      slot.closesOnExec = (value & 1) !== 0;
+      return 0;
+    case commands.getFlags:
+      return file.flags;
+    case commands.setFlags:
+      if (value & signalsIo) lack("SIGIO");
+      file.flags = (file.flags & ~changeableFlags) | (value & changeableFlags);
+      return 0;
+    case commands.setPipeSize:
+    case commands.getPipeSize:
+      if (!(file instanceof PipeEnd)) return E.BADF;
+      if (command === commands.setPipeSize)
+        file.pipe.capacityBytes = Math.max(pageBytes, 2 ** Math.ceil(Math.log2(value | 0)));
+      return file.pipe.capacityBytes;
+    case commands.setOwner:
+    case commands.getOwner:
+    case commands.setWriteHint:
+      return 0;
+    case commands.addSeals:
+    case commands.getSeals:
+      return E.INVAL;
+    default:
+      return lack(`the command ${command} of fcntl`);
+  }
+}
+
+function ioctl(caller: Caller, descriptor: number, given: number, at: number): number {
+  const [slot, request] = [caller.process.descriptors.slot(descriptor), given >>> 0];
+  const { file } = slot;
+  switch (request) {
+    case requests.setNonBlocking:
+      file.flags = caller.read(at, 4).readInt32LE() ? file.flags | O.nonBlocking : file.flags & ~O.nonBlocking;
+      return 0;
+    case requests.closeOnExec:
+    case requests.keepOnExec:
+      slot.closesOnExec = request === requests.closeOnExec;
+      return 0;
+    case requests.unreadBytes:
+      return file.unreadBytes === undefined ? E.NOTTY : caller.write(at, ints(file.unreadBytes));
+    case requests.signalsIo:
+      return caller.read(at, 4).readInt32LE() ? lack("SIGIO") : 0;
+    default:
+      // No file is a terminal, and the disk has no special requests.
+      return file instanceof SocketFile ? socketIoctl(caller, request, at) : E.NOTTY;
+  }
+}
+
+function socketIoctl(caller: Caller, request: number, at: number): number {
+  const { ip } = caller.machine;
+  if (request === requests.unsentBytes || request === requests.atUrgentMark) return caller.write(at, ints(0));
+  if (request >> 8 !== 0x89) return E.NOTTY;
+  if (request === requests.listInterfaces) {
+    const header = caller.read(at, 16);
+    const [room, listAt] = [header.readInt32LE(), get64(header, 8)];
+    const list = interfaceList(ip).subarray(0, listAt === 0 ? undefined : room - (room % requestBytes));
+    return caller.writeIfAsked(listAt, list) || caller.write(at, ints(list.length));
+  }
+  const answer = describeInterface(ip, request, caller.read(at, requestBytes));
+  return typeof answer === "number" ? answer : caller.write(at, answer);
+}
+
+export const descriptorCalls: Calls = {
+  close({ process: { descriptors } }, descriptor) {
+    descriptors.slot(descriptor);
+    descriptors.close(descriptor | 0);
+    return 0;
+  },
+  close_range({ process: { descriptors } }, first, last, flags) {
+    const onlyAtExec = 4;
+    for (const number of descriptors.numbers.filter((each) => each >= first >>> 0 && each <= last >>> 0)) {
+      if (flags & onlyAtExec) descriptors.slot(number).closesOnExec = true;
+      else descriptors.close(number);
+    }
+    return 0;
+  },
+  dup: (caller, descriptor) => caller.process.add(caller.file(descriptor), 0),
+  dup2: (caller, from, to) => copyTo(caller, from, to, 0),
+  dup3: (caller, from, to, flags) => ((from | 0) === (to | 0) ? E.INVAL : copyTo(caller, from, to, flags)),
+  pipe: (caller, at) => addPipe(caller, at, 0),
+  pipe2: addPipe,
+  eventfd: (caller, count) => addCounter(caller, count, 0),
+  eventfd2: addCounter,
+  fcntl,
+  ioctl,
+};

@@ -1,0 +1,90 @@
+/*
+ * The call on which all locks of threads rest. Source: futex(2).
+ */
+import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
+import type { Waiter } from "../kernel/futexes.ts";
+import { type Deadline, momentOf, never } from "../kernel/time.ts";
+import { ints } from "../linux/bytes.ts";
+import { E, lack } from "../linux/errors.ts";
+
+const operations = {
+  wait: 0,
+  wake: 1,
+  requeue: 3,
+  compareAndRequeue: 4,
+  changeAndWake: 5,
+  waitBits: 9,
+  wakeBits: 10,
+} as const;
+const [operationMask, onWallClock, allBits] = [127, 256, -1];
+
+const wordAt = (caller: Caller, at: number): number => caller.read(at, 4).readInt32LE();
+
+function* wait(caller: Caller, at: number, expected: number, deadline: Deadline, bits: number): Waiting {
+  const { thread, process, kernel } = caller;
+  if (wordAt(caller, at) !== (expected | 0)) return E.AGAIN;
+  const waiter: Waiter = { thread, bits, key: undefined };
+  kernel.futexes.add(waiter, process.space.keyOf(at));
+  const onSignal = deadline === never ? E.RESTART : E.INTR;
+  const result = yield* caller.until<number>(() => (waiter.key === undefined ? 0 : E.AGAIN), {
+    deadline,
+    onTimeout: E.TIMEDOUT,
+    onSignal,
+  });
+  kernel.futexes.remove(waiter);
+  return result;
+}
+
+/** Changes the word as FUTEX_WAKE_OP encodes it. Returns whether its old value passes the comparison. */
+function change(caller: Caller, at: number, code: number): boolean {
+  const [old, compared, given] = [wordAt(caller, at), (code << 20) >> 20, (code << 8) >> 20];
+  const operand = code < 0 ? 1 << given : given;
+  caller.write(
+    at,
+    ints([operand, old + operand, old | operand, old & ~operand, old ^ operand][(code >> 28) & 7] ?? old),
+  );
+  const outcomes = [
+    old === compared,
+    old !== compared,
+    old < compared,
+    old <= compared,
+    old > compared,
+    old >= compared,
+  ];
+  return outcomes[(code >> 24) & 15] === true;
+}
+
+export const futexCalls: Calls = {
+  /** The fourth argument is the address of a time, or a second count. */
+  futex(caller, at, flags, value, fourth, otherAt, last) {
+    const { futexes } = caller.kernel;
+    const { space } = caller.process;
+    const [operation, count] = [flags & operationMask, value >>> 0];
+    if (at % 4 !== 0) return E.INVAL;
+    switch (operation) {
+      case operations.wait:
+        return wait(caller, at, value, caller.deadlineIn(fourth), allBits);
+      case operations.waitBits: {
+        const deadline =
+          fourth === 0 ? never : momentOf(caller.machine, flags & onWallClock ? 0 : 1, caller.read(fourth, 16));
+        return (last | 0) === 0 ? E.INVAL : wait(caller, at, value, deadline, last | 0);
+      }
+      case operations.wake:
+      case operations.wakeBits:
+        return futexes.wake(space.keyOf(at), Math.max(1, count), operation === operations.wake ? allBits : last | 0);
+      case operations.requeue:
+      case operations.compareAndRequeue: {
+        if (operation === operations.compareAndRequeue && wordAt(caller, at) !== (last | 0)) return E.AGAIN;
+        const [woken, moved] = [futexes.wake(space.keyOf(at), count), futexes.take(space.keyOf(at), fourth >>> 0)];
+        for (const waiter of moved) futexes.add(waiter, space.keyOf(otherAt));
+        return woken + moved.length;
+      }
+      case operations.changeAndWake: {
+        const passes = change(caller, otherAt, last | 0);
+        return futexes.wake(space.keyOf(at), count) + (passes ? futexes.wake(space.keyOf(otherAt), fourth >>> 0) : 0);
+      }
+      default:
+        return lack(`the operation ${operation} of futex`);
+    }
+  },
+};

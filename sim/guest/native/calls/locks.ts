@@ -1,0 +1,83 @@
+/*
+ * The calls for locks on files. Source: flock(2), and "Advisory record locking" in fcntl(2).
+ */
+import type { Lock } from "../../machine/locks.ts";
+import { type DiskEntry, diskEntryOf } from "../files/disk-files.ts";
+import { NamedFile } from "../files/entry.ts";
+import type { OpenFile } from "../files/open-file.ts";
+import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
+import { get64, ints, longs, shorts } from "../linux/bytes.ts";
+import { E } from "../linux/errors.ts";
+
+/** Each has a command that asks, one that tries, and one that waits. */
+const [ofProcess, ofOpenFile] = [5, 36];
+/** The commands of fcntl that `lockRange` takes. */
+export const lockCommands = [ofProcess, ofOpenFile].flatMap((first) => [first, first + 1, first + 2]);
+const types = { read: 0, write: 1, unlock: 2 } as const;
+const flockFlags = { shared: 1, exclusive: 2, withoutWaiting: 4, unlock: 8 } as const;
+
+/** @param entry undefined for a file of this computer. No guest can change one, so its locks need not exclude anything */
+function* setLock(caller: Caller, entry: DiskEntry | undefined, lock: Lock, how: "release" | "try" | "wait"): Waiting {
+  if (entry === undefined) return 0;
+  const { node, volume } = entry;
+  const { locks } = volume.disk;
+  const attempt = (): number => (locks.take(node, lock) ? 0 : E.AGAIN);
+  if (how === "release") locks.release(node, lock);
+  const wait = { on: [volume.unlocks], onSignal: E.RESTART };
+  const result = how === "release" ? 0 : how === "try" ? attempt() : yield* caller.until<number>(attempt, wait);
+  // An exclusive lock may have become a shared one.
+  if (result === 0) volume.unlocks.notify();
+  return result;
+}
+
+/** Carries out one of the `lockCommands` with the `struct flock` at that address. */
+export function lockRange(caller: Caller, file: OpenFile, command: number, at: number): number | Waiting {
+  const [record, entry, { process }] = [caller.read(at, 32), diskEntryOf(file), caller];
+  const type = record.readInt16LE();
+  const base = [0, file instanceof NamedFile ? file.position : 0, file.status().size][record.readInt16LE(2)];
+  if (base === undefined || type < types.read || type > types.unlock) return E.INVAL;
+  const from = base + get64(record, 8);
+  const to = from + (get64(record, 16) || Number.POSITIVE_INFINITY);
+  const owner =
+    command < ofOpenFile ? { holder: process.descriptors, processId: process.id } : { holder: file, processId: -1 };
+  const lock: Lock = {
+    call: "fcntl",
+    ...owner,
+    start: Math.min(from, to),
+    end: Math.max(from, to),
+    isExclusive: type === types.write,
+  };
+  const step = command - (command < ofOpenFile ? ofProcess : ofOpenFile);
+  if (lock.start < 0) return E.INVAL;
+  if (step === 0) return caller.write(at, describe(entry?.volume.disk.locks.rivalOf(entry.node, lock)));
+  if (type === types.unlock) return setLock(caller, entry, lock, "release");
+  if (!(lock.isExclusive ? file.isWritable : file.isReadable)) return E.BADF;
+  return setLock(caller, entry, lock, step === 1 ? "try" : "wait");
+}
+
+function describe(rival: Lock | undefined): Buffer {
+  if (rival === undefined) return shorts(types.unlock);
+  const { isExclusive, start, end, processId } = rival;
+  const range = longs(start, Number.isFinite(end) ? end - start : 0);
+  return Buffer.concat([shorts(isExclusive ? types.write : types.read, 0, 0, 0), range, ints(processId)]);
+}
+
+export const lockCalls: Calls = {
+  /** As on Linux, a conversion gives up the old lock first, also if it then fails. */
+  *flock(caller, descriptor, flags) {
+    const [file, how] = [caller.file(descriptor), flags & ~flockFlags.withoutWaiting];
+    const isExclusive = how === flockFlags.exclusive;
+    if (!isExclusive && how !== flockFlags.shared && how !== flockFlags.unlock) return E.INVAL;
+    const lock: Lock = {
+      call: "flock",
+      holder: file,
+      start: 0,
+      end: Number.POSITIVE_INFINITY,
+      isExclusive,
+      processId: -1,
+    };
+    yield* setLock(caller, diskEntryOf(file), lock, "release");
+    if (how === flockFlags.unlock) return 0;
+    return yield* setLock(caller, diskEntryOf(file), lock, flags & flockFlags.withoutWaiting ? "try" : "wait");
+  },
+};

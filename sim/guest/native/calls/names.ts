@@ -1,0 +1,177 @@
+/*
+ * The calls that open, create, move and remove the names of files. Only the guest's own disk and memory can change.
+ * Source: open(2), mkdir(2), link(2), rename(2) and unlink(2).
+ */
+import { type FileTree, type Place, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+import { DiskEntry, DiskFile, type Volume } from "../files/disk-files.ts";
+import { type Entry, rights } from "../files/entry.ts";
+import type { Found } from "../files/file-system.ts";
+import { fileType, O, type OpenFile } from "../files/open-file.ts";
+import { PipeEnd } from "../files/pipes.ts";
+import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
+import { E, lack, Refusal, resultOf } from "../linux/errors.ts";
+
+/** The flags of the calls whose names end with "at". */
+export const atFlags = { noFollow: 0x100, removeDirectory: 0x200, follow: 0x400, emptyPath: 0x1000 } as const;
+const noReplace = 1;
+
+/** The place of a name that the guest may add or remove. @throws Refusal */
+function placeOf({ directory, name, entry }: Found): Place & { readonly volume: Volume } {
+  const isOwn = entry === undefined || entry instanceof DiskEntry;
+  if (!(directory instanceof DiskEntry) || directory.node.type !== "directory" || !isOwn) throw new Refusal(E.ROFS);
+  if (directory.node.links === 0) throw new Refusal(E.NOENT);
+  if (!directory.allows(rights.write)) throw new Refusal(E.ACCES);
+  return { volume: directory.volume, directory: directory.node, name };
+}
+
+/** Gives a node the name that was not found. @throws Refusal */
+export function create(caller: Caller, found: Found, nodeOf: (tree: FileTree) => TreeNode): DiskEntry {
+  if (found.entry !== undefined) throw new Refusal(E.EXIST);
+  const { volume, ...place } = placeOf(found);
+  const { disk } = volume;
+  const node = nodeOf(disk.tree);
+  caller.kernel.beforeEffect();
+  const error = disk.changeAtOnce({ call: "create", path: pathOf({ place }), apply: () => disk.tree.add(place, node) });
+  if (error !== 0) throw new Refusal(resultOf(error));
+  return new DiskEntry(volume, node);
+}
+
+const permissionsOf = ({ process }: Caller, mode: number): number => mode & 0o7777 & ~process.umask;
+
+function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mode: number): Waiting {
+  const path = caller.path(pathAt);
+  const mustCreate = flags & O.create && flags & O.exclusive;
+  const follows = path.endsWith("/") || !(mustCreate || flags & O.noFollow);
+  const found = caller.kernel.files.lookUp(caller.startOf(from, path), path, follows);
+  const { entry } = found;
+  if (flags & O.temporary) return E.OPNOTSUPP;
+  if (entry === undefined && !(flags & O.create)) return E.NOENT;
+  if (flags & O.create && path.endsWith("/")) return E.ISDIR;
+  const refusal = entry === undefined ? 0 : mustCreate ? E.EXIST : refusalOf(entry, flags);
+  if (refusal !== 0) return refusal;
+  const file = (entry ?? create(caller, found, (tree) => tree.newFile(permissionsOf(caller, mode)))).open(flags);
+  if (typeof file === "number") return file;
+  const error = flags & O.truncate ? truncate(caller, file) : 0;
+  if (error !== 0) return error;
+  const descriptor = caller.process.add(file, flags);
+  if (!(file instanceof PipeEnd) || !(entry instanceof DiskEntry) || flags & O.nonBlocking) return descriptor;
+  const result = yield* awaitOtherEnd(caller, file);
+  if (result !== 0) caller.process.descriptors.close(descriptor);
+  return result || descriptor;
+}
+
+/** Returns 0 if an existing entry may be opened like that. */
+function refusalOf(entry: Entry, flags: number): number {
+  const { type } = entry;
+  const changes = (flags & O.access) !== O.readOnly || (flags & O.truncate) !== 0;
+  if (flags & O.directory && type !== fileType.directory) return E.NOTDIR;
+  if (flags & O.path) return 0;
+  if (type === fileType.symlink) return E.LOOP;
+  if (type === fileType.directory && (changes || flags & O.create)) return E.ISDIR;
+  const wanted = (changes ? rights.write : 0) | ((flags & O.access) === O.writeOnly ? 0 : rights.read);
+  return entry.allows(wanted) ? 0 : E.ACCES;
+}
+
+function truncate(caller: Caller, file: OpenFile): number {
+  if (!(file instanceof DiskFile) || file.node.content.size === 0) return 0;
+  const { node, volume } = file;
+  caller.kernel.beforeEffect();
+  return resultOf(
+    volume.disk.changeAtOnce({ call: "resize", path: pathOf(node), apply: () => volume.disk.resize(node, 0) }),
+  );
+}
+
+/** The other end of a FIFO may be closed again before this thread runs. */
+function awaitOtherEnd(caller: Caller, { pipe, isReadable }: PipeEnd): Waiting {
+  const other = isReadable ? "writing" : "reading";
+  const before = pipe.opened[other];
+  const hasCome = (): boolean => (isReadable ? pipe.hasWriter : pipe.hasReader) || pipe.opened[other] > before;
+  return caller.until<number>(() => (hasCome() ? 0 : E.AGAIN), { on: [pipe], onSignal: E.RESTART });
+}
+
+const created = (caller: Caller, from: number, pathAt: number, nodeOf: (tree: FileTree) => TreeNode): number => {
+  create(caller, caller.lookUp(from, pathAt), nodeOf);
+  return 0;
+};
+
+const makeDirectory = (caller: Caller, from: number, pathAt: number, mode: number): number =>
+  created(caller, from, pathAt, (tree) => tree.newDirectory(permissionsOf(caller, mode)));
+
+function makeNode(caller: Caller, from: number, pathAt: number, mode: number): number {
+  const type = mode & fileType.mask;
+  if (![0, fileType.file, fileType.pipe, fileType.socket].includes(type)) return E.PERM;
+  return created(caller, from, pathAt, (tree) =>
+    tree.newFile((type === fileType.file ? 0 : type) | permissionsOf(caller, mode)),
+  );
+}
+
+function makeSymlink(caller: Caller, targetAt: number, from: number, pathAt: number): number {
+  const target = caller.path(targetAt);
+  return target === "" ? E.NOENT : created(caller, from, pathAt, (tree) => tree.newSymlink(target));
+}
+
+function link(caller: Caller, from: number, pathAt: number, to: number, newPathAt: number, flags: number): number {
+  const entry = caller.entry(from, caller.path(pathAt), (flags & atFlags.follow) !== 0);
+  const found = caller.lookUp(to, newPathAt);
+  if (found.entry !== undefined) return E.EXIST;
+  if (!(entry instanceof DiskEntry) || entry.volume !== placeOf(found).volume) return E.XDEV;
+  if (entry.type === fileType.directory) return E.PERM;
+  create(caller, found, () => entry.node);
+  return 0;
+}
+
+function remove(caller: Caller, from: number, pathAt: number, flags: number): number | Waiting {
+  const found = caller.lookUp(from, pathAt);
+  const wantsDirectory = (flags & atFlags.removeDirectory) !== 0;
+  if (found.entry === undefined) return E.NOENT;
+  if (wantsDirectory !== (found.entry.type === fileType.directory)) return wantsDirectory ? E.NOTDIR : E.ISDIR;
+  if (found.name === "") return caller.lastPath?.endsWith("..") ? E.NOTEMPTY : E.INVAL;
+  const { volume, ...place } = placeOf(found);
+  return caller.change(volume.disk, {
+    call: "remove",
+    path: pathOf({ place }),
+    apply: () => volume.disk.tree.remove(place),
+  });
+}
+
+function rename(
+  caller: Caller,
+  fromDirectory: number,
+  fromAt: number,
+  toDirectory: number,
+  toAt: number,
+  flags: number,
+): number | Waiting {
+  const [source, target] = [caller.lookUp(fromDirectory, fromAt), caller.lookUp(toDirectory, toAt)];
+  if (flags & ~noReplace) lack("renameat2 with an exchange");
+  if (source.entry === undefined) return E.NOENT;
+  if (source.name === "" || target.name === "") return E.BUSY;
+  if (flags & noReplace && target.entry !== undefined) return E.EXIST;
+  const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(source), placeOf(target)];
+  if (volume !== other) return E.XDEV;
+  return caller.change(volume.disk, {
+    call: "rename",
+    path: pathOf({ place: to }),
+    apply: () => volume.disk.tree.rename({ from, to }),
+  });
+}
+
+export const nameCalls: Calls = {
+  openat: openAt,
+  open: (caller, pathAt, flags, mode) => openAt(caller, here, pathAt, flags, mode),
+  creat: (caller, pathAt, mode) => openAt(caller, here, pathAt, O.create | O.writeOnly | O.truncate, mode),
+  mkdirat: makeDirectory,
+  mkdir: (caller, pathAt, mode) => makeDirectory(caller, here, pathAt, mode),
+  mknodat: makeNode,
+  mknod: (caller, pathAt, mode) => makeNode(caller, here, pathAt, mode),
+  symlinkat: makeSymlink,
+  symlink: (caller, targetAt, pathAt) => makeSymlink(caller, targetAt, here, pathAt),
+  linkat: link,
+  link: (caller, pathAt, newPathAt) => link(caller, here, pathAt, here, newPathAt, 0),
+  unlinkat: remove,
+  unlink: (caller, pathAt) => remove(caller, here, pathAt, 0),
+  rmdir: (caller, pathAt) => remove(caller, here, pathAt, atFlags.removeDirectory),
+  renameat2: rename,
+  renameat: (caller, from, fromAt, to, toAt) => rename(caller, from, fromAt, to, toAt, 0),
+  rename: (caller, fromAt, toAt) => rename(caller, here, fromAt, here, toAt, 0),
+};

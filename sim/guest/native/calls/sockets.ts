@@ -1,0 +1,238 @@
+/*
+ * The calls for sockets. No guest ever gets a real one. Source: socket(2), sendmsg(2), recvmsg(2) and cmsg(3).
+ */
+import { DiskEntry } from "../files/disk-files.ts";
+import { fileType, O, type OpenFile } from "../files/open-file.ts";
+import { Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
+import type { Kernel } from "../kernel/kernel.ts";
+import { get64, ints, longs, noBytes, padded, roundUp } from "../linux/bytes.ts";
+import { E, lack, Refusal } from "../linux/errors.ts";
+import { RouteSocket } from "../sockets/interfaces.ts";
+import { TcpSocket, UdpSocket } from "../sockets/internet.ts";
+import { type LocalNames, LocalSocket } from "../sockets/local.ts";
+import { family, option, SocketFile, type SocketKind, socketType } from "../sockets/socket-file.ts";
+import { create } from "./names.ts";
+import { gather, lengthOf, messageFlags, receive, scatter, send, vectorsAt, waitFor } from "./transfers.ts";
+
+const protocols = { tcp: 6, udp: 17 } as const;
+const addressBytesMax = 128;
+/** The offsets in `struct msghdr`, and in `struct mmsghdr`, which adds a count. */
+const header = {
+  name: 0,
+  nameBytes: 8,
+  vectors: 16,
+  vectorCount: 24,
+  control: 32,
+  controlBytes: 40,
+  flags: 48,
+  size: 56,
+} as const;
+const countedHeaderBytes = 64;
+/** The header of SCM_RIGHTS has a length, this level and this type. */
+const [passedFiles, controlHeaderBytes] = [ints(1, 1), 16];
+
+/** A socket outlives the call that has made it, so it asks the kernel for the current caller. */
+function localNamesOf(kernel: Kernel, callerOf: () => Caller): LocalNames {
+  return {
+    bound: kernel.localSockets,
+    callerId: () => callerOf().process.id,
+    create(path) {
+      const caller = callerOf();
+      const found = kernel.files.lookUp(caller.process.directory, path, false);
+      if (found.entry !== undefined) throw new Refusal(E.ADDRINUSE);
+      return create(caller, found, (tree) => tree.newFile(fileType.socket | (0o777 & ~caller.process.umask))).node;
+    },
+    find(path) {
+      const entry = callerOf().entry(here, path);
+      return entry instanceof DiskEntry ? entry.node : entry;
+    },
+  };
+}
+
+function newSocket(caller: Caller, ownFamily: number, flags: number, protocol: number): SocketFile {
+  const { machine, kernel, process } = caller;
+  const kind: SocketKind = { family: ownFamily | 0, type: flags & 15, protocol: protocol | 0 };
+  const isStream = kind.type === socketType.stream;
+  if (kind.family === family.local) {
+    const names = localNamesOf(kernel, () =>
+      kernel.current ? new Caller(kernel.current.thread, kernel.current.process, kernel) : caller,
+    );
+    return new LocalSocket(kind, flags, names);
+  }
+  if (kind.family === family.netlink && kind.protocol === 0)
+    return new RouteSocket(kind, flags, { ip: machine.ip, processId: process.id });
+  if (kind.family !== family.ipv4 && kind.family !== family.ipv6) throw new Refusal(E.AFNOSUPPORT);
+  // An ordinary user gets no raw socket.
+  if (kind.type === socketType.raw) throw new Refusal(E.PERM);
+  const own = { ...kind, protocol: isStream ? protocols.tcp : protocols.udp };
+  if ((!isStream && kind.type !== socketType.datagram) || ![0, own.protocol].includes(kind.protocol))
+    throw new Refusal(E.PROTONOSUPPORT);
+  return (isStream ? TcpSocket : UdpSocket).create(machine, own, flags);
+}
+
+function socketOf(caller: Caller, descriptor: number): SocketFile {
+  const file = caller.file(descriptor);
+  if (file instanceof SocketFile) return file;
+  throw new Refusal(E.NOTSOCK);
+}
+
+function addressAt(caller: Caller, at: number, length: number): Buffer {
+  if (length >>> 0 > addressBytesMax) throw new Refusal(E.INVAL);
+  return caller.read(at, length | 0);
+}
+
+/** Writes as much of an address as the guest has room for, and then its whole length. */
+function giveAddress(caller: Caller, at: number, lengthAt: number, address: Buffer = noBytes): number {
+  if (at === 0) return 0;
+  const room = caller.read(lengthAt, 4).readInt32LE();
+  return room < 0
+    ? E.INVAL
+    : caller.write(at, address.subarray(0, room)) || caller.write(lengthAt, ints(address.length));
+}
+
+function* accept(caller: Caller, descriptor: number, at: number, lengthAt: number, flags: number): Waiting {
+  const listener = socketOf(caller, descriptor);
+  const socket = yield* caller.until(
+    () => listener.accept(flags & O.nonBlocking),
+    waitFor(caller, listener, option.receiveTimeout),
+  );
+  if (typeof socket === "number") return socket;
+  const accepted = caller.process.add(socket, flags);
+  return giveAddress(caller, at, lengthAt, socket.origin) || accepted;
+}
+
+function* connect(caller: Caller, descriptor: number, at: number, length: number): Waiting {
+  const [socket, address] = [socketOf(caller, descriptor), addressAt(caller, at, length)];
+  const first = socket.connect(address);
+  if ((first !== E.INPROGRESS && first !== E.ALREADY) || socket.flags & O.nonBlocking) return first;
+  const attempt = (): number => {
+    const result = socket.connect(address);
+    return result === E.ALREADY ? E.AGAIN : result;
+  };
+  return yield* caller.until<number>(attempt, {
+    ...waitFor(caller, socket, option.sendTimeout),
+    onTimeout: E.INPROGRESS,
+  });
+}
+
+/** The files of SCM_RIGHTS. Control messages of other levels are only hints. */
+function filesIn(caller: Caller, control: Buffer): readonly OpenFile[] | undefined {
+  const files: OpenFile[] = [];
+  for (let at = 0; at + controlHeaderBytes <= control.length; at += roundUp(get64(control, at), 8)) {
+    const end = at + get64(control, at);
+    if (end < at + controlHeaderBytes || end > control.length) throw new Refusal(E.INVAL);
+    if (control.readInt32LE(at + 8) !== 1) continue;
+    if (!control.subarray(at + 8, at + controlHeaderBytes).equals(passedFiles)) lack("credentials in a message");
+    for (let next = at + controlHeaderBytes; next + 4 <= end; next += 4)
+      files.push(caller.file(control.readInt32LE(next)));
+  }
+  return files.length > 0 ? files : undefined;
+}
+
+function sendMessage(caller: Caller, descriptor: number, at: number, flags: number): Waiting {
+  const [socket, given] = [socketOf(caller, descriptor), caller.read(at, header.size)];
+  const nameBytes = get64(given, header.name) === 0 ? 0 : given.readInt32LE(header.nameBytes);
+  const message = {
+    bytes: gather(caller, vectorsAt(caller, get64(given, header.vectors), get64(given, header.vectorCount))),
+    address: nameBytes === 0 ? undefined : addressAt(caller, get64(given, header.name), nameBytes),
+    files: filesIn(caller, caller.read(get64(given, header.control), get64(given, header.controlBytes))),
+  };
+  return send(caller, socket, message, flags);
+}
+
+function* receiveMessage(caller: Caller, descriptor: number, at: number, flags: number): Waiting {
+  const given = caller.read(at, header.size);
+  const vectors = vectorsAt(caller, get64(given, header.vectors), get64(given, header.vectorCount));
+  const message = yield* receive(caller, socketOf(caller, descriptor), lengthOf(vectors), flags);
+  if (typeof message === "number") return message;
+  const { bytes, address, files = [] } = message;
+  const [count, room] = [scatter(caller, vectors, bytes), get64(given, header.controlBytes)];
+  const taken = files.slice(0, Math.max(0, (room - controlHeaderBytes) >> 2));
+  const numbers = taken.map((file) => caller.process.add(file, flags & messageFlags.closeOnExec ? O.closeOnExec : 0));
+  for (const file of files) file.release();
+  const length = controlHeaderBytes + 4 * numbers.length;
+  const control =
+    taken.length === 0
+      ? noBytes
+      : padded(Math.min(room, roundUp(length, 8)), longs(length), passedFiles, ints(...numbers));
+  const cuts =
+    (count < bytes.length ? messageFlags.cut : 0) | (taken.length < files.length ? messageFlags.controlCut : 0);
+  caller.write(get64(given, header.control), control);
+  caller.write(
+    at + header.controlBytes,
+    Buffer.concat([longs(control.length), ints(cuts | (flags & messageFlags.closeOnExec))]),
+  );
+  giveAddress(caller, get64(given, header.name), at + header.nameBytes, address);
+  return flags & messageFlags.cut ? bytes.length : count;
+}
+
+/** sendmmsg(2) and recvmmsg(2). */
+function* eachMessage(
+  caller: Caller,
+  at: number,
+  count: number,
+  transfer: (at: number, position: number) => Waiting,
+): Waiting {
+  for (let position = 0; position < count >>> 0; position++) {
+    const next = at + position * countedHeaderBytes;
+    const result = yield* transfer(next, position);
+    if (result < 0) return position || result;
+    caller.write(next + header.size, ints(result));
+  }
+  return count >>> 0;
+}
+
+export const socketCalls: Calls = {
+  socket: (caller, ownFamily, flags, protocol) =>
+    caller.process.add(newSocket(caller, ownFamily, flags, protocol), flags),
+  socketpair(caller, ownFamily, flags, protocol, at) {
+    const [one, other] = [0, 1].map(() => newSocket(caller, ownFamily, flags, protocol));
+    if (!(one instanceof LocalSocket && other instanceof LocalSocket)) return E.OPNOTSUPP;
+    one.pairWith(other);
+    return caller.write(at, ints(caller.process.add(one, flags), caller.process.add(other, flags)));
+  },
+  bind: (caller, descriptor, at, length) => socketOf(caller, descriptor).bind(addressAt(caller, at, length)),
+  listen: (caller, descriptor) => socketOf(caller, descriptor).listen(),
+  accept: (caller, descriptor, at, lengthAt) => accept(caller, descriptor, at, lengthAt, 0),
+  accept4: accept,
+  connect,
+  shutdown: (caller, descriptor, how) =>
+    how >>> 0 > 2 ? E.INVAL : socketOf(caller, descriptor).shutDown((how | 0) + 1),
+  getsockname: (caller, descriptor, at, lengthAt) =>
+    giveAddress(caller, at, lengthAt, socketOf(caller, descriptor).name),
+  getpeername(caller, descriptor, at, lengthAt) {
+    const { peerName } = socketOf(caller, descriptor);
+    return peerName === undefined ? E.NOTCONN : giveAddress(caller, at, lengthAt, peerName);
+  },
+  setsockopt: (caller, descriptor, level, name, at, length) =>
+    socketOf(caller, descriptor).setOption(`${level | 0}/${name | 0}`, caller.read(at, length | 0)),
+  getsockopt(caller, descriptor, level, name, at, lengthAt) {
+    const value = socketOf(caller, descriptor).getOption(`${level | 0}/${name | 0}`);
+    return giveAddress(caller, at, lengthAt, value.subarray(0, caller.read(lengthAt, 4).readInt32LE()));
+  },
+  sendto(caller, descriptor, at, length, flags, toAt, toLength) {
+    const address = toAt === 0 || (toLength | 0) === 0 ? undefined : addressAt(caller, toAt, toLength);
+    return send(caller, socketOf(caller, descriptor), { bytes: caller.read(at, length), address }, flags);
+  },
+  *recvfrom(caller, descriptor, at, length, flags, fromAt, fromLengthAt) {
+    const message = yield* receive(caller, socketOf(caller, descriptor), length, flags);
+    if (typeof message === "number") return message;
+    for (const file of message.files ?? []) file.release();
+    const count = scatter(caller, [[at, length]], message.bytes);
+    return (
+      giveAddress(caller, fromAt, fromLengthAt, message.address) ||
+      (flags & messageFlags.cut ? message.bytes.length : count)
+    );
+  },
+  sendmsg: sendMessage,
+  recvmsg: receiveMessage,
+  sendmmsg: (caller, descriptor, at, count, flags) =>
+    eachMessage(caller, at, count, (next) => sendMessage(caller, descriptor, next, flags)),
+  recvmmsg(caller, descriptor, at, count, flags, timeAt) {
+    const later = flags & messageFlags.waitForOne ? messageFlags.dontWait : 0;
+    if (timeAt !== 0) lack("recvmmsg with a time limit");
+    return eachMessage(caller, at, count, (next, position) =>
+      receiveMessage(caller, descriptor, next, flags | (position > 0 ? later : 0)),
+    );
+  },
+};

@@ -1,0 +1,79 @@
+/*
+ * The system calls that a native guest can make. Any other one ends its run without a verdict.
+ */
+import type { Call, Caller, Waiting } from "../kernel/caller.ts";
+import { after } from "../kernel/time.ts";
+import { callNumber } from "../linux/x86-64.ts";
+import { attributeCalls } from "./attributes.ts";
+import { contentCalls } from "./contents.ts";
+import { descriptorCalls } from "./descriptors.ts";
+import { futexCalls } from "./futex.ts";
+import { lockCalls } from "./locks.ts";
+import { memoryCalls } from "./memory.ts";
+import { nameCalls } from "./names.ts";
+import { pollingCalls } from "./polling.ts";
+import { processCalls } from "./processes.ts";
+import { signalCalls } from "./signals.ts";
+import { socketCalls } from "./sockets.ts";
+import { systemCalls } from "./system.ts";
+import { timeCalls } from "./time.ts";
+import { transferCalls } from "./transfers.ts";
+
+/** A thread can stall before these calls, with which it acts on other threads, on its peers or on its disk. */
+const stallingCalls =
+  /^(?:futex|p?writev?(?:64)?|send(?:to|msg)|connect|accept4?|close|f(?:data)?sync|rename(?:at2?)?|unlink(?:at)?)$/;
+
+/** By their numbers. */
+export function callTable(): readonly (Call | undefined)[] {
+  const calls = {
+    ...{
+      ...attributeCalls,
+      ...contentCalls,
+      ...descriptorCalls,
+      ...futexCalls,
+      ...lockCalls,
+      ...memoryCalls,
+      ...nameCalls,
+    },
+    ...{
+      ...pollingCalls,
+      ...processCalls,
+      ...signalCalls,
+      ...socketCalls,
+      ...systemCalls,
+      ...timeCalls,
+      ...transferCalls,
+    },
+  };
+  const table: (Call | undefined)[] = Array(512).fill(undefined);
+  for (const [name, call] of Object.entries(calls))
+    table[callNumber(name)] = stallingCalls.test(name) ? withStalls(name, call) : call;
+  return table;
+}
+
+function withStalls(name: string, call: Call): Call {
+  return (caller, a, b, c, d, e, f) => {
+    const durationNs = caller.machine.stalls.isActive ? stallOf(caller, name) : 0;
+    return durationNs === 0
+      ? call(caller, a, b, c, d, e, f)
+      : afterStall(caller, durationNs, () => call(caller, a, b, c, d, e, f));
+  };
+}
+
+/** A site is a call in one kind of thread. The threads of a pool differ only by the digits in their names. */
+function stallOf({ machine, thread, process }: Caller, name: string): number {
+  const { stalls, timeline } = machine;
+  const site = stalls.siteOf(name, `${process.name} ${thread.name.replace(/\d+/g, "")}`);
+  const durationNs = site === 0 ? 0 : stalls.pass(site, timeline.nowNs);
+  if (durationNs >= 0) return durationNs;
+  // A report shows the thread and its id where Go has a file and a line.
+  const frame = { function: name, file: `thread ${thread.name.replaceAll("/", " ")}`, line: thread.id };
+  for (const each of [frame, { ...frame, line: 0 }]) stalls.addFrame(each);
+  return -durationNs;
+}
+
+function* afterStall(caller: Caller, durationNs: number, call: () => ReturnType<Call>): Waiting {
+  yield* caller.sleep({ deadline: after(caller.machine, durationNs) });
+  const result = call() ?? 0;
+  return typeof result === "number" ? result : yield* result;
+}

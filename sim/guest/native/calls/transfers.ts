@@ -1,0 +1,185 @@
+/*
+ * The calls that move bytes through any descriptor. Source: read(2), write(2), send(2) and recv(2).
+ */
+import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
+import { DiskFile } from "../files/disk-files.ts";
+import { Device, NamedFile } from "../files/entry.ts";
+import { O, type OpenFile } from "../files/open-file.ts";
+import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
+import { origin, signals } from "../kernel/signals.ts";
+import { after } from "../kernel/time.ts";
+import { get64, longs, noBytes } from "../linux/bytes.ts";
+import { E, lack, Refusal } from "../linux/errors.ts";
+import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
+
+/** The places of a guest's memory that one call reads or fills. */
+export type Vectors = readonly (readonly [at: number, length: number])[];
+
+/** The flags of send(2) and recv(2). */
+export const messageFlags = {
+  ...{ urgent: 1, peek: 2, controlCut: 8, cut: 0x20, dontWait: 0x40, waitAll: 0x100, errors: 0x2000 },
+  ...{ noSignal: 0x4000, waitForOne: 0x1_0000, closeOnExec: 0x4000_0000 },
+};
+const vectorsMax = 1_024;
+/** A device gives at most this much in one read. */
+const readBytesMax = 2 ** 25;
+/** The largest file of ext4. */
+export const fileBytesMax = 2 ** 44;
+
+/** Reads an array of `struct iovec`. */
+export function vectorsAt(caller: Caller, at: number, count: number): Vectors {
+  if (count < 0 || count > vectorsMax) throw new Refusal(E.INVAL);
+  const bytes = caller.read(at, 16 * count);
+  return Array.from({ length: count }, (_, position) => [get64(bytes, 16 * position), get64(bytes, 16 * position + 8)]);
+}
+
+export const lengthOf = (vectors: Vectors): number => vectors.reduce((sum, [, length]) => sum + length, 0);
+
+/** Returns the bytes in these places. */
+export const gather = (caller: Caller, vectors: Vectors): Buffer =>
+  Buffer.concat(vectors.map(([at, length]) => caller.read(at, length)));
+
+/** Fills these places with as many bytes as fit, and returns their number. */
+export function scatter(caller: Caller, vectors: Vectors, bytes: Uint8Array): number {
+  let done = 0;
+  for (const [at, length] of vectors) {
+    const part = bytes.subarray(done, done + length);
+    caller.write(at, part);
+    done += part.length;
+  }
+  return done;
+}
+
+/** How a call waits for this file. @param timeout the option of a socket that limits the wait */
+export function waitFor(caller: Caller, file: OpenFile, timeout: string, flags = 0): Wait {
+  if (file.flags & O.nonBlocking || flags & messageFlags.dontWait) return { deadline: () => 0, onTimeout: E.AGAIN };
+  const limitNs = file instanceof SocketFile ? file.timeoutNs(timeout) : Number.POSITIVE_INFINITY;
+  const onSignal = Number.isFinite(limitNs) ? E.INTR : E.RESTART;
+  return { on: [file], deadline: after(caller.machine, limitNs), onTimeout: E.AGAIN, onSignal };
+}
+
+/** Waits for the next message of a socket. */
+export function* receive(caller: Caller, socket: SocketFile, length: number, flags: number): Waiting<Message | number> {
+  if (flags & messageFlags.urgent) lack("urgent data of TCP");
+  if (flags & messageFlags.errors) return E.AGAIN;
+  const peeks = (flags & messageFlags.peek) !== 0;
+  const wait = waitFor(caller, socket, option.receiveTimeout, flags);
+  const first = yield* caller.until(() => socket.receive(length, peeks), wait);
+  const wantsAll = flags & messageFlags.waitAll && !peeks && socket.kind.type === socketType.stream;
+  if (typeof first === "number" || !wantsAll) return first;
+  let message = first;
+  while (message.bytes.length < length && message.files === undefined) {
+    const restBytes = length - message.bytes.length;
+    const next = yield* caller.until(() => socket.receive(restBytes, false), wait);
+    if (typeof next === "number" || next.bytes.length === 0) break;
+    message = { ...next, bytes: Buffer.concat([message.bytes, next.bytes]) };
+  }
+  return message;
+}
+
+/** Writes to a socket, a pipe or a device. Unless it must not block, it waits until all bytes have found room. */
+export function* send(caller: Caller, file: OpenFile, message: Message, flags: number): Waiting {
+  const { kernel, process, thread } = caller;
+  const { bytes } = message;
+  if (flags & messageFlags.urgent) lack("urgent data of TCP");
+  if (file instanceof SocketFile) kernel.beforeEffect();
+  const wait = waitFor(caller, file, option.sendTimeout, flags);
+  let done = 0;
+  const attempt = (): number =>
+    file instanceof SocketFile
+      ? file.send(done === 0 ? message : { bytes: bytes.subarray(done) })
+      : file.write(Buffer.from(bytes.buffer, bytes.byteOffset + done, bytes.length - done));
+  do {
+    const count = yield* caller.until<number>(attempt, wait);
+    if (count === E.PIPE && !(flags & messageFlags.noSignal)) {
+      kernel.signal(process, { signal: signals.pipe, code: origin.user, sender: process.id }, thread);
+    }
+    if (count < 0) return done || count;
+    done += count;
+  } while (done < bytes.length);
+  return done;
+}
+
+/** @param offset undefined: the file's own position */
+function* read(caller: Caller, descriptor: number, vectors: Vectors, offset?: number): Waiting {
+  const file = caller.file(descriptor);
+  const length = Math.min(lengthOf(vectors), file instanceof Device ? readBytesMax : 2 ** 31);
+  if (!file.isReadable) return E.BADF;
+  if (length < 0 || (offset ?? 0) < 0) return E.INVAL;
+  let bytes: Uint8Array | number;
+  if (offset !== undefined) bytes = file instanceof NamedFile ? file.readAt(offset, length) : E.SPIPE;
+  else if (length === 0 && !(file instanceof NamedFile)) bytes = noBytes;
+  else if (file instanceof SocketFile) {
+    const message = yield* receive(caller, file, length, 0);
+    if (typeof message === "number") return message;
+    for (const passed of message.files ?? []) passed.release();
+    bytes = message.bytes;
+  } else bytes = yield* caller.until(() => file.read(length), waitFor(caller, file, ""));
+  return typeof bytes === "number" ? bytes : scatter(caller, vectors, bytes);
+}
+
+function* write(caller: Caller, file: OpenFile, bytes: Buffer, offset?: number): Waiting {
+  if (!file.isWritable) return E.BADF;
+  if ((offset ?? 0) < 0) return E.INVAL;
+  if (file instanceof DiskFile) return yield* writeToDisk(caller, file, bytes, offset);
+  if (offset !== undefined && !(file instanceof NamedFile)) return E.SPIPE;
+  return yield* send(caller, file, { bytes }, 0);
+}
+
+function* writeToDisk(caller: Caller, file: DiskFile, bytes: Buffer, offset: number | undefined): Waiting {
+  const { node, volume } = file;
+  const { disk } = volume;
+  const startOf = (): number => (file.flags & O.append ? node.content.size : (offset ?? file.position));
+  if (bytes.length === 0) return 0;
+  if (startOf() + bytes.length > fileBytesMax) return E.FBIG;
+  let written = bytes;
+  const apply = () => {
+    const start = startOf();
+    written = bytes.subarray(0, disk.fittingBytes(node, start, bytes.length));
+    caller.machine.timeline.note(`at ${start}`, written);
+    const error = disk.write(node, start, written);
+    if (error === undefined && offset === undefined) file.position = start + written.length;
+    return error;
+  };
+  const next = file.flags & O.dataSync ? () => disk.syncOf(node) : undefined;
+  return (yield* caller.change(disk, { call: "write", path: pathOf(node), apply, next })) || written.length;
+}
+
+function* sendFile(caller: Caller, to: number, from: number, offsetAt: number, count: number): Waiting {
+  const [target, source] = [caller.file(to), caller.file(from)];
+  if (!source.isReadable) return E.BADF;
+  const offset = offsetAt === 0 ? undefined : get64(caller.read(offsetAt, 8));
+  if (!(source instanceof NamedFile) || target.flags & O.append || (offset ?? 0) < 0) return E.INVAL;
+  const bytes = source.readAt(offset ?? source.position, Math.min(count, readBytesMax));
+  if (typeof bytes === "number") return E.INVAL;
+  const written = bytes.length === 0 ? 0 : yield* write(caller, target, Buffer.from(bytes));
+  if (written < 0) return written;
+  if (offset === undefined) source.position += written;
+  else caller.write(offsetAt, longs(offset + written));
+  return written;
+}
+
+const writeVectors = (caller: Caller, descriptor: number, at: number, count: number, offset?: number): Waiting =>
+  write(caller, caller.file(descriptor), gather(caller, vectorsAt(caller, at, count | 0)), offset);
+/** preadv2(2) takes -1 for the file's own position. */
+const givenOffset = (offset: number): number | undefined => (offset === -1 ? undefined : offset);
+
+export const transferCalls: Calls = {
+  read: (caller, descriptor, at, length) => read(caller, descriptor, [[at, length]]),
+  pread64: (caller, descriptor, at, length, offset) => read(caller, descriptor, [[at, length]], offset),
+  readv: (caller, descriptor, at, count) => read(caller, descriptor, vectorsAt(caller, at, count | 0)),
+  preadv: (caller, descriptor, at, count, offset) => read(caller, descriptor, vectorsAt(caller, at, count | 0), offset),
+  preadv2: (caller, descriptor, at, count, offset, _high, flags) =>
+    flags | 0 ? E.OPNOTSUPP : read(caller, descriptor, vectorsAt(caller, at, count | 0), givenOffset(offset)),
+  write: (caller, descriptor, at, length) => write(caller, caller.file(descriptor), caller.read(at, length)),
+  pwrite64: (caller, descriptor, at, length, offset) =>
+    write(caller, caller.file(descriptor), caller.read(at, length), offset),
+  writev: (caller, descriptor, at, count) => writeVectors(caller, descriptor, at, count),
+  pwritev: (caller, descriptor, at, count, offset) => writeVectors(caller, descriptor, at, count, offset),
+  pwritev2: (caller, descriptor, at, count, offset, _high, flags) =>
+    flags | 0 ? E.OPNOTSUPP : writeVectors(caller, descriptor, at, count, givenOffset(offset)),
+  sendfile: sendFile,
+  // Linux gives these errors for files that do not support the calls, and programs then copy the bytes themselves.
+  splice: () => E.INVAL,
+  copy_file_range: () => E.XDEV,
+};

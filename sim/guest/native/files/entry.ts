@@ -1,0 +1,170 @@
+/*
+ * What a path can name, and the entries that exist only in the simulator: devices, and the files of /proc and /etc.
+ */
+import { hashName } from "../../../random.ts";
+import { noBytes } from "../linux/bytes.ts";
+import { E } from "../linux/errors.ts";
+import type { FileStatus } from "../linux/x86-64.ts";
+import { fileType, O, OpenFile, plainStatus } from "./open-file.ts";
+
+export interface Entry {
+  /** Absolute, and without links. */
+  readonly path: string;
+  /** A value of `fileType`. */
+  readonly type: number;
+  status(): FileStatus;
+  /** Whether the guest has these rights of access(2). */
+  allows(rights: number): boolean;
+  /** The caller has checked the type and the rights. */
+  open(flags: number): OpenFile | number;
+  /** Only a directory has these two. */
+  child?(name: string): Entry | undefined;
+  names?(): readonly string[];
+  /** Only a link has it. */
+  target?(): string;
+  /** A link of /proc/PID/fd leads here, whatever its text says. */
+  readonly leadsTo?: Entry;
+}
+
+/** As for access(2). */
+export const rights = { execute: 1, write: 2, read: 4 } as const;
+
+/** The path of a name in that directory. */
+export const below = ({ path }: Pick<Entry, "path">, name: string): string =>
+  path === "/" ? `/${name}` : `${path}/${name}`;
+
+/** What a real mapping of a file needs. */
+export interface MappedSource {
+  /** A real path. */
+  readonly path: string;
+  /** Equal for all mappings of the file. */
+  readonly identity: string;
+}
+
+/** An open file or directory that has a position. This class itself has no content. */
+export class NamedFile extends OpenFile {
+  readonly entry: Entry;
+  position = 0;
+  /** The names of a directory at the beginning of a listing. */
+  listing: readonly string[] = [];
+
+  constructor(entry: Entry, flags: number) {
+    super(flags | O.largeFile);
+    this.entry = entry;
+  }
+
+  override get unreadBytes(): number {
+    return Math.max(0, this.status().size - this.position);
+  }
+
+  override status(): FileStatus {
+    return this.entry.status();
+  }
+
+  override read(length: number): Uint8Array | number {
+    const bytes = this.readAt(this.position, length);
+    if (typeof bytes !== "number") this.position += bytes.length;
+    return bytes;
+  }
+
+  readAt(_offset: number, _length: number): Uint8Array | number {
+    return E.ISDIR;
+  }
+
+  /** Undefined if it cannot be mapped. @param takesStores the mapping is shared and may be written */
+  mapped(_takesStores: boolean): MappedSource | undefined {
+    return undefined;
+  }
+}
+
+class TextFile extends NamedFile {
+  readonly #textOf: () => string;
+  #bytes = noBytes;
+
+  constructor(entry: Entry, flags: number, textOf: () => string) {
+    super(entry, flags);
+    this.#textOf = textOf;
+  }
+
+  override readAt(offset: number, length: number): Uint8Array {
+    if (offset === 0 || this.#bytes.length === 0) this.#bytes = Buffer.from(this.#textOf());
+    return this.#bytes.subarray(offset, offset + length);
+  }
+}
+
+/** Makes the entry for a path. */
+export type EntryMaker = (path: string) => Entry;
+
+function plainEntry(path: string, type: number, permissions: number, parts: Partial<Entry>): Entry {
+  const entry: Entry = {
+    path,
+    type,
+    status: () => plainStatus(type | permissions, hashName(path) >>> 0),
+    allows: (wanted) => (wanted & ~(permissions >> 6)) === 0,
+    open: (flags) => new NamedFile(entry, flags),
+    ...parts,
+  };
+  return entry;
+}
+
+/** A file that cannot be written. Each reading from its start gets a new text. */
+export const textEntry =
+  (textOf: () => string): EntryMaker =>
+  (path) => {
+    const entry: Entry = plainEntry(path, fileType.file, 0o444, {
+      // The files of the kernel have no size.
+      status: () => ({
+        ...plainStatus(fileType.file | 0o444, hashName(path) >>> 0),
+        size: path.startsWith("/etc/") ? Buffer.byteLength(textOf()) : 0,
+      }),
+      open: (flags) => new TextFile(entry, flags, textOf),
+    });
+    return entry;
+  };
+
+/** A symbolic link. */
+export const linkEntry =
+  (target: () => string, leadsTo?: Entry): EntryMaker =>
+  (path) =>
+    plainEntry(path, fileType.symlink, 0o777, { target, ...(leadsTo && { leadsTo }) });
+
+/** A directory that cannot be changed. */
+export const directoryEntry =
+  (children: () => { readonly [name: string]: EntryMaker }): EntryMaker =>
+  (path) =>
+    plainEntry(path, fileType.directory, 0o555, {
+      names: () => Object.keys(children()),
+      child: (name) => new Map(Object.entries(children())).get(name)?.(below({ path }, name)),
+    });
+
+/** A name for a file that is open already, such as a pipe. Its readers share its flags. */
+export const entryOfOpen = (file: OpenFile, path: string): Entry =>
+  plainEntry(path, fileType.device, 0o666, { status: () => file.status(), open: () => file });
+
+/** Reads what its source gives, and drops all writes. */
+export class Device extends NamedFile {
+  readonly #source: (length: number) => Uint8Array;
+
+  constructor(entry: Entry, flags: number, source: (length: number) => Uint8Array) {
+    super(entry, flags);
+    this.#source = source;
+  }
+
+  override readAt(_offset: number, length: number): Uint8Array {
+    return this.#source(length);
+  }
+
+  override write(bytes: Buffer): number {
+    return bytes.length;
+  }
+}
+
+/** A character device. */
+export const deviceEntry =
+  (source: (length: number) => Uint8Array): EntryMaker =>
+  (path) => {
+    const entry: Entry = plainEntry(path, fileType.device, 0o666, {
+      open: (flags) => new Device(entry, flags, source),
+    });
+    return entry;
+  };

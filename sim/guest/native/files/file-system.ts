@@ -1,0 +1,129 @@
+/*
+ * Finds what a path names. A guest sees the files of this computer, and above them those of its own machine:
+ * /data and /tmp lie on its disk, and /run, /var/tmp and /dev/shm in its memory. Source: path_resolution(7).
+ */
+import { posix } from "node:path";
+import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
+import { SimRandom } from "../../../random.ts";
+import { Disk } from "../../machine/disk.ts";
+import type { Machine } from "../../machine/machine.ts";
+import { E, Refusal } from "../linux/errors.ts";
+import { DiskEntry, Volume } from "./disk-files.ts";
+import { below, directoryEntry, type Entry, type EntryMaker, rights } from "./entry.ts";
+import { HostFiles } from "./host-files.ts";
+import { fileType } from "./open-file.ts";
+
+/** The result of a lookup. */
+export interface Found {
+  /** The directory of the last name. */
+  readonly directory: Entry;
+  /** Empty for the root, and for a path that ends with "." or "..". */
+  readonly name: string;
+  /** Undefined if the directory has no such name. */
+  readonly entry: Entry | undefined;
+}
+
+const linksMax = 40;
+const [nameBytesMax, pathBytesMax] = [255, 4_095];
+const inMemory = ["/run", "/var/tmp", "/dev/shm"];
+
+const namesIn = (path: string): string[] => path.split("/").filter((name) => name !== "");
+
+export class FileSystem {
+  readonly root: Entry;
+  readonly host = new HostFiles();
+  /** No fault reaches its files, and they end with the processes. */
+  readonly memory: Volume;
+  readonly #disk: Volume;
+  /** These replace what their directory has. Undefined hides a name. */
+  readonly #mounts = new Map<string, Entry | undefined>();
+
+  constructor({ disk, timeline, clock, name }: Machine) {
+    const faults = new CallFaults(timeline.later, () => undefined);
+    const memory = new Disk({ timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random: new SimRandom(0) });
+    this.#disk = new Volume(disk, 1);
+    this.memory = new Volume(memory, 2);
+    this.root = this.host.entryAt("/") ?? directoryEntry(() => ({}))("/");
+    for (const [top, node] of disk.tree.root.entries) this.#mounts.set(`/${top}`, new DiskEntry(this.#disk, node));
+    for (const path of inMemory) this.#mounts.set(path, this.#directoryInMemory(path));
+  }
+
+  /** @param make undefined: guests find nothing at this path */
+  mount(path: string, make: EntryMaker | undefined): void {
+    this.#mounts.set(path, make?.(path));
+  }
+
+  /** Shows a real file or directory at a path, also inside the guest's own directories. */
+  show(path: string, realPath: string): void {
+    const entry = this.host.entryAt(path, realPath);
+    if (entry !== undefined) this.#mounts.set(path, entry);
+  }
+
+  childOf(directory: Entry, name: string): Entry | undefined {
+    const path = below(directory, name);
+    return this.#mounts.has(path) ? this.#mounts.get(path) : directory.child?.(name);
+  }
+
+  namesOf(directory: Entry): readonly string[] {
+    const { path } = directory;
+    const mounted = [...this.#mounts.keys()].filter((each) => posix.dirname(each) === path);
+    return [...new Set([...(directory.names?.() ?? []), ...mounted.map((each) => posix.basename(each))])];
+  }
+
+  /**
+   * @param follows whether a link in the last name is followed. Earlier ones always are
+   * @throws Refusal if the directory of the last name cannot be reached
+   */
+  lookUp(start: Entry, path: string, follows: boolean): Found {
+    if (path === "") throw new Refusal(E.NOENT);
+    if (path.length > pathBytesMax) throw new Refusal(E.NAMETOOLONG);
+    const names = namesIn(path);
+    let directory = path.startsWith("/") ? this.root : start;
+    let links = 0;
+    for (let name = names.shift(); name !== undefined; name = names.shift()) {
+      if (directory.type !== fileType.directory) throw new Refusal(E.NOTDIR);
+      if (!directory.allows(rights.execute)) throw new Refusal(E.ACCES);
+      if (Buffer.byteLength(name) > nameBytesMax) throw new Refusal(E.NAMETOOLONG);
+      if (name === "..") directory = this.entryAt(this.root, posix.dirname(directory.path));
+      if (name === "." || name === "..") continue;
+      const child = this.childOf(directory, name);
+      const isFollowed = child?.type === fileType.symlink && (follows || names.length > 0);
+      const entry = isFollowed ? child.leadsTo : child;
+      if (isFollowed && entry === undefined) {
+        if (++links > linksMax) throw new Refusal(E.LOOP);
+        const target = child.target?.() ?? "";
+        names.unshift(...namesIn(target));
+        if (target.startsWith("/")) directory = this.root;
+      } else if (names.length === 0) {
+        if (path.endsWith("/") && entry !== undefined && entry.type !== fileType.directory) throw new Refusal(E.NOTDIR);
+        return { directory, name, entry };
+      } else if (entry === undefined) throw new Refusal(E.NOENT);
+      else directory = entry;
+    }
+    return { directory, name: "", entry: directory };
+  }
+
+  /** @throws Refusal if the path names nothing */
+  entryAt(start: Entry, path: string, follows = true): Entry {
+    const { entry } = this.lookUp(start, path, follows || path.endsWith("/"));
+    if (entry === undefined) throw new Refusal(E.NOENT);
+    return entry;
+  }
+
+  /** Call it when no process is left. */
+  close(): void {
+    for (const { copies } of [this.#disk, this.memory]) copies.close();
+  }
+
+  #directoryInMemory(path: string): Entry {
+    const { tree } = this.memory.disk;
+    let directory = tree.root;
+    for (const name of namesIn(path)) {
+      const found = directory.entries.get(name);
+      const child = found?.type === "directory" ? found : tree.newDirectory(0o1777);
+      tree.add({ directory, name }, child);
+      directory = child;
+    }
+    return new DiskEntry(this.memory, directory);
+  }
+}

@@ -1,0 +1,90 @@
+/*
+ * Lets guests map the files of a simulated disk. Each mapped file gets a real copy in memory, which all its mappings
+ * share. Each write to the file is copied into it. Stores into it are found by comparison: before a call uses the file,
+ * and when the processes end. They then are unsynced writes, which a kill keeps and a power loss may not.
+ */
+import { closeSync, ftruncateSync, readSync, writeSync } from "node:fs";
+import type { FileNode } from "../../../../scenarios/disk/file-tree.ts";
+import type { Disk, MappedFiles } from "../../machine/disk.ts";
+import { pageBytes, roundUp } from "../linux/bytes.ts";
+import { type MemoryFile, supervisor } from "../linux/supervisor.ts";
+import { callNumber } from "../linux/x86-64.ts";
+
+interface Copy extends MemoryFile {
+  takesStores: boolean;
+}
+
+const [seekData, seekHole] = [3, 4];
+const zeros = Buffer.alloc(pageBytes);
+const window = Buffer.alloc(64 * pageBytes);
+
+export class MappedCopies implements MappedFiles {
+  readonly #disk: Disk;
+  readonly #copies = new Map<FileNode, Copy>();
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+    disk.mappings = this;
+  }
+
+  /** Returns the real path of the file's copy. */
+  pathOf(file: FileNode, takesStores: boolean): string {
+    const copy = this.#copies.get(file) ?? this.#add(file);
+    copy.takesStores ||= takesStores;
+    return copy.path;
+  }
+
+  beforeUse(file: FileNode, start: number, end: number): void {
+    const copy = this.#copies.get(file);
+    if (copy?.takesStores !== true) return;
+    const seek = (from: number, whence: number): number =>
+      supervisor().call(callNumber("lseek"), copy.descriptor, from, whence);
+    const limit = Math.min(roundUp(end), file.content.size);
+    // Servers map hundreds of empty megabytes. The kernel knows which pages were ever touched.
+    for (let at = seek(start - (start % pageBytes), seekData); at >= 0 && at < limit; at = seek(at, seekData)) {
+      const dataEnd = Math.min(limit, seek(at, seekHole));
+      for (; at < dataEnd; at += Math.min(window.length, dataEnd - at)) this.#collect(file, copy, at, dataEnd);
+    }
+  }
+
+  beforeSync(file: FileNode): void {
+    this.beforeUse(file, 0, file.content.size);
+  }
+
+  afterWrite(file: FileNode, offset: number, bytes: Uint8Array): void {
+    const copy = this.#copies.get(file);
+    if (copy !== undefined) writeSync(copy.descriptor, bytes, 0, bytes.length, offset);
+  }
+
+  afterResize(file: FileNode): void {
+    const copy = this.#copies.get(file);
+    if (copy !== undefined) ftruncateSync(copy.descriptor, file.content.size);
+  }
+
+  /** Call it when no process is left. */
+  close(): void {
+    for (const [file, { descriptor }] of this.#copies) {
+      if (file.links > 0) this.beforeSync(file);
+      closeSync(descriptor);
+    }
+    this.#copies.clear();
+  }
+
+  #add(file: FileNode): Copy {
+    const copy = { ...supervisor().memoryFile(), takesStores: false };
+    this.#copies.set(file, copy);
+    for (const [offset, page] of file.content.storedPages()) this.afterWrite(file, offset, page);
+    this.afterResize(file);
+    return copy;
+  }
+
+  /** Stores the pages that differ, in one window from this offset on. */
+  #collect(file: FileNode, copy: Copy, offset: number, end: number): void {
+    const count = readSync(copy.descriptor, window, 0, Math.min(window.length, end - offset), offset);
+    for (let at = 0; at < count; at += pageBytes) {
+      const page = window.subarray(at, Math.min(count, at + pageBytes));
+      const known = file.content.pageAt(offset + at) ?? zeros;
+      if (page.compare(known, 0, page.length) !== 0) this.#disk.store(file, offset + at, page);
+    }
+  }
+}

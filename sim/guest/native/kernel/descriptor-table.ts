@@ -1,0 +1,60 @@
+/*
+ * The descriptors of one native process.
+ */
+import { diskEntryOf } from "../files/disk-files.ts";
+import type { OpenFile } from "../files/open-file.ts";
+import { E, Refusal } from "../linux/errors.ts";
+
+interface Slot {
+  readonly file: OpenFile;
+  closesOnExec: boolean;
+}
+
+export class DescriptorTable {
+  readonly #slots: (Slot | undefined)[] = [];
+
+  /** In ascending order. */
+  get numbers(): readonly number[] {
+    return this.#slots.flatMap((slot, number) => (slot === undefined ? [] : number));
+  }
+
+  find(number: number): OpenFile | undefined {
+    return this.#slots[number | 0]?.file;
+  }
+
+  /** @throws Refusal if it is closed */
+  slot(number: number): Slot {
+    const slot = this.#slots[number | 0];
+    if (slot === undefined) throw new Refusal(E.BADF);
+    return slot;
+  }
+
+  lowestFree(from: number): number {
+    let number = from;
+    while (this.#slots[number] !== undefined) number += 1;
+    return number;
+  }
+
+  /** Closes what had that number before. */
+  set(number: number, file: OpenFile, closesOnExec: boolean): number {
+    file.references += 1;
+    this.close(number);
+    this.#slots[number] = { file, closesOnExec };
+    return number;
+  }
+
+  /** A process loses its classic locks of fcntl when it closes any descriptor of that file. */
+  close(number: number, isSilent = false): void {
+    const file = this.#slots[number]?.file;
+    if (file === undefined) return;
+    this.#slots[number] = undefined;
+    const entry = diskEntryOf(file);
+    entry?.volume.unlock(entry.node, this);
+    if (file.references === 1) entry?.volume.unlock(entry.node, file);
+    file.release(isSilent);
+  }
+
+  copyFrom(other: DescriptorTable): void {
+    for (const [number, slot] of other.#slots.entries()) if (slot) this.set(number, slot.file, slot.closesOnExec);
+  }
+}

@@ -1,0 +1,218 @@
+/*
+ * Runs one thread from call to call, lets it wait in virtual time, and starts its handlers of signals.
+ * A signal arrives only at the return from a call, so it arrives at the same instruction in each run.
+ */
+import { nsPerMs } from "../../machine/timeline.ts";
+import { longs } from "../linux/bytes.ts";
+import { E, lack, Refusal } from "../linux/errors.ts";
+import { runWatched } from "../linux/spin.ts";
+import { supervisor } from "../linux/supervisor.ts";
+import type { Fault } from "../linux/tracee.ts";
+import { callName, clockReadingNs } from "../linux/x86-64.ts";
+import type { Call, Caller, Wait, Waiting } from "./caller.ts";
+import {
+  actionFlags,
+  bitOf,
+  defaultAction,
+  effectOf,
+  infoBytes,
+  origin,
+  type SignalInfo,
+  signals,
+  unblockable,
+} from "./signals.ts";
+import type { Thread } from "./thread.ts";
+import { after, firstWallSeconds, nsPerSecond, whenDue } from "./time.ts";
+
+/** A system call that has ended, or the last one of its process. */
+export interface MadeCall {
+  readonly threadId: number;
+  readonly number: number;
+  readonly firstArguments: readonly number[];
+  path?: string | undefined;
+  result?: number | undefined;
+}
+
+export interface ExecutionOptions {
+  /** By the numbers of the system calls. */
+  readonly calls: readonly (Call | undefined)[];
+  /** The real CPU time for which a thread may make no call. */
+  readonly computeMsMax: number;
+  /** Runs before the call. Its path and its result are filled in later. */
+  onCall(call: MadeCall): void;
+  /** Runs before the thread gets that signal. */
+  onFault(fault: Fault): void;
+}
+
+/** A thread in a cycle sleeps for this time, times the number of its sleeps in a row. */
+const spinSleepNs = nsPerMs / 2;
+const firstWallNs = BigInt(firstWallSeconds) * BigInt(nsPerSecond);
+
+/** `stack_t`, as sigaltstack(2) gives it. */
+export function alternateStackBytes({ alternateStack, isOnAlternateStack }: Thread): Buffer {
+  const disabled = 2;
+  return alternateStack
+    ? longs(alternateStack.at, Number(isOnAlternateStack), alternateStack.sizeBytes)
+    : longs(0, disabled, 0);
+}
+
+export class Execution {
+  readonly #caller: Caller;
+  readonly #options: ExecutionOptions;
+  #made: MadeCall | undefined;
+  /** The call that waits, and what for. */
+  #waiting: Waiting<number | undefined> | undefined;
+  #wait: Wait | undefined;
+  /** A signal has interrupted the last call, which may have to start again. */
+  #mayRestart = false;
+  #spinSleeps = 0;
+
+  constructor(caller: Caller, options: ExecutionOptions) {
+    this.#caller = caller;
+    this.#options = options;
+  }
+
+  /** Goes on with the call that has waited. When that has ended, runs up to the next call, and begins it. */
+  step(): void {
+    const { thread, process } = this.#caller;
+    if (process.isStopped) this.#suspend();
+    else if (this.#waiting !== undefined) this.#handle();
+    if (thread.state === "ready" && !process.isStopped && this.#runToCall()) this.#handle();
+  }
+
+  /** Returns false if the thread cannot go on now. */
+  #runToCall(): boolean {
+    const { thread, kernel, machine } = this.#caller;
+    const { timeline, clock } = machine;
+    if (!this.#deliverSignals()) return false;
+    supervisor().showTime(clock.monotonicNs, firstWallNs + BigInt(clock.wallNs));
+    const stop = runWatched(thread.tracee, this.#options.computeMsMax, this.#spinSleeps > 0);
+    this.#spinSleeps = stop === "cycle" ? this.#spinSleeps + 1 : 0;
+    const costNs = kernel.scheduler.callNs + supervisor().readings * clockReadingNs;
+    timeline.nowNs += clock.trueNsOf(costNs);
+    thread.cpuNs += costNs;
+    if (stop === "cycle") this.#waiting = this.#rest();
+    else if (stop !== "call" && !this.#readsCounter(stop)) this.#raise(stop);
+    return stop === "call";
+  }
+
+  /** A fault can be neither blocked nor ignored. */
+  #raise(fault: Fault): void {
+    const { thread, process, kernel } = this.#caller;
+    const { signal } = fault;
+    this.#options.onFault(fault);
+    if (effectOf(signal, process.actionOf(signal)) === "handler" && !(thread.mask & bitOf(signal)))
+      this.#enterHandler(fault);
+    else kernel.end(process, signal);
+  }
+
+  *#rest(): Waiting<undefined> {
+    yield* this.#caller.sleep({ deadline: after(this.#caller.machine, this.#spinSleeps * spinSleepNs) });
+    return undefined;
+  }
+
+  #readsCounter({ signal, code }: Fault): boolean {
+    const { thread, machine } = this.#caller;
+    const { registers } = thread.tracee;
+    if (signal !== signals.segv || code !== origin.kernel) return false;
+    return registers.readCounter(this.#caller.read(registers.instructionAt, 3), machine.clock.monotonicNs);
+  }
+
+  #handle(): void {
+    const caller = this.#caller;
+    let result: number | undefined;
+    for (const watched of this.#wait?.on ?? []) watched.watchers.delete(caller.thread.wake);
+    this.#wait = undefined;
+    try {
+      const begun = this.#waiting ?? this.#begin();
+      const next = typeof begun === "object" ? begun.next() : { done: true as const, value: begun };
+      this.#waiting = typeof begun === "object" && !next.done ? begun : undefined;
+      if (next.done) result = next.value;
+      else this.#beginWait(next.value);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      this.#waiting = undefined;
+      result = error.result;
+    }
+    if (result === undefined) return;
+    this.#mayRestart = result === E.RESTART;
+    caller.thread.tracee.registers.setResult(this.#mayRestart ? E.INTR : result);
+    if (this.#made !== undefined) Object.assign(this.#made, { result, path: caller.lastPath });
+  }
+
+  #begin(): ReturnType<Call> {
+    const caller = this.#caller;
+    const { registers } = caller.thread.tracee;
+    const [number, a, b, c] = [registers.call, registers.argument(0), registers.argument(1), registers.argument(2)];
+    this.#made = { threadId: caller.thread.id, number, firstArguments: [a, b, c] };
+    this.#options.onCall(this.#made);
+    caller.lastPath = undefined;
+    const call = this.#options.calls[number] ?? lack(callName(number));
+    return call(caller, a, b, c, registers.argument(3), registers.argument(4), registers.argument(5));
+  }
+
+  #beginWait(wait: Wait): void {
+    const { thread, machine } = this.#caller;
+    if (thread.state === "ended") return;
+    this.#wait = wait;
+    this.#suspend();
+    for (const watched of wait.on ?? []) watched.watchers.add(thread.wake);
+    if (wait.deadline !== undefined) whenDue(machine, wait.deadline, () => this.#wait === wait && thread.wake());
+  }
+
+  #suspend(): void {
+    const { thread, kernel } = this.#caller;
+    thread.state = "waiting";
+    kernel.scheduler.remove(thread);
+  }
+
+  /** Returns false if a signal has ended or stopped the process. */
+  #deliverSignals(): boolean {
+    const { thread, process, kernel } = this.#caller;
+    while (thread.pending.length + process.pending.length > 0) {
+      const info = process.takeSignal(thread, ~thread.mask);
+      if (info === undefined) break;
+      if (effectOf(info.signal, process.actionOf(info.signal)) === "handler") this.#enterHandler(info);
+      else kernel.actByDefault(process, info.signal);
+      if (thread.state === "ended" || process.isStopped) return false;
+    }
+    this.#restartIf(true);
+    thread.mask = thread.savedMask ?? thread.mask;
+    thread.savedMask = undefined;
+    return true;
+  }
+
+  #restartIf(isWanted: boolean): void {
+    if (this.#mayRestart && isWanted && this.#made) this.#caller.thread.tracee.registers.repeatCall(this.#made.number);
+    this.#mayRestart = false;
+  }
+
+  #enterHandler(info: SignalInfo): void {
+    const { thread, process, kernel } = this.#caller;
+    const { tracee, alternateStack: stack } = thread;
+    const { signal } = info;
+    const { handler, flags, returnAt, mask } = process.actionOf(signal);
+    this.#restartIf((flags & actionFlags.restarts) !== 0);
+    const changesStack = flags & actionFlags.onStack && stack !== undefined && !thread.isOnAlternateStack;
+    const { extended } = tracee;
+    const frame = tracee.registers.enterHandler({
+      ...{ signal, handler, returnAt, extended, info: infoBytes(info), mask: thread.savedMask ?? thread.mask },
+      ...{
+        alternateStack: alternateStackBytes(thread),
+        stackTop: changesStack ? stack.at + stack.sizeBytes : undefined,
+      },
+    });
+    try {
+      tracee.write(tracee.registers.stackAt, frame);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      kernel.end(process, signals.segv);
+      return;
+    }
+    // The return from the handler takes its address from the stack.
+    thread.extendedStates.set(tracee.registers.stackAt + 8, extended);
+    thread.savedMask = undefined;
+    thread.mask = (thread.mask | mask | (flags & actionFlags.staysUnblocked ? 0n : bitOf(signal))) & ~unblockable;
+    if (flags & actionFlags.once) process.actions.set(signal, defaultAction);
+  }
+}

@@ -1,0 +1,245 @@
+/*
+ * The processes of one start of a node: how they begin, signal each other, and end.
+ * Source: fork(2), execve(2), wait(2) and signal(7).
+ */
+import type { Random } from "../../../../core/index.ts";
+import type { Machine } from "../../machine/machine.ts";
+import type { Entry, NamedFile } from "../files/entry.ts";
+import { FileSystem } from "../files/file-system.ts";
+import type { OpenFile } from "../files/open-file.ts";
+import { ints } from "../linux/bytes.ts";
+import { lack } from "../linux/errors.ts";
+import { Tracee } from "../linux/tracee.ts";
+import type { LocalSocket } from "../sockets/local.ts";
+import { AddressSpace } from "./address-space.ts";
+import { Futexes } from "./futexes.ts";
+import { type Image, load } from "./loader.ts";
+import { Process } from "./process.ts";
+import { Scheduler } from "./scheduler.ts";
+import {
+  actionFlags,
+  bitOf,
+  defaultAction,
+  effectOf,
+  firstRealTime,
+  handlers,
+  origin,
+  type SignalInfo,
+  signals,
+} from "./signals.ts";
+import { Thread } from "./thread.ts";
+
+export interface KernelOptions {
+  readonly machine: Machine;
+  readonly random: Random;
+  /** Runs the thread up to its next call, and begins that call. */
+  step(thread: Thread, process: Process): void;
+  /** Runs before each call that sends bytes or changes a file. It may end all processes, and then throws `ended`. */
+  beforeEffect(): void;
+  onEnd(process: Process): void;
+}
+
+/** A segment of System V's shared memory. */
+export interface Segment {
+  readonly key: number;
+  readonly file: NamedFile;
+  readonly creator: number;
+}
+
+/** All are real threads of this computer, so a guest that forks without end must not get far. */
+const threadsMax = 2_000;
+export const nameBytesMax = 15;
+/** The statuses of wait(2). */
+export const statusOf = {
+  exit: (code: number) => (code & 255) << 8,
+  stop: (signal: number) => (signal << 8) | 0x7f,
+  resume: 0xffff,
+};
+
+export class Kernel {
+  readonly machine: Machine;
+  readonly files: FileSystem;
+  readonly scheduler: Scheduler;
+  readonly futexes = new Futexes();
+  /** Also has the ended processes for which no parent has waited yet. */
+  readonly processes = new Map<number, Process>();
+  readonly localSockets = new Map<object | string, LocalSocket>();
+  readonly segments = new Map<number, Segment>();
+  readonly beforeEffect: () => void;
+  /** The thread that runs, or ran last. */
+  current: { readonly thread: Thread; readonly process: Process } | undefined;
+  readonly #onEnd: KernelOptions["onEnd"];
+  readonly #entropy: Random;
+  #lastId: number;
+
+  constructor({ machine, random, step, beforeEffect, onEnd }: KernelOptions) {
+    this.machine = machine;
+    this.files = new FileSystem(machine);
+    this.beforeEffect = beforeEffect;
+    this.#onEnd = onEnd;
+    this.#entropy = random.fork("entropy");
+    // A file with the id of an earlier process should not name a new one.
+    this.#lastId = 1_000 + random.fork("ids").below(30_000);
+    this.scheduler = new Scheduler(machine.timeline, random.fork("switches"), (thread) => {
+      const process = this.processes.get(thread.processId);
+      if (process === undefined) return;
+      this.current = { thread, process };
+      step(thread, process);
+    });
+  }
+
+  randomBytes(length: number): Buffer {
+    const halves = Uint16Array.from({ length: (length + 1) >> 1 }, () => this.#entropy.below(2 ** 16));
+    return Buffer.from(halves.buffer, 0, length);
+  }
+
+  newId(): number {
+    return ++this.#lastId;
+  }
+
+  /** Starts a process without a parent. @param streams its standard input, output and error */
+  start(image: Image, directory: Entry, streams: readonly OpenFile[]): Process {
+    const id = this.newId();
+    const process = new Process(id, new AddressSpace(id), { directory, image });
+    for (const stream of streams) process.add(stream, 0);
+    this.#load(process, this.addProcess(process, Tracee.launch()));
+    return process;
+  }
+
+  /** Returns its first thread. */
+  addProcess(process: Process, tracee: Tracee): Thread {
+    this.processes.set(process.id, process);
+    return this.addThread(process, tracee, process.id);
+  }
+
+  addThread(process: Process, tracee: Tracee, id: number): Thread {
+    const name = this.current?.thread.name ?? "";
+    const thread = new Thread({ id, processId: process.id, tracee, name }, this.scheduler.add);
+    process.threads.push(thread);
+    this.scheduler.add(thread);
+    const count = [...this.processes.values()].reduce((sum, { threads }) => sum + threads.length, 0);
+    if (count > threadsMax) lack(`more than ${threadsMax} threads`);
+    return thread;
+  }
+
+  /** Replaces the real process. The new first thread has the mask and the signals of the caller. */
+  exec(process: Process, caller: Thread, image: Image): void {
+    this.#endThreads(process);
+    process.image = image;
+    process.space = new AddressSpace(this.newId());
+    const thread = this.addThread(process, Tracee.launch(), process.id);
+    thread.mask = caller.mask;
+    thread.pending.push(...caller.pending);
+    this.#load(process, thread);
+    for (const [signal, { handler }] of process.actions) {
+      process.actions.set(signal, handler === handlers.ignore ? { ...defaultAction, handler } : defaultAction);
+    }
+    for (const [id, timer] of process.timers) if (id >= 0 && process.timers.delete(id)) timer.set();
+    const { descriptors } = process;
+    for (const number of descriptors.numbers) if (descriptors.slot(number).closesOnExec) descriptors.close(number);
+    process.isBorrowing = false;
+    process.parent?.changes.notify();
+  }
+
+  /** @param thread undefined: any thread may take the signal */
+  signal(process: Process, info: SignalInfo, thread?: Thread): void {
+    const { signal } = info;
+    if (signal === 0 || process.endStatus !== undefined) return;
+    if (signal === signals.resume) this.#resume(process);
+    const taker = (thread ? [thread] : process.liveThreads).find(({ mask }) => !(mask & bitOf(signal)));
+    const effect = effectOf(signal, process.actionOf(signal));
+    const waits = taker === undefined || effect === "handler" || (process.isStopped && signal !== signals.kill);
+    if (!waits) {
+      this.actByDefault(process, signal);
+      return;
+    }
+    const queue = (taker ?? thread ?? process).pending;
+    if (signal >= firstRealTime || !queue.some((each) => each.signal === signal)) queue.push(info);
+    taker?.wake();
+    process.changes.notify();
+  }
+
+  /** Carries out a signal that has no handler. */
+  actByDefault(process: Process, signal: number): void {
+    const effect = effectOf(signal, process.actionOf(signal));
+    if (effect === "end") this.end(process, signal);
+    if (effect !== "stop") return;
+    process.isStopped = true;
+    process.unseenStatus = statusOf.stop(signal);
+    this.#tellParent(process, process.unseenStatus);
+  }
+
+  end(process: Process, status: number): void {
+    if (process.endStatus !== undefined) return;
+    this.#remove(process, status, false);
+    for (const child of this.processes.values()) {
+      if (child.parent !== process) continue;
+      child.parent = undefined;
+      if (child.endStatus !== undefined) this.processes.delete(child.id);
+      else this.signal(child, { signal: child.parentDeathSignal, code: origin.user });
+    }
+    const { handler, flags } = process.parent?.actionOf(signals.child) ?? { handler: handlers.ignore, flags: 0 };
+    if (handler === handlers.ignore || flags & actionFlags.noZombies) this.processes.delete(process.id);
+    this.#tellParent(process, status);
+    this.#onEnd(process);
+  }
+
+  /** Ends all processes at once. @param isSilent their peers are not told, as after a power loss */
+  halt(isSilent: boolean): void {
+    for (const process of this.processes.values()) {
+      if (process.endStatus === undefined) this.#remove(process, signals.kill, isSilent);
+    }
+    this.processes.clear();
+    this.files.close();
+  }
+
+  #load(process: Process, thread: Thread): void {
+    thread.name = process.name.slice(0, nameBytesMax);
+    process.auxiliaryVector = load(process.image, thread.tracee, process.space, this.randomBytes(16));
+  }
+
+  #remove(process: Process, status: number, isSilent: boolean): void {
+    process.endStatus = status;
+    process.isBorrowing = false;
+    this.#endThreads(process);
+    for (const timer of process.timers.values()) timer.set();
+    for (const number of process.descriptors.numbers) process.descriptors.close(number, isSilent);
+  }
+
+  #endThreads(process: Process): void {
+    const threads = process.threads.splice(0);
+    Tracee.kill(threads.map(({ tracee }) => tracee));
+    for (const thread of threads) {
+      thread.state = "ended";
+      this.scheduler.remove(thread);
+    }
+  }
+
+  #resume(process: Process): void {
+    if (!process.isStopped) return;
+    process.isStopped = false;
+    process.unseenStatus = statusOf.resume;
+    for (const thread of process.threads) thread.wake();
+    this.#tellParent(process, statusOf.resume);
+  }
+
+  #tellParent({ id, parent, endStatus }: Process, status: number): void {
+    if (parent === undefined) return;
+    const isMuted = endStatus === undefined && parent.actionOf(signals.child).flags & actionFlags.noChildStops;
+    if (!isMuted) this.signal(parent, childInfo(id, status));
+    parent.changes.notify();
+  }
+}
+
+/** What SIGCHLD and waitid(2) report about a status of wait(2). */
+export function childInfo(sender: number, status: number): SignalInfo {
+  const info = (code: number, value: number): SignalInfo => ({
+    signal: signals.child,
+    code,
+    sender,
+    value: ints(value),
+  });
+  if (status === statusOf.resume) return info(origin.continued, signals.resume);
+  if ((status & 0xff) === 0x7f) return info(origin.stopped, status >> 8);
+  return status & 0x7f ? info(origin.killed, status & 0x7f) : info(origin.exited, status >> 8);
+}

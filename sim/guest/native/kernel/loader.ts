@@ -1,0 +1,156 @@
+/*
+ * Loads a program into a new real process, as execve(2) would, but at fixed addresses and with a seeded stack.
+ * Source: elf(5), and "Process Initialization" in the System V ABI.
+ */
+import { type Entry, NamedFile, rights } from "../files/entry.ts";
+import { fileType, guestUser, O } from "../files/open-file.ts";
+import { cText, get64, longs, pageBytes, roundUp, textIn } from "../linux/bytes.ts";
+import { E, Refusal } from "../linux/errors.ts";
+import { must } from "../linux/supervisor.ts";
+import type { Tracee } from "../linux/tracee.ts";
+import { layout, processor, processorFacts, type Segment, segmentOf } from "../linux/x86-64.ts";
+import { type AddressSpace, mapFlags, privateMemory, protection } from "./address-space.ts";
+
+interface Elf {
+  readonly entry: Entry;
+  readonly isMovable: boolean;
+  readonly entryAt: number;
+  readonly headersOffset: number;
+  readonly segments: readonly Segment[];
+}
+
+/** A program that can be loaded, with its arguments. */
+export interface Image {
+  readonly program: Elf;
+  readonly interpreter: Elf | undefined;
+  /** As the caller has written it. */
+  readonly path: string;
+  readonly words: readonly string[];
+  readonly variables: readonly string[];
+}
+
+const segmentTypes = { load: 1, interpreter: 3 } as const;
+const [headerBytes, scriptsMax] = [56, 4];
+const interpreterAt = layout.programAt + 2 ** 36;
+const pageOf = (at: number): number => at - (at % pageBytes);
+
+function withOpen<Result>(entry: Entry, use: (file: NamedFile) => Result): Result {
+  const file = entry.type === fileType.file && entry.allows(rights.execute) ? entry.open(O.readOnly) : E.ACCES;
+  if (!(file instanceof NamedFile)) throw new Refusal(E.ACCES);
+  file.references += 1;
+  try {
+    return use(file);
+  } finally {
+    file.release();
+  }
+}
+
+const bytesOf = (entry: Entry, offset: number, length: number): Buffer =>
+  withOpen(entry, (file) => {
+    const bytes = file.readAt(offset, length);
+    return Buffer.from(typeof bytes === "number" ? [] : bytes);
+  });
+
+/**
+ * Finds the program that a path names, also behind a line with `#!`.
+ *
+ * @throws Refusal with the error of execve(2)
+ */
+export function imageOf(find: (path: string) => Entry, call: Pick<Image, "path" | "words" | "variables">): Image {
+  let { path, words } = call;
+  for (let scripts = 0; scripts <= scriptsMax; scripts++) {
+    const entry = find(path);
+    const [, runner, argument] = /^#![ \t]*(\S+)[ \t]*(.*)/.exec(bytesOf(entry, 0, 256).toString()) ?? [];
+    if (runner === undefined) {
+      const program = elfOf(entry);
+      const named = program.segments.find(({ type }) => type === segmentTypes.interpreter);
+      const interpreter = named && elfOf(find(textIn(bytesOf(entry, named.offset, named.fileBytes))));
+      return { ...call, words, program, interpreter };
+    }
+    words = [runner, ...(argument?.trim() ? [argument.trim()] : []), path, ...words.slice(1)];
+    path = runner;
+  }
+  throw new Refusal(E.LOOP);
+}
+
+function elfOf(entry: Entry): Elf {
+  const header = bytesOf(entry, 0, 64);
+  const isElf = header.length === 64 && header.toString("latin1", 0, 5) === "\x7fELF\x02";
+  const [fixed, movable] = [2, 3];
+  if (!isElf || header.readUInt16LE(18) !== processor.elf || ![fixed, movable].includes(header.readUInt16LE(16))) {
+    throw new Refusal(E.NOEXEC);
+  }
+  const [headersOffset, count] = [get64(header, 32), header.readUInt16LE(56)];
+  const headers = bytesOf(entry, Math.max(0, headersOffset), count * headerBytes);
+  if (headers.length < count * headerBytes) throw new Refusal(E.NOEXEC);
+  const segments = Array.from({ length: count }, (_, position) => segmentOf(headers.subarray(position * headerBytes)));
+  if (segments.some(({ offset, fileBytes }) => offset + fileBytes > entry.status().size)) throw new Refusal(E.NOEXEC);
+  return { entry, isMovable: header.readUInt16LE(16) === movable, entryAt: get64(header, 24), headersOffset, segments };
+}
+
+/**
+ * Leaves the thread before the first instruction. Returns the auxiliary vector.
+ *
+ * @param randomBytes the 16 bytes of AT_RANDOM
+ */
+export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBytes: Buffer): Buffer {
+  const { program, interpreter } = image;
+  const shift = mapSegments(program, layout.programAt, tracee, space);
+  const interpreterShift = interpreter === undefined ? 0 : mapSegments(interpreter, interpreterAt, tracee, space);
+  const stack = { at: layout.stackAt, sizeBytes: layout.stackBytes, protection: protection.read | protection.write };
+  must(space.map(tracee, { ...stack, flags: privateMemory | mapFlags.fixed }), "mapping the stack");
+
+  // The texts are in ascending order and without gaps, because programs that set their title rely on that.
+  const parts = [randomBytes, ...[processor.name, ...image.words, ...image.variables, image.path].map(cText)];
+  const texts = Buffer.concat([...parts, longs(0)]);
+  const textsAt = layout.stackAt + layout.stackBytes - texts.length;
+  let next = textsAt;
+  const [randomAt = 0, platformAt = 0, ...pointers] = parts.map(({ length }) => {
+    next += length;
+    return next - length;
+  });
+  const first = program.segments.find(({ type }) => type === segmentTypes.load);
+  const headersAt = shift + (first === undefined ? 0 : first.at - first.offset) + program.headersOffset;
+  const facts = [
+    ...[3, headersAt, 4, headerBytes, 5, program.segments.length, 6, pageBytes, 7, interpreterShift, 8, 0],
+    ...[9, shift + program.entryAt, ...[11, 12, 13, 14].flatMap((key) => [key, guestUser]), 15, platformAt, 17, 100],
+    ...[23, 0, 25, randomAt, 31, pointers.pop() ?? 0, 33, layout.codeAt, ...processorFacts, 0, 0],
+  ];
+  const count = image.words.length;
+  const table = Buffer.concat(
+    [count, ...pointers.slice(0, count), 0, ...pointers.slice(count), 0, ...facts].map((value) => longs(value)),
+  );
+  const stackAt = roundUp(textsAt - table.length - 15, 16);
+  tracee.write(textsAt, texts);
+  tracee.write(stackAt, table);
+  const entryAt = interpreter === undefined ? shift + program.entryAt : interpreterShift + interpreter.entryAt;
+  tracee.registers.enterProgram({ entryAt, stackAt });
+  return longs(...facts);
+}
+
+/** Returns by how much the addresses in the file are shifted. */
+function mapSegments(
+  { entry, isMovable, segments }: Elf,
+  movedTo: number,
+  tracee: Tracee,
+  space: AddressSpace,
+): number {
+  const shift = isMovable ? movedTo : 0;
+  const source = withOpen(entry, (file) => file.mapped(false));
+  for (const { type, flags, offset, at, fileBytes, sizeBytes } of segments) {
+    if (type !== segmentTypes.load) continue;
+    // ELF has the bits of reading and executing the other way round.
+    const rightsOf = (flags & 2) | (flags & 4 ? protection.read : 0) | (flags & 1 ? protection.execute : 0);
+    const [start, fileEnd, end] = [pageOf(shift + at), shift + at + fileBytes, roundUp(shift + at + sizeBytes)];
+    const map = (from: number, to: number, kind: number, ofFile = {}): void => {
+      const request = { at: from, sizeBytes: to - from, protection: rightsOf, flags: kind | mapFlags.fixed, ...ofFile };
+      if (to > from) must(space.map(tracee, request), `mapping ${entry.path}`);
+    };
+    const zerosFrom = fileBytes === 0 ? start : roundUp(fileEnd);
+    map(start, zerosFrom, mapFlags.private, { source, offset: pageOf(offset) });
+    map(zerosFrom, end, privateMemory);
+    if (sizeBytes > fileBytes && rightsOf & protection.write)
+      tracee.write(fileEnd, Buffer.alloc(Math.max(0, zerosFrom - fileEnd)));
+  }
+  return shift;
+}

@@ -1,0 +1,115 @@
+/*
+ * A process of a native guest. The real kernel knows nothing of its relatives, descriptors and signals.
+ */
+import type { Entry } from "../files/entry.ts";
+import { O, type OpenFile, Watched } from "../files/open-file.ts";
+import { get64, longs, noBytes } from "../linux/bytes.ts";
+import { E, Refusal } from "../linux/errors.ts";
+import { layout } from "../linux/x86-64.ts";
+import type { AddressSpace } from "./address-space.ts";
+import { DescriptorTable } from "./descriptor-table.ts";
+import type { Image } from "./loader.ts";
+import { type Action, bitOf, defaultAction, effectOf, type SignalInfo } from "./signals.ts";
+import type { Thread } from "./thread.ts";
+import type { Timer } from "./time.ts";
+
+/** The resources of getrlimit(2). Only the one of descriptors has an effect. */
+const resources = { stack: 3, core: 4, descriptors: 7 } as const;
+const firstLimits: readonly (readonly [number, Buffer])[] = [
+  [resources.stack, longs(layout.stackBytes, -1)],
+  [resources.core, longs(0, -1)],
+  [resources.descriptors, longs(16_384, 16_384)],
+];
+
+/** The parent of a fork, or what a command of the node starts with. */
+type Origin = Process | Pick<Process, "directory" | "image">;
+
+export class Process {
+  readonly id: number;
+  /** Undefined for a command of the node, and for an orphan. */
+  parent: Process | undefined;
+  group: number;
+  session: number;
+  /** The first one stays in the list after its end. */
+  threads: Thread[] = [];
+  space: AddressSpace;
+  image: Image;
+  auxiliaryVector: Buffer = noBytes;
+  directory: Entry;
+  umask: number;
+  readonly descriptors = new DescriptorTable();
+  readonly limits: Map<number, Buffer>;
+  readonly actions: Map<number, Action>;
+  /** The signals that all threads block. */
+  readonly pending: SignalInfo[] = [];
+  /** Notifies for each signal, and for each change of a child. */
+  readonly changes = new Watched();
+  /** By their ids. That of setitimer(2) has -1. */
+  readonly timers = new Map<number, Timer>();
+  parentDeathSignal = 0;
+  isStopped = false;
+  /** Its parent waits in vfork(2). */
+  isBorrowing = false;
+  /** As wait(2) gives them: its end, and a stop or a continuation that its parent has not seen. */
+  endStatus: number | undefined;
+  unseenStatus: number | undefined;
+
+  constructor(id: number, space: AddressSpace, origin: Origin) {
+    const parent = origin instanceof Process ? origin : undefined;
+    this.id = id;
+    this.space = space;
+    this.parent = parent;
+    this.group = parent?.group ?? 1;
+    this.session = parent?.session ?? 1;
+    this.image = origin.image;
+    this.directory = origin.directory;
+    this.umask = parent?.umask ?? 0o022;
+    this.limits = new Map(parent?.limits ?? firstLimits);
+    this.actions = new Map(parent?.actions);
+    if (parent === undefined) return;
+    this.auxiliaryVector = parent.auxiliaryVector;
+    this.descriptors.copyFrom(parent.descriptors);
+  }
+
+  /** The name of its program's file. */
+  get name(): string {
+    return this.image.path.replace(/.*\//, "");
+  }
+
+  get liveThreads(): readonly Thread[] {
+    return this.threads.filter(({ state }) => state !== "ended");
+  }
+
+  get descriptorsMax(): number {
+    return get64(this.limits.get(resources.descriptors) ?? longs(0)) >>> 0;
+  }
+
+  /** Gives the file the lowest free number. @param flags only O_CLOEXEC counts @throws Refusal */
+  add(file: OpenFile, flags: number, from = 0): number {
+    const number = this.descriptors.lowestFree(from);
+    if (number < this.descriptorsMax) return this.descriptors.set(number, file, (flags & O.closeOnExec) !== 0);
+    file.references += 1;
+    file.release();
+    throw new Refusal(E.MFILE);
+  }
+
+  actionOf(signal: number): Action {
+    return this.actions.get(signal) ?? defaultAction;
+  }
+
+  /** Whether a signal interrupts the call of that thread. */
+  interrupts({ pending, mask }: Thread): boolean {
+    const counts = ({ signal }: SignalInfo): boolean =>
+      !(mask & bitOf(signal)) && effectOf(signal, this.actionOf(signal)) !== "ignore";
+    return pending.some(counts) || this.pending.some(counts);
+  }
+
+  /** Removes the pending signal of that thread with the lowest number in the mask. */
+  takeSignal(thread: Thread, wanted: bigint): SignalInfo | undefined {
+    for (const queue of [thread.pending, this.pending]) {
+      const [lowest] = queue.filter(({ signal }) => wanted & bitOf(signal)).sort((a, b) => a.signal - b.signal);
+      if (lowest !== undefined) return queue.splice(queue.indexOf(lowest), 1)[0];
+    }
+    return undefined;
+  }
+}

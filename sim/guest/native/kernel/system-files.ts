@@ -1,0 +1,225 @@
+/*
+ * The files of /dev, /etc, /proc and /sys that describe a guest's own machine. They are the same on each computer.
+ * Source: proc(5).
+ */
+import { readFileSync } from "node:fs";
+import {
+  deviceEntry,
+  directoryEntry,
+  type EntryMaker,
+  entryOfOpen,
+  linkEntry,
+  NamedFile,
+  textEntry,
+} from "../files/entry.ts";
+import { fileType, guestUser, type OpenFile } from "../files/open-file.ts";
+import { noBytes } from "../linux/bytes.ts";
+import { layout, processor } from "../linux/x86-64.ts";
+import type { Kernel } from "./kernel.ts";
+import type { Process } from "./process.ts";
+import type { Thread } from "./thread.ts";
+import { firstWallSeconds, nsPerSecond } from "./time.ts";
+
+export const memoryBytes = 4 * 2 ** 30;
+export const kernelRelease = "6.1.0";
+/** The only user. Its home is the data directory. */
+export const guestName = "guest";
+export const homePath = "/data";
+/** Each process reports this much memory, because the real figure differs between runs. */
+const residentPages = 16_384;
+
+type Children = { readonly [name: string]: EntryMaker };
+
+const fixed = (text: string): EntryMaker => textEntry(() => `${text}\n`);
+const folder = (children: Children): EntryMaker => directoryEntry(() => children);
+const link = (target: string): EntryMaker => linkEntry(() => target);
+
+/** Puts them over the files of this computer. */
+export function mountSystemFiles(kernel: Kernel): void {
+  const { files, machine } = kernel;
+  const random = deviceEntry((length) => kernel.randomBytes(length));
+  const streams = Object.fromEntries(
+    ["stdin", "stdout", "stderr"].map((name, number) => [name, link(`/proc/self/fd/${number}`)]),
+  );
+  const cpus = { online: fixed("0"), possible: fixed("0"), present: fixed("0"), cpu0: folder({}) };
+  const mounts: { readonly [path: string]: EntryMaker | undefined } = {
+    "/dev": folder({
+      ...{ null: deviceEntry(() => noBytes), zero: deviceEntry((length) => Buffer.alloc(length)) },
+      ...{ random, urandom: random, fd: link("/proc/self/fd"), ...streams },
+    }),
+    "/proc": directoryEntry(() => procOf(kernel)),
+    "/sys": folder({ devices: folder({ system: folder({ cpu: folder(cpus) }) }) }),
+    "/var/run": link("/run"),
+    "/etc/hosts": textEntry(() => machine.network.hostsFile),
+    "/etc/hostname": fixed(machine.name),
+    "/etc/passwd": fixed(`root:x:0:0::/root:/bin/sh\n${guestName}:x:${guestUser}:${guestUser}::${homePath}:/bin/sh`),
+    "/etc/group": fixed(`root:x:0:\n${guestName}:x:${guestUser}:`),
+    "/etc/nsswitch.conf": fixed("passwd: files\ngroup: files\nhosts: files\nservices: files\nprotocols: files"),
+    "/etc/resolv.conf": fixed("nameserver 127.0.0.1"),
+    "/etc/machine-id": fixed(machine.ip.toString(16).padStart(32, "0")),
+    ...{ "/etc/localtime": undefined, "/etc/timezone": undefined, "/etc/ld.so.preload": undefined },
+  };
+  for (const [path, make] of Object.entries(mounts)) files.mount(path, make);
+}
+
+function procOf(kernel: Kernel): Children {
+  const { machine, processes, current } = kernel;
+  const kib = (bytes: number): string => `${bytes / 1_024} kB`;
+  const memory = {
+    MemTotal: memoryBytes,
+    MemFree: memoryBytes / 2,
+    MemAvailable: memoryBytes / 2,
+    Buffers: 0,
+    Cached: 0,
+    SwapTotal: 0,
+    SwapFree: 0,
+  };
+  const uuid = (hex: string): string => hex.replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+  const idle = "0 0 0 6000 0 0 0 0 0 0";
+  return {
+    ...Object.fromEntries([...processes.values()].map((each) => [each.id, directoryEntry(() => filesOf(each))])),
+    self: link(`${current?.process.id}`),
+    "thread-self": link(`${current?.process.id}/task/${current?.thread.id}`),
+    cpuinfo: fixed(
+      `processor\t: 0\nmodel name\t: ${processor.name}\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: fpu sse sse2\n`,
+    ),
+    meminfo: fixed(
+      Object.entries(memory)
+        .map(([name, bytes]) => `${name}: ${kib(bytes)}`)
+        .join("\n"),
+    ),
+    stat: fixed(`cpu  ${idle}\ncpu0 ${idle}\nctxt 0\nbtime ${firstWallSeconds - 60}\nprocesses ${processes.size}`),
+    uptime: textEntry(() => `${(machine.clock.monotonicNs / nsPerSecond).toFixed(2)} 0.00\n`),
+    loadavg: fixed("0.00 0.00 0.00 1/1 1"),
+    version: fixed(`Linux version ${kernelRelease}`),
+    filesystems: fixed("\text4\nnodev\ttmpfs"),
+    mounts: link("self/mounts"),
+    sys: folder({
+      fs: folder({ "file-max": fixed("1048576"), "pipe-max-size": fixed("1048576") }),
+      kernel: folder({
+        ...{ hostname: fixed(machine.name), osrelease: fixed(kernelRelease), pid_max: fixed("4194304") },
+        random: folder({
+          boot_id: fixed(uuid(machine.ip.toString(16).padStart(32, "0"))),
+          uuid: textEntry(() => `${uuid(kernel.randomBytes(16).toString("hex"))}\n`),
+        }),
+      }),
+      net: folder({
+        core: folder({ somaxconn: fixed("4096") }),
+        ipv4: folder({ ip_local_port_range: fixed("32768\t65535") }),
+      }),
+      vm: folder({ overcommit_memory: fixed("1"), max_map_count: fixed("1048576"), swappiness: fixed("0") }),
+    }),
+  };
+}
+
+function filesOf(process: Process, thread: Thread | undefined = process.threads[0]): Children {
+  const { id, image, descriptors, parent, liveThreads } = process;
+  const [name, state] = [thread?.name ?? process.name, process.endStatus === undefined ? "S" : "Z"];
+  const ids = Array(4).fill(guestUser).join("\t");
+  const stat = [
+    ...[
+      thread?.id ?? id,
+      `(${name})`,
+      state,
+      parent?.id ?? 1,
+      process.group,
+      process.session,
+      0,
+      -1,
+      ...Array(9).fill(0),
+      20,
+      0,
+    ],
+    ...[
+      liveThreads.length,
+      0,
+      0,
+      4_096 * residentPages,
+      residentPages,
+      0,
+      0,
+      0,
+      layout.stackAt + layout.stackBytes - 4_096,
+    ],
+    ...Array(24).fill(0),
+  ];
+  const status = {
+    ...{ Name: name, State: state, Tgid: id, Pid: thread?.id ?? id, PPid: parent?.id ?? 1, Uid: ids, Gid: ids },
+    ...{ VmSize: `${4 * residentPages} kB`, VmRSS: `${4 * residentPages} kB`, Threads: liveThreads.length },
+  };
+  const tasks = (): Children =>
+    Object.fromEntries(liveThreads.map((each) => [each.id, directoryEntry(() => filesOf(process, each))]));
+  return {
+    cmdline: textEntry(() => `${image.words.join("\0")}\0`),
+    environ: textEntry(() => `${image.variables.join("\0")}\0`),
+    comm: fixed(name),
+    cwd: linkEntry(() => process.directory.path, process.directory),
+    exe: linkEntry(() => image.program.entry.path, image.program.entry),
+    root: link("/"),
+    fd: directoryEntry(() =>
+      Object.fromEntries(descriptors.numbers.map((number) => [number, linkTo(descriptors.slot(number).file)])),
+    ),
+    task: directoryEntry(tasks),
+    maps: textEntry(() => (thread === undefined ? "" : mapsOf(thread))),
+    stat: fixed(stat.join(" ")),
+    statm: fixed(`${residentPages} ${residentPages} 0 0 0 0 0`),
+    status: fixed(
+      Object.entries(status)
+        .map(([field, value]) => `${field}:\t${value}`)
+        .join("\n"),
+    ),
+    limits: fixed(
+      `Limit  Soft Limit  Hard Limit  Units\nMax open files  ${process.descriptorsMax}  ${process.descriptorsMax}  files`,
+    ),
+    cgroup: fixed("0::/"),
+    mounts: fixed("/dev/root / ext4 ro 0 0\n/dev/sda /data ext4 rw 0 0"),
+    mountinfo: fixed("1 1 0:4 / / ro - ext4 /dev/root ro\n2 1 0:1 / /data rw - ext4 /dev/sda rw"),
+  };
+}
+
+function linkTo(file: OpenFile): EntryMaker {
+  const kinds = { [fileType.socket]: "socket:[1]", [fileType.pipe]: "pipe:[1]" };
+  const text = (): string =>
+    file instanceof NamedFile ? file.entry.path : (kinds[file.status().mode & fileType.mask] ?? "anon_inode:[file]");
+  return (path) => linkEntry(text, file instanceof NamedFile ? file.entry : entryOfOpen(file, path))(path);
+}
+
+/** A mapping of a real process. */
+export interface RealMapping {
+  readonly at: number;
+  readonly end: number;
+  /** Such as "r-xp". */
+  readonly rights: string;
+  readonly offset: number;
+  readonly path: string;
+}
+
+/** The mappings that the simulator has placed. */
+export function realMappingsOf({ tracee }: Thread): readonly RealMapping[] {
+  const lines = readFileSync(`/proc/${tracee.realId}/maps`, "utf8").matchAll(
+    /^(\w+)-(\w+) (\S+) (\w+) \S+ \S+ *(.*)$/gm,
+  );
+  const number = (hex = ""): number => Number.parseInt(hex, 16);
+  return [...lines]
+    .map(([, at, end, rights = "", offset, path = ""]) => ({
+      at: number(at),
+      end: number(end),
+      rights,
+      offset: number(offset),
+      path,
+    }))
+    .filter(({ end, path }) => end <= layout.randomFrom && !path.startsWith("["));
+}
+
+/** glibc finds the stack of the first thread there. Neighbours are joined, because kernels differ in when they do so. */
+function mapsOf(thread: Thread): string {
+  const all = realMappingsOf(thread);
+  const joins = (one?: RealMapping, next?: RealMapping): boolean =>
+    one?.end === next?.at && one?.rights === next?.rights;
+  const starts = all.filter((each, position) => !joins(all[position - 1], each));
+  const ends = all.filter((each, position) => !joins(each, all[position + 1]));
+  const hex = (at = 0): string => at.toString(16).padStart(8, "0");
+  const lineOf = ({ at, rights }: RealMapping, position: number): string =>
+    `${hex(at)}-${hex(ends[position]?.end)} ${rights} 00000000 00:00 0 ${at === layout.stackAt ? "[stack]" : ""}\n`;
+  return starts.map(lineOf).join("");
+}

@@ -1,0 +1,49 @@
+/*
+ * A thread of a native guest. Its signals, its mask and its stack for handlers exist only here, and not in the real kernel.
+ */
+import type { Tracee } from "../linux/tracee.ts";
+import type { SignalInfo } from "./signals.ts";
+
+export class Thread {
+  readonly id: number;
+  readonly processId: number;
+  /** An exec replaces it. */
+  tracee: Tracee;
+  name: string;
+  state: "ready" | "waiting" | "ended" = "ready";
+  mask = 0n;
+  /** The mask from before a call such as ppoll, which comes back after the handler that has interrupted that call. */
+  savedMask: bigint | undefined;
+  readonly pending: SignalInfo[] = [];
+  alternateStack: { readonly at: number; readonly sizeBytes: number } | undefined;
+  /** The vector registers from before each running handler, by the address of its frame. */
+  extendedStates = new Map<number, Buffer>();
+  /** The word that is cleared and woken when it ends. */
+  idAt = 0;
+  cpuNs = 0;
+  readonly #onReady: (thread: Thread) => void;
+
+  constructor(
+    { id, processId, tracee, name }: Pick<Thread, "id" | "processId" | "tracee" | "name">,
+    onReady: (thread: Thread) => void,
+  ) {
+    this.id = id;
+    this.processId = processId;
+    this.tracee = tracee;
+    this.name = name;
+    this.#onReady = onReady;
+  }
+
+  /** Whether it runs on its stack for handlers. */
+  get isOnAlternateStack(): boolean {
+    const [stack, { stackAt }] = [this.alternateStack, this.tracee.registers];
+    return stack !== undefined && stackAt > stack.at && stackAt <= stack.at + stack.sizeBytes;
+  }
+
+  /** Its call then checks again whether it can end. */
+  readonly wake = (): void => {
+    if (this.state !== "waiting") return;
+    this.state = "ready";
+    this.#onReady(this);
+  };
+}

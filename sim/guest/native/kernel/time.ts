@@ -1,0 +1,89 @@
+/*
+ * The clocks that a guest can name, and its timers.
+ */
+import { firstWallUs } from "../../machine/clock.ts";
+import type { Machine } from "../../machine/machine.ts";
+import { get64, longs } from "../linux/bytes.ts";
+import { E, Refusal } from "../linux/errors.ts";
+
+export const nsPerSecond = 1e9;
+/** The wall clock of a machine counts from this second. */
+export const firstWallSeconds = firstWallUs / 1e6;
+/** The timeline counts exactly for only 104 days, so a longer time never ends. */
+const foreverNs = 30 * 86_400 * nsPerSecond;
+
+/** Returns the nanoseconds that are left until a moment, as the machine's clock counts them. */
+export type Deadline = () => number;
+export const never: Deadline = () => Number.POSITIVE_INFINITY;
+
+/** CLOCK_REALTIME, its coarse form, its alarm, and CLOCK_TAI. */
+export const isWallClock = (clock: number): boolean => [0, 5, 8, 11].includes(clock);
+export const isCpuClock = (clock: number): boolean => clock < 0 || clock === 2 || clock === 3;
+
+/** A `timespec`. @param unitNs 1,000 gives a `timeval` */
+export function timeBytes(ns: number, unitNs = 1, firstSecond = 0): Buffer {
+  const seconds = Math.floor(ns / nsPerSecond);
+  return longs(firstSecond + seconds, Math.floor((ns - seconds * nsPerSecond) / unitNs));
+}
+
+/** Reads what `timeBytes` writes. @throws Refusal */
+export function nsIn(bytes: Buffer, unitNs = 1, firstSecond = 0): number {
+  const [seconds, restNs] = [get64(bytes), get64(bytes, 8) * unitNs];
+  if (seconds < 0 || restNs < 0 || restNs >= nsPerSecond) throw new Refusal(E.INVAL);
+  return (seconds - firstSecond) * nsPerSecond + restNs;
+}
+
+/** The end of a duration that begins now. */
+export function after({ clock }: Machine, durationNs: number): Deadline {
+  const endNs = clock.monotonicNs + durationNs;
+  return () => endNs - clock.monotonicNs;
+}
+
+/** The moment at which that clock shows this `timespec`. */
+export function momentOf({ clock }: Machine, id: number, bytes: Buffer): Deadline {
+  const endNs = nsIn(bytes, 1, isWallClock(id) ? firstWallSeconds : 0);
+  return () => endNs - (isWallClock(id) ? clock.wallNs : clock.monotonicNs);
+}
+
+/** Linux lets a timer fire this much later. Go's monitor thread would otherwise poll three times as often. */
+const slackNs = 50_000;
+
+/** Runs the work when the deadline is due, unless the clock changes meanwhile. */
+export function whenDue({ timeline, clock }: Machine, deadline: Deadline, work: () => void): void {
+  const leftNs = Math.max(0, deadline());
+  if (leftNs < foreverNs) timeline.at(timeline.nowNs + clock.trueNsOf(leftNs) + slackNs, work);
+}
+
+/** A timer of setitimer(2), timer_create(2) or timerfd_create(2). */
+export class Timer {
+  readonly clock: number;
+  everyNs = 0;
+  readonly #machine: Machine;
+  readonly #fire: (expirations: number) => void;
+  #deadline: Deadline | undefined;
+
+  constructor(machine: Machine, clock: number, fire: (expirations: number) => void) {
+    this.#machine = machine;
+    this.clock = clock;
+    this.#fire = fire;
+  }
+
+  /** 0 only if it is stopped. */
+  get leftNs(): number {
+    return this.#deadline === undefined ? 0 : Math.max(1_000, this.#deadline());
+  }
+
+  /** Without a deadline, it stops. */
+  set(deadline?: Deadline, everyNs = 0): void {
+    this.#deadline = deadline;
+    this.everyNs = everyNs;
+    if (deadline === undefined) return;
+    whenDue(this.#machine, deadline, () => {
+      if (this.#deadline !== deadline) return;
+      const lateNs = -deadline();
+      if (lateNs < 0) return this.set(deadline, everyNs);
+      this.set(everyNs > 0 ? after(this.#machine, everyNs - (lateNs % everyNs)) : undefined, everyNs);
+      this.#fire(everyNs > 0 ? 1 + Math.floor(lateNs / everyNs) : 1);
+    });
+  }
+}

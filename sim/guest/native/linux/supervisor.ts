@@ -1,0 +1,144 @@
+/*
+ * The real system calls of the thread that traces guests, and the memory that it shares with them.
+ */
+import { writeSync } from "node:fs";
+import { createRequire } from "node:module";
+import type Koffi from "koffi";
+import { HostError } from "../../../../scenarios/program/run-errors.ts";
+import { cText, longs, pageBytes } from "./bytes.ts";
+import { resultText } from "./errors.ts";
+import { callNumber, launcher, shared, sharedAt } from "./x86-64.ts";
+
+/** Memory of the supervisor whose address is known, so that a call can take it as a number. */
+export interface Area {
+  readonly at: number;
+  readonly bytes: Buffer;
+  readonly words: Int32Array;
+}
+
+/** A file without a name. It ends with the supervisor, so a killed run leaves nothing behind. */
+export interface MemoryFile {
+  readonly descriptor: number;
+  /** Opens the file, also in a guest. */
+  readonly path: string;
+}
+
+/** Read at once, because the sandbox of a client replaces it. */
+const ownId = process.pid;
+const [sigchld, noChildStops, cpuMaskBytes] = [17, 1, 128];
+
+/** @throws HostError if the result of a real call is an error */
+export function must(result: number, what: string): number {
+  if (result < 0) throw new HostError(`${what} for a native guest fails with ${resultText(result)}`);
+  return result;
+}
+
+class Supervisor {
+  /** For the small arguments of one call. */
+  readonly scratch: Area;
+  readonly #koffi: typeof Koffi = createRequire(import.meta.url)("koffi");
+  readonly #libc = this.#koffi.load(null);
+  readonly #syscall = this.#libc.func("long syscall(long, long, long, long, long, long, long)");
+  readonly #spawn = this.#libc.func("int posix_spawn(long, const char *, long, long, long, long)");
+  readonly #shared: Area;
+  readonly #clocks: BigInt64Array;
+  readonly #launcher: MemoryFile;
+  #allowedCores: Buffer | undefined;
+  #pins = 0;
+
+  constructor() {
+    this.scratch = this.allocate(4 * pageBytes);
+    const page = this.memoryFile(Buffer.alloc(pageBytes));
+    this.#shared = this.allocate(pageBytes, page.descriptor);
+    this.#clocks = new BigInt64Array(this.#shared.bytes.buffer);
+    this.#launcher = this.memoryFile(launcher(page.path, ownId));
+  }
+
+  /** The readings of clocks that a guest has made since `showTime`. */
+  get readings(): number {
+    return this.#shared.words[shared.readings / 4] ?? 0;
+  }
+
+  /** Returns a negative error number, as the kernel does. */
+  call(number: number, a = 0, b = 0, c = 0, d = 0, e = 0, f = 0): number {
+    const result: number = this.#syscall(number, a, b, c, d, e, f);
+    return result === -1 ? -this.#koffi.errno() : result;
+  }
+
+  /** The memory is never freed. */
+  allocate(sizeBytes: number, descriptor = -1): Area {
+    const at = must(this.call(callNumber("mmap"), 0, sizeBytes, 3, descriptor < 0 ? 0x22 : 1, descriptor), "mmap");
+    const buffer = this.#koffi.view(BigInt(at), sizeBytes);
+    return { at, bytes: Buffer.from(buffer), words: new Int32Array(buffer) };
+  }
+
+  memoryFile(content?: Uint8Array): MemoryFile {
+    this.scratch.bytes.set(cText("faultline"));
+    const descriptor = must(this.call(callNumber("memfd_create"), this.scratch.at, 1), "memfd_create");
+    if (content !== undefined) writeSync(descriptor, content);
+    return { descriptor, path: `/proc/${ownId}/fd/${descriptor}` };
+  }
+
+  /** Sets the clocks that the next guest reads without a call. */
+  showTime(monotonicNs: number, wallNs: bigint): void {
+    this.#clocks[shared.monotonicNs / 8] = BigInt(monotonicNs);
+    this.#clocks[shared.wallNs / 8] = wallNs;
+    this.#shared.words[shared.readings / 4] = 0;
+  }
+
+  /** Returns the address at which each guest sees these bytes, until the next use. */
+  share(bytes: Uint8Array): number {
+    this.#shared.bytes.set(bytes, shared.scratch);
+    return sharedAt + shared.scratch;
+  }
+
+  /** Returns the real id of a new launcher. */
+  spawn(): number {
+    this.#muteStops();
+    const { at, bytes } = this.scratch;
+    // The id, a list with one empty argument, and an empty environment.
+    longs(0, at + 24, 0, 0).copy(bytes);
+    must(-this.#spawn(at, this.#launcher.path, 0, 0, at + 8, at + 16), "posix_spawn");
+    return bytes.readInt32LE();
+  }
+
+  /**
+   * Keeps this thread and its new guests on its current core, until the returned function runs. Only one of them runs at a
+   * time, and on one core they need no interrupt to take turns.
+   */
+  pin(): () => void {
+    const { at, bytes } = this.scratch;
+    const allow = (mask: Buffer): void => {
+      bytes.set(mask);
+      this.call(callNumber("sched_setaffinity"), 0, cpuMaskBytes, at);
+    };
+    if (this.#pins++ === 0 && this.call(callNumber("sched_getaffinity"), 0, cpuMaskBytes, at) > 0) {
+      this.#allowedCores = Buffer.from(bytes.subarray(0, cpuMaskBytes));
+      this.call(callNumber("getcpu"), at);
+      const [core, mask] = [bytes.readInt32LE(), Buffer.alloc(cpuMaskBytes)];
+      mask[core >> 3] = 1 << (core & 7);
+      allow(mask);
+    }
+    return () => {
+      if (--this.#pins === 0 && this.#allowedCores !== undefined) allow(this.#allowedCores);
+    };
+  }
+
+  /** While Node has a child process of its own, it would handle a SIGCHLD for each stop of a guest. */
+  #muteStops(): void {
+    const { at, bytes } = this.scratch;
+    this.call(callNumber("rt_sigaction"), sigchld, 0, at, 8);
+    const flags = bytes.readInt32LE(8);
+    if (bytes.readBigUInt64LE() === 0n || flags & noChildStops) return;
+    bytes.writeInt32LE(flags | noChildStops, 8);
+    this.call(callNumber("rt_sigaction"), sigchld, at, 0, 8);
+  }
+}
+
+let ofThisThread: Supervisor | undefined;
+
+/** Loads the native library at its first use. */
+export function supervisor(): Supervisor {
+  ofThisThread ??= new Supervisor();
+  return ofThisThread;
+}

@@ -1,0 +1,243 @@
+/*
+ * One real thread under ptrace. It is stopped, except inside `run` and `call`. The kernel never delivers a signal to it,
+ * and it has no real descriptor but that of the file which it has mapped last.
+ */
+import { HostError } from "../../../../scenarios/program/run-errors.ts";
+import { get64, longs, pageBytes, set64 } from "./bytes.ts";
+import { E, ended, Obstacle, Refusal } from "./errors.ts";
+import { type Area, must, supervisor } from "./supervisor.ts";
+import { callNumber, extendedRegisterSet, gateEnd, launcherSteps, Registers, registerBytes } from "./x86-64.ts";
+
+/** A signal that an instruction has raised. */
+export interface Fault {
+  readonly signal: number;
+  readonly code: number;
+  readonly address: number;
+}
+
+/** "alarm": the process has computed for a further `alarmMs`. */
+export type Stop = "call" | "alarm" | "step" | Fault;
+
+export const alarmMs = 50;
+
+const request = {
+  ...{ resume: 7, step: 9, getRegisters: 12, setRegisters: 13 },
+  ...{ setOptions: 0x4200, getSignal: 0x4202, getRegisterSet: 0x4204, setRegisterSet: 0x4205 },
+};
+/** Follows fork, vfork, clone and seccomp. The last option kills the guests when the supervisor ends. */
+const traceOptions = 0x2 | 0x4 | 0x8 | 0x80 | 0x10_0000;
+const [callEvent, allChildren, stepCode] = [7, 0x4000_0000, 2];
+const [sigtrap, sigkill, alarmSignal] = [5, 9, 26];
+/** SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV. */
+const faultSignals = [4, sigtrap, 7, 8, 11];
+const cloneFlags = { thread: 0x1_0f00, sharesMemory: 0x8511, copy: 0x8011 } as const;
+const [ptrace, wait4] = [callNumber("ptrace"), callNumber("wait4")];
+const [readMemory, writeMemory] = [callNumber("process_vm_readv"), callNumber("process_vm_writev")];
+const transferBytes = 1 << 20;
+const textBytesMax = 128 << 10;
+
+let transfer: Area | undefined;
+
+export class Tracee {
+  readonly registers = new Registers();
+  readonly realId: number;
+  readonly #supervisor = supervisor();
+  readonly #gate = new Registers();
+  /** As wait(2) has given it. Undefined while the thread exists. */
+  #endStatus: number | undefined;
+
+  private constructor(realId: number) {
+    this.realId = realId;
+  }
+
+  /** Returns the only thread of a process without a program. @throws HostError */
+  static launch(): Tracee {
+    const tracee = new Tracee(supervisor().spawn());
+    if (tracee.#nextStop() !== undefined) {
+      tracee.#ptrace(request.setOptions, 0, traceOptions);
+      tracee.#ptrace(request.resume, 0, 0);
+      tracee.#nextStop();
+    }
+    const status = tracee.#endStatus;
+    if (status !== undefined) {
+      // A filter of seccomp may also kill a process that calls ptrace.
+      const step = status & 0x7f ? "ptrace" : launcherSteps[status >> 8];
+      throw new HostError(step === "start" ? "a child process cannot use /proc here" : `${step} is forbidden here`);
+    }
+    tracee.#load(tracee.registers);
+    tracee.#startAlarms();
+    return tracee;
+  }
+
+  /** Runs the guest's code up to the next stop. The kernel skips the call at which it stood. */
+  run(mode: "resume" | "step" = "resume"): Stop {
+    this.#store(this.registers);
+    for (;;) {
+      this.#ptrace(request[mode], 0, 0);
+      const stop = this.#describe(this.#nextStop(), mode);
+      if (stop === undefined) continue;
+      this.#load(this.registers);
+      return stop;
+    }
+  }
+
+  /** Makes a real call in this thread. The filter allows only a few. */
+  call(name: string, ...values: readonly number[]): number {
+    const gate = this.#gate;
+    gate.words.set(this.registers.words);
+    gate.enterGate(callNumber(name), values);
+    this.#store(gate);
+    for (;;) {
+      this.#ptrace(request.resume, 0, 0);
+      const status = this.#nextStop();
+      if (status === undefined && name === "exit") return 0;
+      const stop = this.#describe(status, "resume");
+      if (typeof stop === "object") throw new Obstacle("has removed the simulator's code from its memory");
+      if (stop !== "call") continue;
+      this.#load(gate);
+      if (gate.call !== gateEnd) throw new Error(`the filter does not allow the real call ${name}`);
+      return gate.argument(0);
+    }
+  }
+
+  /** Returns a stopped copy with the same registers. Each new process is a child of the supervisor. */
+  clone(kind: keyof typeof cloneFlags): Tracee {
+    const child = new Tracee(must(this.call("clone", cloneFlags[kind]), "clone"));
+    child.#nextStop();
+    child.registers.words.set(this.registers.words);
+    if (kind !== "thread") child.#startAlarms();
+    return child;
+  }
+
+  /** Ends the real process of these threads. The first one must be its first thread, which the kernel reports last. */
+  static kill(threads: readonly Tracee[]): void {
+    const [first] = threads;
+    if (first !== undefined && first.#endStatus === undefined) {
+      first.#supervisor.call(callNumber("kill"), first.realId, sigkill);
+    }
+    for (const thread of threads.toReversed()) while (thread.#endStatus === undefined) thread.#nextStop();
+  }
+
+  /** The registers of floating point and vectors. */
+  get extended(): Buffer {
+    const { at, bytes } = this.#supervisor.scratch;
+    longs(at + 64, bytes.length - 64).copy(bytes);
+    this.#ptrace(request.getRegisterSet, extendedRegisterSet, at);
+    return Buffer.from(bytes.subarray(64, 64 + get64(bytes, 8)));
+  }
+
+  set extended(state: Buffer) {
+    const { at, bytes } = this.#supervisor.scratch;
+    longs(at + 64, state.length).copy(bytes);
+    state.copy(bytes, 64);
+    this.#ptrace(request.setRegisterSet, extendedRegisterSet, at);
+  }
+
+  /** Returns a copy. @throws Refusal for a bad address */
+  read(at: number, length: number): Buffer {
+    const bytes = Buffer.allocUnsafe(length);
+    for (let done = 0; done < length; done += transferBytes) {
+      const count = Math.min(transferBytes, length - done);
+      this.#move(readMemory, at + done, count).bytes.copy(bytes, done, 0, count);
+    }
+    return bytes;
+  }
+
+  /** @throws Refusal for a bad address */
+  write(at: number, bytes: Uint8Array): void {
+    for (let done = 0; done < bytes.length; done += transferBytes) {
+      const part = bytes.length > transferBytes ? bytes.subarray(done, done + transferBytes) : bytes;
+      this.#transfer.bytes.set(part);
+      this.#move(writeMemory, at + done, part.length);
+    }
+  }
+
+  /** Reads a text that ends with a zero. @throws Refusal */
+  text(at: number): string {
+    const parts: Buffer[] = [];
+    for (let next = at; next < at + textBytesMax; ) {
+      const part = this.read(next, Math.min(256, pageBytes - (next % pageBytes)));
+      const end = part.indexOf(0);
+      if (end >= 0) return Buffer.concat([...parts, part.subarray(0, end)]).toString();
+      parts.push(part);
+      next += part.length;
+    }
+    throw new Refusal(E.NAMETOOLONG);
+  }
+
+  get #transfer(): Area {
+    transfer ??= this.#supervisor.allocate(transferBytes);
+    return transfer;
+  }
+
+  #move(call: number, at: number, length: number): Area {
+    if (this.#endStatus !== undefined) throw ended;
+    const [area, vectors] = [this.#transfer, this.#supervisor.scratch];
+    set64(vectors.bytes, 0, area.at);
+    set64(vectors.bytes, 8, length);
+    set64(vectors.bytes, 16, at);
+    set64(vectors.bytes, 24, length);
+    const moved = this.#supervisor.call(call, this.realId, vectors.at, 1, vectors.at + 16, 1);
+    if (moved === length) return area;
+    if (moved !== E.FAULT) this.#check(moved, "process_vm_readv");
+    throw new Refusal(E.FAULT);
+  }
+
+  #startAlarms(): void {
+    const [virtualTimer, alarmUs] = [1, 1_000 * alarmMs];
+    this.call("setitimer", virtualTimer, this.#supervisor.share(longs(0, alarmUs, 0, alarmUs)));
+  }
+
+  #ptrace(what: number, address: number, data: number): void {
+    if (this.#endStatus !== undefined) throw ended;
+    this.#check(this.#supervisor.call(ptrace, what, this.realId, address, data), "ptrace");
+  }
+
+  #check(result: number, what: string): void {
+    if (result === E.SRCH) throw killedFromOutside();
+    must(result, what);
+  }
+
+  #load(registers: Registers): void {
+    const { at, bytes } = this.#supervisor.scratch;
+    this.#ptrace(request.getRegisters, 0, at);
+    bytes.copy(registers.bytes, 0, 0, registerBytes);
+  }
+
+  #store(registers: Registers): void {
+    const { at, words } = this.#supervisor.scratch;
+    registers.skipCall();
+    words.set(registers.words);
+    this.#ptrace(request.setRegisters, 0, at);
+  }
+
+  /** Returns 256 times the event plus the signal, or undefined if the thread has ended. */
+  #nextStop(): number | undefined {
+    const { at, words } = this.#supervisor.scratch;
+    let result: number;
+    do result = this.#supervisor.call(wait4, this.realId, at, allChildren);
+    while (result === E.INTR);
+    const status = result < 0 ? sigkill : (words[0] ?? 0);
+    if ((status & 0xff) === 0x7f) return status >> 8;
+    this.#endStatus = status;
+    return undefined;
+  }
+
+  /** Returns undefined for the event of a clone, and for a signal that another process has sent. */
+  #describe(status: number | undefined, mode: "resume" | "step"): Stop | undefined {
+    if (status === undefined) throw killedFromOutside();
+    if (status >> 8 === callEvent) return "call";
+    if (status === alarmSignal) return "alarm";
+    if (!faultSignals.includes(status)) return undefined;
+    const { at, bytes } = this.#supervisor.scratch;
+    this.#ptrace(request.getSignal, 0, at);
+    const code = bytes.readInt32LE(8);
+    if (code <= 0) return undefined;
+    return mode === "step" && status === sigtrap && code <= stepCode
+      ? "step"
+      : { signal: status, code, address: get64(bytes, 16) };
+  }
+}
+
+const killedFromOutside = (): Obstacle =>
+  new Obstacle("was killed from outside the simulator, perhaps for lack of memory");

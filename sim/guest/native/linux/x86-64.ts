@@ -1,0 +1,429 @@
+/*
+ * All that depends on the processor: the numbers of the system calls, the registers, the few structures whose layout
+ * differs between processors, and the machine code that each guest gets. No compiler is needed.
+ * Source: the System V ABI for AMD64, and arch/x86 of Linux.
+ */
+import { cText, get64, ints, joinHalves, longs, padded, pageBytes, roundUp, set64 } from "./bytes.ts";
+
+/** As Node, uname(2) and ELF call this processor. */
+export const processor = { node: "x64", name: "x86_64", elf: 62 } as const;
+
+const callsFrom0 = `
+read write open close stat fstat lstat poll lseek mmap mprotect munmap brk rt_sigaction rt_sigprocmask rt_sigreturn
+ioctl pread64 pwrite64 readv writev access pipe select sched_yield mremap msync mincore madvise shmget shmat shmctl dup
+dup2 pause nanosleep getitimer alarm setitimer getpid sendfile socket connect accept sendto recvfrom sendmsg recvmsg
+shutdown bind listen getsockname getpeername socketpair setsockopt getsockopt clone fork vfork execve exit wait4 kill
+uname semget semop semctl shmdt msgget msgsnd msgrcv msgctl fcntl flock fsync fdatasync truncate ftruncate getdents
+getcwd chdir fchdir rename mkdir rmdir creat link unlink symlink readlink chmod fchmod chown fchown lchown umask
+gettimeofday getrlimit getrusage sysinfo times ptrace getuid syslog getgid setuid setgid geteuid getegid setpgid
+getppid getpgrp setsid setreuid setregid getgroups setgroups setresuid getresuid setresgid getresgid getpgid setfsuid
+setfsgid getsid capget capset rt_sigpending rt_sigtimedwait rt_sigqueueinfo rt_sigsuspend sigaltstack utime mknod
+uselib personality ustat statfs fstatfs sysfs getpriority setpriority sched_setparam sched_getparam sched_setscheduler
+sched_getscheduler sched_get_priority_max sched_get_priority_min sched_rr_get_interval mlock munlock mlockall
+munlockall vhangup modify_ldt pivot_root _sysctl prctl arch_prctl adjtimex setrlimit chroot sync acct settimeofday
+mount umount2 swapon swapoff reboot sethostname setdomainname iopl ioperm create_module init_module delete_module
+get_kernel_syms query_module quotactl nfsservctl getpmsg putpmsg afs_syscall tuxcall security gettid readahead setxattr
+lsetxattr fsetxattr getxattr lgetxattr fgetxattr listxattr llistxattr flistxattr removexattr lremovexattr fremovexattr
+tkill time futex sched_setaffinity sched_getaffinity set_thread_area io_setup io_destroy io_getevents io_submit
+io_cancel get_thread_area lookup_dcookie epoll_create epoll_ctl_old epoll_wait_old remap_file_pages getdents64
+set_tid_address restart_syscall semtimedop fadvise64 timer_create timer_settime timer_gettime timer_getoverrun
+timer_delete clock_settime clock_gettime clock_getres clock_nanosleep exit_group epoll_wait epoll_ctl tgkill utimes
+vserver mbind set_mempolicy get_mempolicy mq_open mq_unlink mq_timedsend mq_timedreceive mq_notify mq_getsetattr
+kexec_load waitid add_key request_key keyctl ioprio_set ioprio_get inotify_init inotify_add_watch inotify_rm_watch
+migrate_pages openat mkdirat mknodat fchownat futimesat newfstatat unlinkat renameat linkat symlinkat readlinkat
+fchmodat faccessat pselect6 ppoll unshare set_robust_list get_robust_list splice tee sync_file_range vmsplice
+move_pages utimensat epoll_pwait signalfd timerfd_create eventfd fallocate timerfd_settime timerfd_gettime accept4
+signalfd4 eventfd2 epoll_create1 dup3 pipe2 inotify_init1 preadv pwritev rt_tgsigqueueinfo perf_event_open recvmmsg
+fanotify_init fanotify_mark prlimit64 name_to_handle_at open_by_handle_at clock_adjtime syncfs sendmmsg setns getcpu
+process_vm_readv process_vm_writev kcmp finit_module sched_setattr sched_getattr renameat2 seccomp getrandom
+memfd_create kexec_file_load bpf execveat userfaultfd membarrier mlock2 copy_file_range preadv2 pwritev2 pkey_mprotect
+pkey_alloc pkey_free statx io_pgetevents rseq`;
+const callsFrom424 = `
+pidfd_send_signal io_uring_setup io_uring_enter io_uring_register open_tree move_mount fsopen fsconfig fsmount fspick
+pidfd_open clone3 close_range openat2 pidfd_getfd faccessat2 process_madvise epoll_pwait2 mount_setattr quotactl_fd
+landlock_create_ruleset landlock_add_rule landlock_restrict_self memfd_secret process_mrelease futex_waitv
+set_mempolicy_home_node cachestat fchmodat2`;
+
+const numbered = (names: string, first: number) =>
+  names
+    .trim()
+    .split(/\s+/)
+    .map((name, position) => [name, first + position] as const);
+const callNumbers = new Map([...numbered(callsFrom0, 0), ...numbered(callsFrom424, 424)]);
+const callNames = new Map([...callNumbers].map(([name, number]) => [number, name]));
+
+/** The name of a system call, as strace prints it. */
+export const callName = (number: number): string => callNames.get(number) ?? `the system call ${number}`;
+
+/** @throws Error if this processor has no such call */
+export function callNumber(name: string): number {
+  const number = callNumbers.get(name);
+  if (number === undefined) throw new Error(`Linux has no system call ${name}`);
+  return number;
+}
+
+/**
+ * The addresses of a guest. The kernel's random addresses lie above `randomFrom`, and all that the simulator chooses below
+ * it. So they are fixed without personality(2), which Docker's default profile refuses.
+ */
+export const layout = {
+  mappingsBelow: 0x4c00_0000_0000,
+  programAt: 0x4d00_0000_0000,
+  heapAt: 0x4e00_0000_0000,
+  stackAt: 0x4f00_0000_0000,
+  stackBytes: 8 << 20,
+  /** One page of code, and then one page that all guests share with the supervisor. */
+  codeAt: 0x5000_0000_0000,
+  randomFrom: 0x5500_0000_0000,
+} as const;
+
+/** The offsets in the shared page. `scratch` takes the arguments of real calls. */
+export const shared = { monotonicNs: 0, wallNs: 8, readings: 16, scratch: 64 } as const;
+export const sharedAt = layout.codeAt + pageBytes;
+
+/** The positions in `user_regs_struct`. */
+const reg = {
+  ...{ r15: 0, r14: 1, r13: 2, r12: 3, rbp: 4, rbx: 5, r11: 6, r10: 7, r9: 8, r8: 9, rax: 10, rcx: 11, rdx: 12 },
+  ...{ rsi: 13, rdi: 14, call: 15, rip: 16, flags: 18, rsp: 19, fs: 21 },
+};
+const argumentRegisters = [reg.rdi, reg.rsi, reg.rdx, reg.r10, reg.r8, reg.r9];
+/** The order of the registers in `mcontext_t`. */
+const contextRegisters = [
+  ...[reg.r8, reg.r9, reg.r10, reg.r11, reg.r12, reg.r13, reg.r14, reg.r15, reg.rdi, reg.rsi, reg.rbp, reg.rbx],
+  ...[reg.rdx, reg.rax, reg.rcx, reg.rsp, reg.rip, reg.flags],
+];
+export const registerBytes = 216;
+/** NT_X86_XSTATE: the registers of floating point and vectors. */
+export const extendedRegisterSet = 0x202;
+
+/** The offsets in `ucontext_t`. The frame of a signal has the return address, this context, and then `siginfo_t`. */
+const context = { stack: 16, registers: 40, extendedAt: 224, mask: 296, size: 304 } as const;
+const [redZoneBytes, signalInfoBytes, legacyStateBytes, directionFlag] = [128, 128, 512, 0x400];
+
+/** What a handler of a signal finds on its stack. */
+export interface SignalFrame {
+  readonly signal: number;
+  readonly handler: number;
+  readonly returnAt: number;
+  readonly info: Buffer;
+  readonly mask: bigint;
+  /** As sigaltstack(2) gives it. */
+  readonly alternateStack: Buffer;
+  /** Undefined: the frame lies on the current stack. */
+  readonly stackTop: number | undefined;
+  readonly extended: Buffer;
+}
+
+/** The general registers of a stopped thread. */
+export class Registers {
+  readonly words = new Int32Array(registerBytes / 4);
+  readonly bytes = Buffer.from(this.words.buffer);
+
+  /** The number of the system call at which it has stopped. */
+  get call(): number {
+    return this.#get(reg.call) | 0;
+  }
+
+  get instructionAt(): number {
+    return this.#get(reg.rip);
+  }
+
+  get stackAt(): number {
+    return this.#get(reg.rsp);
+  }
+
+  set stackAt(at: number) {
+    this.#set(reg.rsp, at);
+  }
+
+  get threadPointer(): number {
+    return this.#get(reg.fs);
+  }
+
+  set threadPointer(at: number) {
+    this.#set(reg.fs, at);
+  }
+
+  /** Equal for two stops only if all general registers are equal. */
+  get state(): string {
+    return `${this.bytes.toString("latin1", 0, 8 * reg.call)}${this.instructionAt} ${this.stackAt}`;
+  }
+
+  /** The position counts from 0. An argument of 32 bits may have any upper half, so its reader needs `| 0`. */
+  argument(position: number): number {
+    return this.#get(argumentRegisters[position] ?? reg.rdi);
+  }
+
+  setResult(value: number): void {
+    this.#set(reg.rax, value);
+  }
+
+  /** The kernel does not make the call at which the thread stands. */
+  skipCall(): void {
+    this.#set(reg.call, -1);
+  }
+
+  /** The thread makes its last call again. */
+  repeatCall(number: number): void {
+    this.#set(reg.rax, number);
+    this.#set(reg.rip, this.instructionAt - 2);
+  }
+
+  /** Prepares a real call. The thread then stops at the call `gateEnd`, whose first argument is the result. */
+  enterGate(number: number, values: readonly number[]): void {
+    for (const [position, register] of argumentRegisters.entries()) this.#set(register, values[position] ?? 0);
+    this.#set(reg.rbx, number);
+    this.#set(reg.rip, gateAt);
+  }
+
+  /** Sets the state in which a new program begins. */
+  enterProgram({ entryAt, stackAt }: { readonly entryAt: number; readonly stackAt: number }): void {
+    this.words.fill(0, 0, 2 * reg.call);
+    this.#set(reg.flags, 0x202);
+    this.#set(reg.rip, entryAt);
+    this.stackAt = stackAt;
+  }
+
+  /** Returns the frame, which the caller writes at the new top of the stack. Its size is the same on all processors. */
+  enterHandler(frame: SignalFrame): Buffer {
+    const top = frame.stackTop ?? this.stackAt - redZoneBytes;
+    const extendedAt = roundUp(top - legacyStateBytes - 63, 64);
+    const contextAt = roundUp(extendedAt - context.size - signalInfoBytes - 15, 16);
+    const saved = Buffer.alloc(context.size);
+    frame.alternateStack.copy(saved, context.stack);
+    for (const [position, register] of contextRegisters.entries()) {
+      this.bytes.copy(saved, context.registers + 8 * position, 8 * register, 8 * register + 8);
+    }
+    set64(saved, context.extendedAt, extendedAt);
+    saved.writeBigUInt64LE(frame.mask, context.mask);
+    this.stackAt = contextAt - 8;
+    this.#set(reg.rip, frame.handler);
+    this.#set(reg.rdi, frame.signal);
+    this.#set(reg.rsi, contextAt + context.size);
+    this.#set(reg.rdx, contextAt);
+    this.#set(reg.rax, 0);
+    this.#set(reg.flags, this.#get(reg.flags) & ~directionFlag);
+    // The rest of the first 512 bytes describes the real processor.
+    const legacy = padded(legacyStateBytes, frame.extended.subarray(0, 28), ints(0), frame.extended.subarray(32, 416));
+    return Buffer.concat([longs(frame.returnAt), padded(extendedAt - contextAt, saved, frame.info), legacy]);
+  }
+
+  /** Takes the registers from the frame of a handler that has returned. Returns the mask of signals in it. */
+  leaveHandler(read: (at: number, length: number) => Buffer): bigint {
+    const saved = read(this.stackAt, context.size);
+    for (const [position, register] of contextRegisters.entries()) {
+      saved.copy(this.bytes, 8 * register, context.registers + 8 * position, context.registers + 8 * position + 8);
+    }
+    return saved.readBigUInt64LE(context.mask);
+  }
+
+  /** Carries out the instruction with this code if it reads the time stamp counter, which runs at 1 GHz. */
+  readCounter(code: Buffer, ticks: number): boolean {
+    const length = ["0f31", "0f01f9"].findIndex((start) => code.toString("hex").startsWith(start)) + 2;
+    if (length < 2) return false;
+    this.#set(reg.rax, ticks % 2 ** 32);
+    this.#set(reg.rdx, Math.floor(ticks / 2 ** 32));
+    if (length === 3) this.#set(reg.rcx, 0);
+    this.#set(reg.rip, this.instructionAt + length);
+    return true;
+  }
+
+  #get(register: number): number {
+    return joinHalves(this.words[2 * register] ?? 0, this.words[2 * register + 1] ?? 0);
+  }
+
+  #set(register: number, value: number): void {
+    this.words[2 * register] = value;
+    this.words[2 * register + 1] = Math.floor(value / 2 ** 32);
+  }
+}
+
+/** The codes of arch_prctl(2). */
+export const threadPointerCodes = { set: 0x1002, get: 0x1003 } as const;
+
+/** The flags of open(2) whose values differ between processors. */
+export const ownOpenFlags = { directory: 0o200000, noFollow: 0o400000, largeFile: 0o100000 } as const;
+
+/** `struct epoll_event` has no padding between its events and its data. */
+export const epollEventBytes = 12;
+
+/** What stat(2) reports. */
+export interface FileStatus {
+  readonly device: number;
+  readonly inode: number;
+  readonly links: number;
+  readonly mode: number;
+  readonly owner: number;
+  readonly size: number;
+  /** Access, modification and change, each as a `timespec`. */
+  readonly times: readonly [Buffer, Buffer, Buffer];
+}
+
+/** `struct stat`. */
+export function statusBytes({ device, inode, links, mode, owner, size, times }: FileStatus): Buffer {
+  const sizes = longs(0, size, pageBytes, roundUp(size) / 512);
+  return padded(144, longs(device, inode, links), ints(mode, owner, owner, 0), sizes, ...times);
+}
+
+/** Entries of the auxiliary vector that would show the real processor: AT_HWCAP, AT_HWCAP2 and AT_MINSIGSTKSZ. */
+export const processorFacts = [16, 0x078b_fbff, 26, 0, 51, 2_048] as const;
+
+/** These make glibc, Go and OpenSSL choose the same code on most processors, and keep OpenSSL from using rdrand. */
+export const processorVariables = {
+  GLIBC_TUNABLES: "glibc.cpu.hwcaps=-AVX512F,-AVX512CD,-AVX512BW,-AVX512DQ,-AVX512VL,-RTM",
+  GODEBUG: "cpu.avx512f=off,cpu.avx512bw=off,cpu.avx512vl=off",
+  OPENSSL_ia32cap: "~0x4000000000000000:~0x40000",
+} as const;
+
+const hex = (text: string): Buffer => Buffer.from(text.replace(/;.*|\s/g, ""), "hex");
+
+/** The offsets in the page of code. It begins with the tables that make it a vDSO. */
+const code = { clocks: 0x400, gate: 0x500, path: 0x520, launcher: 0x600, filter: 0xb00 } as const;
+
+/** The virtual time that a reading of a clock takes. `clockCode` has the same number. */
+export const clockReadingNs = 100;
+const clockCode = hex(`
+  49b8 0010000000500000              ; 00 now: r8 = the shared page. rcx selects the clock
+  418b4010 3df4010000 720b           ;    after 500 readings:
+  b818000000 51 0f05 59 ebe0         ;      sched_yield, so a loop that watches the clock lets others run
+  ffc0 41894010 6bc064 490304c8      ;    count the reading. rax = the clock + 100 ns for each
+  31d2 b900ca9a3b 48f7f1 c3          ;    rax = seconds, rdx = nanoseconds
+  83ff07 7726 b8f3000000 0fa3f8 731c ; 38 clock_gettime: clocks of CPU time take the system call
+  31c9 b821000000 0fa3f8 0f92c1      ;    0 and 5 are wall clocks
+  e8a7ffffff 488906 48895608 31c0 c3
+  b8e4000000 0f05 c3
+  b901000000 e88bffffff 4885ff 7412  ; 6b gettimeofday
+  488907 89d0 31d2 b9e8030000 f7f1 48894708 31c0 c3
+  b901000000 e867ffffff 4885ff 7403 488907 c3 ; 8f time
+`);
+const clockFunctions = { __vdso_clock_gettime: 0x38, __vdso_gettimeofday: 0x6b, __vdso_time: 0x8f };
+
+/** Makes the call in rbx, and then the call `gateEnd` with its result. */
+const gateCode = hex("89d8 0f05 4889c7 b8ff030000 0f05");
+const gateAt = layout.codeAt + code.gate;
+export const gateEnd = 1_023;
+
+/** The only real calls that a guest can make. None opens a socket, changes a name, or reaches another process. */
+const gateCalls = ["mmap", "mremap", "madvise", "open", "close", "clone", "exit", "setitimer"];
+
+/** A program for seccomp. Each other call stops the thread, and the supervisor answers it. */
+function filter(): Buffer {
+  const step = (operation: number, value: number, ifTrue = 0, ifFalse = 0): Buffer =>
+    Buffer.concat([Buffer.of(operation, 0, ifTrue, ifFalse), ints(value)]);
+  const load = (offset: number): Buffer => step(0x20, offset);
+  const give = (action: number): Buffer => step(0x06, action);
+  const ifEqual = (value: number, ...steps: Buffer[]): Buffer[] => [step(0x15, value, 0, steps.length), ...steps];
+  const [allow, trace, succeed] = [give(0x7fff_0000), give(0x7ff0_0000), give(0x5_0000)];
+  const onCall = (name: string, ...steps: Buffer[]): Buffer[] => ifEqual(callNumber(name), ...steps);
+  const [number, architecture, lowAddress, highAddress, thirdArgument, dontNeed] = [0, 4, 8, 12, 32, 4];
+  const inGate = [load(number), ...gateCalls.flatMap((name) => onCall(name, allow))];
+  const steps = [
+    load(number),
+    // These change only the memory of their caller, and depend on nothing else. So they need no stop.
+    ...["munmap", "mprotect"].flatMap((name) => onCall(name, allow)),
+    ...onCall("set_robust_list", succeed),
+    ...onCall("madvise", load(thirdArgument), ...ifEqual(dontNeed, allow)),
+    load(lowAddress),
+    ...ifEqual((gateAt + 4) % 2 ** 32, load(highAddress), ...ifEqual(Math.floor(gateAt / 2 ** 32), ...inGate)),
+    trace,
+  ];
+  // The calls of the 32-bit ABI fail with ENOSYS.
+  return Buffer.concat([load(architecture), ...ifEqual(0xc000_003e, ...steps), give(0x5_0026)]);
+}
+
+/** A program header of ELF. */
+export interface Segment {
+  readonly type: number;
+  readonly flags: number;
+  readonly offset: number;
+  readonly at: number;
+  readonly fileBytes: number;
+  readonly sizeBytes: number;
+}
+
+/** The header of an ELF file, and its program headers. */
+export function elfHeader(type: number, entryAt: number, segments: readonly Segment[]): Buffer {
+  const headers = segments.map(({ type: kind, flags, offset, at, fileBytes, sizeBytes }) =>
+    Buffer.concat([ints(kind, flags), longs(offset, at, at, fileBytes, sizeBytes, kind === 1 ? pageBytes : 4)]),
+  );
+  return Buffer.concat([
+    ...[padded(16, hex("7f454c46 020101")), ints(type | (processor.elf << 16), 1), longs(entryAt, 64, 0)],
+    ...[ints(0, 64 | (56 << 16), segments.length | (64 << 16), 0), ...headers],
+  ]);
+}
+
+/** Reads a program header. */
+export const segmentOf = (bytes: Buffer): Segment => ({
+  ...{ type: bytes.readUInt32LE(), flags: bytes.readUInt32LE(4), offset: get64(bytes, 8), at: get64(bytes, 16) },
+  ...{ fileBytes: get64(bytes, 32), sizeBytes: get64(bytes, 40) },
+});
+
+/** A shared library whose clocks show the time in the shared page. */
+function vdso(): Buffer {
+  const [dynamicAt, hashAt, versionAt, versionsAt, symbolsAt, namesAt] = [0x100, 0x1a0, 0x1c0, 0x1e0, 0x200, 0x300];
+  const header = elfHeader(3, 0, [
+    { type: 1, flags: 5, offset: 0, at: 0, fileBytes: pageBytes, sizeBytes: pageBytes },
+    { type: 2, flags: 4, offset: dynamicAt, at: dynamicAt, fileBytes: 160, sizeBytes: 160 },
+  ]);
+  const page = padded(pageBytes, header);
+  let names = "\0linux-vdso.so.1\0LINUX_2.6\0";
+  for (const [position, [name, offset]] of Object.entries(clockFunctions).entries()) {
+    const symbol = Buffer.concat([ints(names.length, 0x1_00_12), longs(code.clocks + offset, 1)]);
+    symbol.copy(page, symbolsAt + 24 * (position + 1));
+    names += `${name}\0`;
+  }
+  page.write(names, namesAt);
+  // One bucket has all symbols.
+  ints(1, 4, 1, 0, 2, 3, 0).copy(page, hashAt);
+  // Go crashes if the symbols have no version.
+  ints(1, 0x1_0002, 0x3ae_75f6, 20, 0, names.indexOf("LINUX"), 0).copy(page, versionAt);
+  ints(0x2_0000, 0x2_0002).copy(page, versionsAt);
+  const versions = [0x6fff_fff0, versionsAt, 0x6fff_fffc, versionAt, 0x6fff_fffd, 1];
+  longs(4, hashAt, 5, namesAt, 6, symbolsAt, 10, names.length, 11, 24, 14, 1, ...versions).copy(page, dynamicAt);
+  clockCode.copy(page, code.clocks);
+  return page;
+}
+
+/** What the launcher could not do. Its exit code is the position in this list. */
+export const launcherSteps = ["start", "ptrace", "seccomp"] as const;
+
+/**
+ * The program with which each guest begins. It asks to be traced, installs the filter, and stops at the call `gateEnd`.
+ * The supervisor then loads the real program into it.
+ *
+ * @param sharedPath opens the shared page
+ */
+export function launcher(sharedPath: string, supervisorId: number): Buffer {
+  const moves = ["48b8", "48bf", "48be", "48ba", "49ba", "49b8", "49b9"];
+  const call = (name: string, ...values: number[]): Buffer[] => [
+    ...[callNumber(name), ...values].flatMap((value, position) => [hex(moves[position] ?? ""), longs(value)]),
+    hex("0f05"),
+  ];
+  const expect = (result: number, step: (typeof launcherSteps)[number]): Buffer[] => {
+    const exit = Buffer.concat(call("exit_group", launcherSteps.indexOf(step)));
+    return [hex("3d"), ints(result), Buffer.of(0x74, exit.length), exit];
+  };
+  const at = (offset: number): number => layout.codeAt + offset;
+  const [parentDeathSignal, noNewPrivileges, setCounter, zerosAt] = [1, 38, 26, at(code.launcher - 8)];
+  const steps = [
+    // Until ptrace ties it to the supervisor, only these two steps keep it from outliving a killed one.
+    ...[...call("prctl", parentDeathSignal, 9), ...call("getppid"), ...expect(supervisorId, "start")],
+    ...[...call("setsid"), ...call("rt_sigprocmask", 2, zerosAt, 0, 8)],
+    ...[0, 1, 2].flatMap((descriptor) => call("close", descriptor)),
+    ...[...call("open", at(code.path), 2), ...expect(0, "start")],
+    ...[...call("mmap", sharedAt, pageBytes, 3, 0x11, 0, 0), ...call("close", 0)],
+    // rdtsc raises SIGSEGV from now on.
+    ...call("prctl", setCounter, 2),
+    ...[...call("ptrace", 0, 0, 0, 0), ...expect(0, "ptrace"), hex("cc")],
+    ...call("prctl", noNewPrivileges, 1, 0, 0, 0),
+    ...[...call("seccomp", 1, 0, at(code.filter)), ...expect(0, "seccomp"), hex("b8"), ints(gateEnd), hex("0f05")],
+  ];
+  const [page, program] = [vdso(), filter()];
+  gateCode.copy(page, code.gate);
+  cText(sharedPath).copy(page, code.path);
+  Buffer.concat(steps).copy(page, code.launcher);
+  Buffer.concat([longs(program.length / 8, at(code.filter + 16)), program]).copy(page, code.filter);
+  const segment = { type: 1, flags: 5, offset: pageBytes, at: at(0), fileBytes: pageBytes, sizeBytes: pageBytes };
+  const stack = { type: 0x6474_e551, flags: 6, offset: 0, at: 0, fileBytes: 0, sizeBytes: 0 };
+  return Buffer.concat([padded(pageBytes, elfHeader(2, at(code.launcher), [segment, stack])), page]);
+}

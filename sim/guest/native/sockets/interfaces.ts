@@ -1,0 +1,159 @@
+/*
+ * The network interfaces of a machine, as netlink and ioctl report them. Source: rtnetlink(7) and netdevice(7).
+ */
+import { loopback } from "../../machine/addresses.ts";
+import { ready } from "../files/open-file.ts";
+import { cText, ints, padded, roundUp, shorts, textIn } from "../linux/bytes.ts";
+import { E, lack } from "../linux/errors.ts";
+import { addressBytes } from "./internet.ts";
+import { family, type Message, SocketFile, type SocketKind } from "./socket-file.ts";
+
+interface Interface {
+  readonly index: number;
+  readonly name: string;
+  readonly ip: number;
+  readonly prefixBits: number;
+  readonly flags: number;
+  readonly mtu: number;
+  /** ARPHRD_LOOPBACK or ARPHRD_ETHER. */
+  readonly hardware: number;
+  readonly hardwareAddress: Buffer;
+}
+
+const ipBytes = (ip: number): Buffer => ints(ip).reverse();
+
+/** Both are up and running. The second one has broadcast and multicast. */
+const interfacesOf = (ip: number): readonly Interface[] => [
+  {
+    index: 1,
+    name: "lo",
+    ip: loopback,
+    prefixBits: 8,
+    flags: 0x49,
+    mtu: 65_536,
+    hardware: 772,
+    hardwareAddress: Buffer.alloc(6),
+  },
+  {
+    ...{ index: 2, name: "eth0", ip, prefixBits: 16, flags: 0x1043, mtu: 1_500, hardware: 1 },
+    hardwareAddress: Buffer.concat([Buffer.of(2, 0), ipBytes(ip)]),
+  },
+];
+
+/** The size of a `struct ifreq`, and of the name at its beginning. */
+export const [requestBytes, nameBytes] = [40, 16];
+const ipv4Of = (ip: number): Buffer => addressBytes(family.ipv4, { ip: ip >>> 0, port: 0 });
+const requestOf = ({ name }: Interface, value: Buffer): Buffer =>
+  padded(requestBytes, padded(nameBytes, cText(name)), value);
+
+/** The answer to SIOCGIFCONF. */
+export const interfaceList = (ip: number): Buffer =>
+  Buffer.concat(interfacesOf(ip).map((each) => requestOf(each, ipv4Of(each.ip))));
+
+const [nameOfIndex, maskOf] = [0x8910, (each: Interface): number => -1 << (32 - each.prefixBits)];
+const answers = new Map<number, (each: Interface) => Buffer>([
+  [nameOfIndex, ({ index }) => ints(index)],
+  [0x8913, ({ flags }) => shorts(flags)],
+  [0x8915, ({ ip }) => ipv4Of(ip)],
+  [0x8919, (each) => ipv4Of(each.ip | ~maskOf(each))],
+  [0x891b, (each) => ipv4Of(maskOf(each))],
+  [0x8921, ({ mtu }) => ints(mtu)],
+  [0x8927, ({ hardware, hardwareAddress }) => Buffer.concat([shorts(hardware), hardwareAddress])],
+  [0x8933, ({ index }) => ints(index)],
+]);
+
+/** Answers an ioctl about one interface with the new `struct ifreq`, or with an error. */
+export function describeInterface(ip: number, code: number, request: Buffer): Buffer | number {
+  const answer = answers.get(code) ?? lack(`ioctl 0x${code.toString(16)} of a socket`);
+  const found = interfacesOf(ip).find(({ index, name }) =>
+    code === nameOfIndex ? index === request.readInt32LE(nameBytes) : name === textIn(request.subarray(0, nameBytes)),
+  );
+  return found === undefined ? E.NODEV : requestOf(found, answer(found));
+}
+
+const types = { done: 3, getLinks: 18, getAddresses: 22, getRoutes: 26 } as const;
+const headerBytes = 16;
+
+const attribute = (type: number, value: Buffer): Buffer =>
+  padded(roundUp(4 + value.length, 4), shorts(4 + value.length, type), value);
+
+const linkOf = ({ index, name, flags, mtu, hardware, hardwareAddress }: Interface): Buffer[] => [
+  ...[shorts(0, hardware), ints(index, flags, 0)],
+  ...[attribute(3, cText(name)), attribute(4, ints(mtu)), attribute(1, hardwareAddress)],
+];
+
+const addressOf = ({ index, name, ip, prefixBits }: Interface): Buffer[] => [
+  ...[Buffer.of(family.ipv4, prefixBits, 0x80, index === 1 ? 254 : 0), ints(index)],
+  ...[attribute(1, ipBytes(ip)), attribute(2, ipBytes(ip)), attribute(3, cText(name))],
+];
+
+const loopbackOfIpv6 = [
+  Buffer.of(family.ipv6, 128, 0x80, 254),
+  ints(1),
+  attribute(1, padded(16, Buffer.alloc(15), Buffer.of(1))),
+];
+/** Through eth0, in the main table. */
+const defaultRoute = [Buffer.of(family.ipv4, 0, 0, 0, 254, 3, 0, 1), ints(0), attribute(4, ints(2))];
+
+/** A socket of NETLINK_ROUTE that lists links, addresses and routes. They never change, so it reports no events. */
+export class RouteSocket extends SocketFile {
+  readonly peerName = padded(12, shorts(family.netlink));
+  readonly name: Buffer;
+  readonly #ip: number;
+  readonly #inbox: Buffer[] = [];
+
+  constructor(kind: SocketKind, flags: number, { ip, processId }: { readonly ip: number; readonly processId: number }) {
+    super(kind, flags);
+    this.#ip = ip;
+    this.name = Buffer.concat([shorts(family.netlink, 0), ints(processId, 0)]);
+  }
+
+  bind(): number {
+    return 0;
+  }
+
+  connect(): number {
+    return 0;
+  }
+
+  override poll(): number {
+    return ready.out | (this.#inbox.length > 0 ? ready.in : 0);
+  }
+
+  receive(_length: number, peeks: boolean): Message | number {
+    const bytes = peeks ? this.#inbox[0] : this.#inbox.shift();
+    return bytes === undefined ? E.AGAIN : { bytes, address: this.peerName };
+  }
+
+  send({ bytes }: Message): number {
+    if (bytes.length <= headerBytes) return E.INVAL;
+    const request = Buffer.from(bytes);
+    const message = (type: number, parts: readonly Buffer[]): Buffer => {
+      const body = Buffer.concat(parts);
+      const header = [
+        ints(headerBytes + body.length),
+        shorts(type, 2),
+        request.subarray(8, 12),
+        this.name.subarray(4, 8),
+      ];
+      return Buffer.concat([...header, body]);
+    };
+    const type = request.readUInt16LE(4);
+    const wanted = request[headerBytes];
+    const isWanted = ([first]: readonly Buffer[]): boolean =>
+      type === types.getLinks || !wanted || first?.[0] === wanted;
+    const records = this.#recordsFor(type).filter(isWanted);
+    // The type of a record is that of its request less two.
+    if (records.length > 0) this.#inbox.push(Buffer.concat(records.map((parts) => message(type - 2, parts))));
+    this.#inbox.push(message(types.done, [ints(0)]));
+    this.notify();
+    return bytes.length;
+  }
+
+  #recordsFor(type: number): readonly (readonly Buffer[])[] {
+    const interfaces = interfacesOf(this.#ip);
+    if (type === types.getLinks) return interfaces.map(linkOf);
+    if (type === types.getAddresses) return [...interfaces.map(addressOf), loopbackOfIpv6];
+    return type === types.getRoutes ? [defaultRoute] : lack(`the request ${type} of netlink`);
+  }
+}

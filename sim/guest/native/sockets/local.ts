@@ -1,0 +1,251 @@
+/*
+ * The Unix sockets of a native guest, with datagrams, credentials and passed descriptors. Source: unix(7).
+ */
+import { guestUser, ready } from "../files/open-file.ts";
+import { ints, noBytes, shorts } from "../linux/bytes.ts";
+import { E } from "../linux/errors.ts";
+import {
+  bufferBytes,
+  family,
+  type Message,
+  option,
+  SocketFile,
+  type SocketKind,
+  shut,
+  socketType,
+} from "./socket-file.ts";
+
+/** Turns the addresses of Unix sockets into the keys of their files. Both methods throw a `Refusal`. */
+export interface LocalNames {
+  readonly bound: Map<object | string, LocalSocket>;
+  /** The process that makes the current call. */
+  callerId(): number;
+  create(path: string): object;
+  find(path: string): object;
+}
+
+const unnamed = shorts(family.local);
+const addressBytesMax = 110;
+/** What a message costs in a buffer beside its bytes. */
+const recordBytes = 768;
+
+export class LocalSocket extends SocketFile {
+  readonly #names: LocalNames;
+  #name = unnamed;
+  #key: object | string | undefined;
+  #peer: LocalSocket | undefined;
+  #backlog: LocalSocket[] | undefined;
+  #processId: number;
+  #inbox: Message[] = [];
+  #usedBytes = 0;
+  #isClosed = false;
+  #error = 0;
+  /** The sockets that wait for room in the inbox. */
+  readonly #senders = new Set<LocalSocket>();
+
+  constructor(kind: SocketKind, flags: number, names: LocalNames) {
+    super(kind, flags);
+    this.#names = names;
+    this.#processId = names.callerId();
+  }
+
+  get name(): Buffer {
+    return this.#name;
+  }
+
+  get peerName(): Buffer | undefined {
+    return this.#peer?.name;
+  }
+
+  override get isListening(): boolean {
+    return this.#backlog !== undefined;
+  }
+
+  override get unreadBytes(): number {
+    const counted = this.#isDatagram ? this.#inbox.slice(0, 1) : this.#inbox;
+    return counted.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+
+  /** Connects two new sockets with each other. */
+  pairWith(other: LocalSocket): void {
+    this.#peer = other;
+    other.#peer = this;
+  }
+
+  bind(address: Buffer): number {
+    if (this.#key !== undefined || !isLocal(address)) return E.INVAL;
+    const { bound } = this.#names;
+    const name = address.length > 2 ? nameOf(address) : this.#freeName();
+    const key = name.startsWith("\0") ? name : this.#names.create(name);
+    if (bound.has(key)) return E.ADDRINUSE;
+    bound.set(key, this);
+    this.#key = key;
+    this.#name = Buffer.concat([
+      unnamed,
+      typeof key === "string" ? Buffer.from(name, "latin1") : Buffer.from(`${name}\0`),
+    ]);
+    return 0;
+  }
+
+  override listen(): number {
+    if (this.#isDatagram) return E.OPNOTSUPP;
+    if (this.#key === undefined || this.#peer !== undefined) return E.INVAL;
+    this.#backlog ??= [];
+    this.#processId = this.#names.callerId();
+    return 0;
+  }
+
+  override accept(flags: number): SocketFile | number {
+    if (this.#backlog === undefined) return this.#isDatagram ? E.OPNOTSUPP : E.INVAL;
+    const socket = this.#backlog.shift();
+    if (socket === undefined) return this.shutBits & shut.reading ? E.INVAL : E.AGAIN;
+    socket.flags |= flags;
+    return socket;
+  }
+
+  connect(address: Buffer): number {
+    const target = this.#find(address);
+    if (typeof target === "number") return target;
+    if (this.#isDatagram) {
+      this.#peer = target;
+      return 0;
+    }
+    if (this.#peer !== undefined) return E.ISCONN;
+    if (target.#backlog === undefined || target.shutBits & shut.reading) return E.CONNREFUSED;
+    const far = new LocalSocket(this.kind, 0, this.#names);
+    [far.#name, far.#processId, this.#processId] = [target.#name, target.#processId, this.#names.callerId()];
+    this.pairWith(far);
+    target.#backlog.push(far);
+    target.notify();
+    return 0;
+  }
+
+  override shutDown(bits: number): number {
+    const peer = this.#isDatagram ? undefined : this.#peer;
+    if (peer !== undefined) {
+      peer.shutBits |= (bits & shut.reading ? shut.writing : 0) | (bits & shut.writing ? shut.reading : 0);
+      peer.notify();
+    }
+    super.shutDown(bits);
+    return 0;
+  }
+
+  override takeError(): number {
+    const error = this.#error;
+    this.#error = 0;
+    return error;
+  }
+
+  override getOption(name: string): Buffer {
+    if (name !== option.credentials) return super.getOption(name);
+    return this.#peer === undefined ? ints(0, -1, -1) : ints(this.#peer.#processId, guestUser, guestUser);
+  }
+
+  override poll(): number {
+    if (this.#backlog !== undefined) return this.#backlog.length > 0 || this.shutBits ? ready.in : 0;
+    const peer = this.#peer;
+    const isOver = this.shutBits === shut.both || (peer === undefined && !this.#isDatagram);
+    const reading = this.shutBits & shut.reading ? ready.in | ready.peerEnded : this.#inbox.length > 0 ? ready.in : 0;
+    const writing = peer === undefined || peer.#usedBytes < bufferBytes ? ready.out : 0;
+    return reading | writing | (isOver ? ready.hangUp : 0) | (this.#error ? ready.error : 0);
+  }
+
+  receive(length: number, peeks: boolean): Message | number {
+    const [first] = this.#inbox;
+    if (this.#peer === undefined && !this.#isDatagram)
+      return this.kind.type === socketType.stream ? E.INVAL : E.NOTCONN;
+    if (first === undefined) return this.takeError() || (this.shutBits & shut.reading ? { bytes: noBytes } : E.AGAIN);
+    const isStream = this.kind.type === socketType.stream;
+    const parts = isStream ? this.#streamParts(length) : [first];
+    const last = parts.at(-1) ?? first;
+    const whole = Buffer.concat(parts.map(({ bytes }) => bytes));
+    const bytes = isStream ? whole.subarray(0, length) : whole;
+    if (peeks) return { bytes, address: first.address };
+    const rest = bytes.length < whole.length ? [{ bytes: whole.subarray(length), address: last.address }] : [];
+    this.#inbox.splice(0, parts.length, ...rest);
+    this.#usedBytes -= bytes.length + (parts.length - rest.length) * recordBytes;
+    this.#wakeSenders();
+    return { bytes, address: first.address, files: last.files };
+  }
+
+  send({ bytes, address, files }: Message): number {
+    const isStream = this.kind.type === socketType.stream;
+    if (address !== undefined && isStream) return this.#peer === undefined ? E.OPNOTSUPP : E.ISCONN;
+    const target = address !== undefined && this.#isDatagram ? this.#find(address) : (this.#peer ?? E.NOTCONN);
+    if (typeof target === "number") return target;
+    if (this.#isDatagram && target.#isClosed) return E.CONNREFUSED;
+    if (this.shutBits & shut.writing || target.shutBits & shut.reading) return E.PIPE;
+    if (!isStream && bytes.length > bufferBytes) return E.MSGSIZE;
+    if (isStream && bytes.length === 0) return 0;
+    if (target.#usedBytes >= bufferBytes) {
+      target.#senders.add(this);
+      return E.AGAIN;
+    }
+    const taken = isStream ? bytes.subarray(0, bufferBytes - target.#usedBytes) : bytes;
+    for (const file of files ?? []) file.references += 1;
+    target.#inbox.push({ bytes: taken, files, address: this.#name === unnamed ? undefined : this.#name });
+    target.#usedBytes += taken.length + recordBytes;
+    if (target.#usedBytes >= bufferBytes) target.#senders.add(this);
+    target.notify();
+    return taken.length;
+  }
+
+  protected override close(): void {
+    this.#isClosed = true;
+    if (this.#key !== undefined) this.#names.bound.delete(this.#key);
+    for (const socket of this.#backlog?.splice(0) ?? []) socket.#abandon(true);
+    this.#abandon(this.#inbox.length > 0);
+  }
+
+  get #isDatagram(): boolean {
+    return this.kind.type === socketType.datagram;
+  }
+
+  /** @param isReset the peer has sent something that no process will read */
+  #abandon(isReset: boolean): void {
+    if (isReset && this.#peer !== undefined && !this.#isDatagram) this.#peer.#error = E.CONNRESET;
+    const unread = this.#inbox.splice(0);
+    this.#usedBytes = 0;
+    this.shutDown(shut.both);
+    this.#wakeSenders();
+    for (const { files = [] } of unread) for (const file of files) file.release();
+  }
+
+  #wakeSenders(): void {
+    if (this.#usedBytes >= bufferBytes) return;
+    for (const sender of this.#senders) sender.notify();
+    this.#senders.clear();
+  }
+
+  /** The writes that one read takes. It ends after a write with descriptors. */
+  #streamParts(length: number): readonly Message[] {
+    let sum = 0;
+    const last = this.#inbox.findIndex(({ bytes, files }) => {
+      sum += bytes.length;
+      return sum >= length || files !== undefined;
+    });
+    return last < 0 ? [...this.#inbox] : this.#inbox.slice(0, last + 1);
+  }
+
+  #find(address: Buffer): LocalSocket | number {
+    if (!isLocal(address) || address.length === 2) return E.INVAL;
+    const name = nameOf(address);
+    const target = this.#names.bound.get(name.startsWith("\0") ? name : this.#names.find(name));
+    if (target === undefined) return E.CONNREFUSED;
+    return target.kind.type === this.kind.type ? target : E.PROTOTYPE;
+  }
+
+  #freeName(): string {
+    for (let number = 0; ; number++) {
+      const name = `\0${number.toString(16).padStart(5, "0")}`;
+      if (!this.#names.bound.has(name)) return name;
+    }
+  }
+}
+
+const isLocal = (address: Buffer): boolean =>
+  address.length >= 2 && address.length <= addressBytesMax && address.readUInt16LE() === family.local;
+
+/** A path, or an abstract name, which begins with a zero. */
+const nameOf = (address: Buffer): string =>
+  address[2] === 0 ? address.toString("latin1", 2) : address.toString("utf8", 2).replace(/\0.*/s, "");
