@@ -4,14 +4,11 @@
 import type { Cancel, MemberClient } from "../../scenarios/drive/member-client.ts";
 import type { EtcdClient, Pending } from "./client.ts";
 
-/** What the sessions of a plan need of a client: one with promises, or a function that makes one with callbacks. */
-export type PlanClient =
-  | Pick<EtcdClient, "call" | "keepAlive" | "watch">
-  | ((broken: (error: unknown) => void) => MemberClient);
+/** What the sessions of a plan need of a client. */
+export type PlanClient = Pick<EtcdClient, "call" | "keepAlive" | "watch">;
 
 /** @param broken receives the error of a call that failed without a result */
 export function withCallbacks(client: PlanClient, broken: (error: unknown) => void): MemberClient {
-  if (typeof client === "function") return client(broken);
   const follow = <Result>({ result, cancel }: Pending<Result>, done: (result: Result) => void): Cancel => {
     result.then(done, broken);
     return cancel;

@@ -59,6 +59,8 @@ export interface Violation extends BrokenRule {
   readonly losses?: Losses;
   /** For a failed final read: a slow machine can cause its error. */
   readonly isLate?: true;
+  /** For a crash: an error of the disk would excuse it, if the process had ended sooner. */
+  readonly followsDiskError?: true;
   /** For the first violation of linearizability, unless the search for it reaches its limit. */
   readonly order?: LongestOrder;
   /** For an exercise: the steps that led to it. */

@@ -3,11 +3,12 @@
  * about, so it must not pass. Repairs and preparations are no faults.
  */
 
-import { type CheckResult, lackingResult, resultOf, unknownResult } from "../check/verdict.ts";
+import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../check/verdict.ts";
 import { countsAsFault } from "../findings/fault-tally.ts";
 import type { FaultEvent } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import { faultsWithoutEffect, losesPower, type MadeFault, type ObservedRun } from "./observed-effect.ts";
+import { type End, shutdownError } from "./process-ends.ts";
 
 /** etcd waits seven seconds for open watches, which would delay the next faults. */
 export const terminateWithinMs = 2_000;
@@ -31,6 +32,8 @@ export interface FaultResult {
   readonly powerLoss?: true;
   /** The rule that the member broke in its reaction to the fault. */
   readonly brokenRule?: string;
+  /** How the member has ended after SIGTERM. */
+  readonly end?: End;
 }
 
 export const skipped = (detail: string, members: readonly string[] = []): FaultResult => ({
@@ -54,7 +57,7 @@ export interface Outcome extends Pick<MadeFault, "fault" | "beganMs" | "atMs" | 
 export interface Conclusion {
   /** One for each fault that had no observed effect. The world appends them to the history. */
   readonly events: readonly FaultEvent[];
-  /** The check `faults`, if the run lacks the effect of its faults, and the check `shutdowns`, if it made any. */
+  /** The check `faults`, if the run lacks the effect of its faults. */
   readonly checks: readonly CheckResult[];
 }
 
@@ -79,7 +82,7 @@ export function concludeFaults(outcomes: readonly Outcome[], run: ObservedRun): 
     const result = { ...skipped(lack.reason, outcome.result.members), wasIgnored: lack.isIgnored === true };
     return { fault: outcome.fault, result };
   });
-  return { events, checks: [...checkEffect(revised), ...checkShutdowns(outcomes)] };
+  return { events, checks: checkEffect(revised) };
 }
 
 const nameOf = (fault: Fault): string => (losesPower(fault) ? "powerLoss" : fault.fault);
@@ -126,12 +129,22 @@ function breaksNothing(fault: Fault): boolean {
   }
 }
 
-/** Returns the check `shutdowns`, or nothing if the run made no fault `shutDown`. */
-function checkShutdowns(outcomes: readonly Outcome[]): readonly CheckResult[] {
+/**
+ * Returns the check `shutdowns`, or nothing if it has nothing to judge. Only the fault `shutDown` demands a timely end
+ * without an error.
+ *
+ * @param crashes after any SIGTERM
+ */
+export function checkShutdowns(outcomes: readonly Outcome[], crashes: readonly Violation[]): readonly CheckResult[] {
   const made = outcomes.filter(({ fault, result }) => fault.fault === "shutDown" && result.skipped !== true);
-  if (made.length === 0) return [];
-  const violations = made.flatMap(({ result: { brokenRule: rule, members, detail } }) =>
-    rule === undefined ? [] : [{ rule, text: `${members[0]} did not end in order: ${detail}`, calls: [], watches: [] }],
-  );
-  return [resultOf("shutdowns", violations, made.length, "each member that was shut down ended in time and in order")];
+  const disorderly = made.flatMap(({ result: { brokenRule: rule, members, detail, end }, atMs }): Violation[] => {
+    const [member = ""] = members;
+    if (end !== undefined) return end.reason === "errorAtStop" ? [shutdownError(member, end, atMs)] : [];
+    return rule === undefined
+      ? []
+      : [{ rule, text: `${member} did not end in order: ${detail}`, calls: [], watches: [] }];
+  });
+  const judged = made.length + crashes.length;
+  const holds = "each member that was shut down ended in time and in order";
+  return judged === 0 ? [] : [resultOf("shutdowns", [...crashes, ...disorderly], judged, holds)];
 }

@@ -4,8 +4,9 @@
 import type { CheckResult } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { isRole } from "../plan/fault-fields.ts";
-import type { Fault } from "../plan/faults.ts";
-import { concludeFaults, type FaultResult, faultEventOf, type Outcome, skipped } from "./fault-effect.ts";
+import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
+import type { Plan } from "../plan/plan.ts";
+import { concludeFaults, type FaultResult, faultEventOf, type Outcome, phaseEnded, skipped } from "./fault-effect.ts";
 import { type ObservedRun, type Signs, signsAreTaken } from "./observed-effect.ts";
 import type { Work } from "./work.ts";
 
@@ -25,6 +26,12 @@ export const skippedFault = (fault: Fault, reason: string): FaultResult =>
 export class FaultLog {
   readonly #world: LogWorld;
   readonly #outcomes: Recorded[] = [];
+  /** The position of each fault in its plan. */
+  readonly #positions = new Map<Fault, number>();
+  /** By position: the planned faults that have no result yet. */
+  readonly #open = new Map<number, PlannedFault>();
+  /** The planned faults whose time is not in the fault phase. */
+  #late: readonly PlannedFault[] = [];
 
   constructor(world: LogWorld) {
     this.#world = world;
@@ -32,6 +39,31 @@ export class FaultLog {
 
   get outcomes(): readonly Outcome[] {
     return this.#outcomes;
+  }
+
+  /** The faults of the plan that have no result yet. The healing replaces a repair that comes too late. */
+  get open(): readonly PlannedFault[] {
+    return [...this.#open.values()];
+  }
+
+  /** Returns copies of the plan's faults, by which the log recognizes their results. */
+  expect({ faults, phases }: Plan): readonly PlannedFault[] {
+    const copies = faults.map((planned) => ({ ...planned, fault: { ...planned.fault } }));
+    const isPaced = phases.awaitsRestarts === true;
+    const isLate = ({ atMs }: PlannedFault): boolean => !isPaced && atMs >= phases.safetyMs;
+    for (const [position, planned] of copies.entries()) {
+      this.#positions.set(planned.fault, position);
+      if (!isRepair(planned.fault) || !(isPaced || isLate(planned))) this.#open.set(position, planned);
+    }
+    this.#late = this.open.filter(isLate);
+    return copies;
+  }
+
+  /** Returns `weaker`, whose result then counts as that of `planned`. */
+  inPlaceOf(planned: Fault, weaker: Fault): Fault {
+    const position = this.#positions.get(planned);
+    if (position !== undefined) this.#positions.set(weaker, position);
+    return weaker;
   }
 
   /** Makes the fault, and records its result unless it has none yet. */
@@ -55,11 +87,12 @@ export class FaultLog {
   /** As `record`, for a fault whose events the world writes to the history itself. */
   count(fault: Fault, result: FaultResult): void {
     const atMs = this.#world.nowMs();
-    this.#outcomes.push({ fault, result, beganMs: atMs, atMs });
+    this.#add({ fault, result, beganMs: atMs, atMs });
   }
 
   /** Records the faults that had no observed effect. Call it once, after the last event of the run. */
   conclude(run: ObservedRun): readonly CheckResult[] {
+    for (const { fault } of this.#late) this.skip(fault, phaseEnded);
     const { events, checks } = concludeFaults(this.#outcomes, run);
     for (const event of events) this.#world.record(event);
     return checks;
@@ -67,8 +100,19 @@ export class FaultLog {
 
   #record(fault: Fault, result: FaultResult, beganMs = this.#world.nowMs()): Recorded {
     const outcome = { fault, result, beganMs, atMs: this.#world.nowMs() };
-    this.#outcomes.push(outcome);
-    this.#world.record(faultEventOf(fault.fault, result, outcome.atMs));
+    const planned = this.#add(outcome);
+    this.#world.record({
+      ...faultEventOf(fault.fault, result, outcome.atMs),
+      ...(planned !== undefined && { planned }),
+    });
     return outcome;
+  }
+
+  /** Returns the position of the fault in the plan. */
+  #add(outcome: Recorded): number | undefined {
+    const position = this.#positions.get(outcome.fault);
+    this.#outcomes.push(outcome);
+    if (position !== undefined) this.#open.delete(position);
+    return position;
   }
 }

@@ -19,7 +19,8 @@ import {
   withoutMember,
 } from "./fault-targets.ts";
 import { Interrupts, type InterruptWorld, type Occasion } from "./interrupts.ts";
-import { type Link, linksBetween, type Machines, type Operator, type Shutdown } from "./machines.ts";
+import { type Link, linksBetween, type Machines, type Operator } from "./machines.ts";
+import type { End } from "./process-ends.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
 import { atOnce, ready, Turns, type Work } from "./work.ts";
 
@@ -163,7 +164,8 @@ const shutDown = onMember<FaultOf<"terminate" | "shutDown">>(function* (name, fa
   if (machines.stateOf(name) === "down") return skipped("it is down already", [name]);
   // Another fault may have cut the links of the member.
   const peersMs = machines.shutdownMsPerPeer * (machines.names.length - 1);
-  const withinMs = fault.fault === "shutDown" ? fault.withinMs + peersMs : terminateWithinMs;
+  const plannedMs = fault.fault === "shutDown" ? fault.withinMs + peersMs : terminateWithinMs;
+  const withinMs = Math.max(plannedMs, machines.stopMs ?? 0);
   run.healed.delete(name);
   const end = yield* machines.shutDown(name, withinMs);
   // A healing does not wait for the shutdown of an interrupt.
@@ -342,20 +344,17 @@ function* ifSilent(result: FaultResult, machines: Machines): Work<FaultResult> {
   return members.length === 0 ? result : { members, detail, skipped: true, wasIgnored: true };
 }
 
-/** A shell reports an end by SIGTERM as 143. SIGKILL comes from another fault. Any other signal is a crash. */
-const orderlyEnds: readonly Shutdown["status"][] = [0, 143, "SIGTERM", "SIGKILL"];
-
 /** A service manager kills a member that hangs in its shutdown, and reports an error as a failure of the service. */
 export function shutdownResultOf(
   name: string,
-  end: Shutdown | undefined,
+  end: End | undefined,
   { withinMs, target }: Pick<FaultOf<"shutDown">, "withinMs" | "target">,
 ): FaultResult {
   const result = (how: string) => ({ members: [name], detail: `SIGTERM${roleNote(target)}; ${how}` });
   if (end === undefined) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
-  if (orderlyEnds.includes(end.status) || !isCrash(end.reason)) return result(`it ended (${end.how})`);
+  if (end.reason !== "errorAtStop" && !isCrash(end.reason)) return result(`it ended (${end.how})`);
   const reason = crashReasonIn(end.log) ?? "its log is empty";
-  return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error" };
+  return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error", end };
 }
 
 function* startDown(

@@ -9,7 +9,7 @@ import type { DataFiles } from "./disk-damage.ts";
 import type { FaultResult } from "./fault-effect.ts";
 import type { Roster } from "./fault-targets.ts";
 import type { Occasion } from "./interrupts.ts";
-import type { ExitReason } from "./process-exit.ts";
+import type { End } from "./process-ends.ts";
 import type { Work } from "./work.ts";
 
 /** One direction between two members. */
@@ -23,19 +23,11 @@ export function linksBetween(names: readonly string[], isChosen = (_from: string
   return names.flatMap((from) => names.filter((to) => to !== from && isChosen(from, to)).map((to) => ({ from, to })));
 }
 
-/** How a process has ended after SIGTERM. */
-export interface Shutdown {
-  /** For example "exit code 1". */
-  readonly how: string;
-  /** Its exit code, or the signal that ended it. */
-  readonly status: number | string | null;
-  readonly reason: ExitReason;
-  readonly log: readonly string[];
-}
-
 export interface Machines extends Roster {
   /** The fault `shutDown` allows this much more time for each peer. */
   readonly shutdownMsPerPeer: number;
+  /** The time that the server may need after SIGTERM, if its file says so. */
+  readonly stopMs?: number | undefined;
   /** True: the repair of a failing or full disk restarts its member. */
   readonly restartsAfterDiskError?: boolean | undefined;
   /** Returns undefined if this world can make the fault. */
@@ -50,7 +42,7 @@ export interface Machines extends Roster {
   /** Kills those that run. Returns the loss of each, as a phrase. */
   losePower(names: readonly string[]): Work<readonly string[]>;
   /** Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time. */
-  shutDown(name: string, withinMs: number): Work<Shutdown | undefined>;
+  shutDown(name: string, withinMs: number): Work<End | undefined>;
   /** Starts members that are down. Returns a remark on each one that needed more than a start. */
   start(names: readonly string[], how: { readonly isHealing: boolean }): Work<readonly string[]>;
   /** Returns false if it is down or paused already. */
@@ -87,6 +79,9 @@ export interface Machines extends Roster {
   watch(interrupt: Interrupt, begin: (occasion: Occasion) => void): Work;
   /** Ends all waits for a moment, lets held calls go on, and waits for the faults that those have begun. */
   endWaits(): Work;
+
+  /** Records the faults that still wait for their first effect. The plan is over. */
+  recordIdleFaults?(): void;
 
   /** Absent: the faults that need the server's API are skipped. */
   readonly operator: Operator | undefined;

@@ -8,12 +8,13 @@ import { defaultCheckOptions } from "../check/context.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { Later } from "../later.ts";
-import type { Plan, PlannedClient } from "../plan/plan.ts";
+import type { Plan, PlannedClient, PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
 import type { Recorder } from "../session/recorder.ts";
 import { ClientLinks, type LinkOptions } from "./client-links.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
+import { patientWriter, patientWriterAfterMs } from "./patient-writer.ts";
 import { PlannedSessions } from "./sessions.ts";
 
 export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "clientsOf"> {
@@ -27,10 +28,12 @@ export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "cl
   readonly isDamaged?: (name: string) => boolean;
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
+  /** Returns a write that proves progress if it succeeds. Absent: a put of etcd. */
+  readonly progressWrite?: ((callId: number) => PlannedOperation) | undefined;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
-  readonly broken?: (error: unknown) => void;
+  readonly broken?: ((error: unknown) => void) | undefined;
 }
 
 export interface PlanOutcome {
@@ -61,11 +64,14 @@ export class PlanRunner {
   #missing: readonly Violation[] = [];
   #untested: readonly Untested[] = [];
   #isOpen = true;
+  /** Infinite once that client has begun. */
+  #patientWriterAfterMs: number;
 
   constructor(world: PlanWorld) {
     const { plan, members, recorder, nowMs, clientsOf, servesClients } = world;
     this.#world = world;
     this.#clients = plan.clients;
+    this.#patientWriterAfterMs = patientWriterAfterMs(world);
     const isPaced = plan.phases.awaitsRestarts === true;
     this.#schedule = new PhaseSchedule({
       plan: isPaced ? { ...plan, faults: [] } : plan,
@@ -172,6 +178,14 @@ export class PlanRunner {
     if (this.#jobs.push(job) === 1) job(next);
   }
 
+  readonly #wake = (): void => {
+    const { nowMs } = this.#world;
+    this.#carryOut(this.#schedule.wake(nowMs()));
+    if (this.#schedule.withoutProgressMs(nowMs()) < this.#patientWriterAfterMs) return;
+    this.#patientWriterAfterMs = Number.POSITIVE_INFINITY;
+    this.#sessions.startClient(patientWriter(this.#world));
+  };
+
   #carryOut(outputs: readonly PhaseOutput[]): void {
     const { nowMs, makeFault, keyByKey, plan } = this.#world;
     // Another store may need as long for each of its nodes as for its first write.
@@ -199,7 +213,7 @@ export class PlanRunner {
           this.#end({ interrupted: false });
           break;
         case "wakeAt":
-          this.#later(output.atMs - nowMs(), () => this.#carryOut(this.#schedule.wake(nowMs())));
+          this.#later(output.atMs - nowMs(), this.#wake);
           break;
         default:
           unreachable(output);

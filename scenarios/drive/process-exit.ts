@@ -3,7 +3,7 @@
  * mechanism, and ends with its fault. Every other end is a crash.
  */
 
-import { crashReasonIn } from "./crash-log.ts";
+import { crashReasonIn, isRuntimeError } from "./crash-log.ts";
 import { prematureJoin } from "./join-rules.ts";
 
 export interface Pause {
@@ -22,8 +22,14 @@ export interface EndedProcess {
   readonly isDiskRepaired: boolean;
   /** It began on files that a fault had damaged or deleted. */
   readonly isDamaged?: boolean;
-  /** Its exit code is 0. */
-  readonly reportsSuccess?: boolean;
+  /** Its exit code, or the signal that ended it. */
+  readonly status: number | string | null;
+  /** It had got SIGTERM. */
+  readonly wasAsked?: boolean;
+  /** It had got SIGKILL, but has ended in another way. */
+  readonly wasKilled?: boolean;
+  /** The time that the server may need for an orderly stop. Absent: the defaults below. */
+  readonly stopMs?: number | undefined;
   /** Its exit code says that it has met a bug. Only Faultline's member tells that from a failed disk. */
   readonly reportsBug?: boolean;
   readonly isRemoved?: boolean;
@@ -34,31 +40,63 @@ export interface EndedProcess {
   readonly log: readonly string[];
 }
 
+/** The ends that are no violation. */
+type Excuse =
+  /** Faultline has sent SIGKILL. */
+  | "killed"
+  /** It has ended without an error after SIGTERM. */
+  | "stopped"
+  /** It has reported an error after SIGTERM, as many servers do for their closed listener. `shutDown` forbids that. */
+  | "errorAtStop"
+  /** An operator has removed it from its cluster, or has wiped its disk. */
+  | "removal"
+  | "failpoint"
+  | "disk"
+  | "damage"
+  /** The world starts the member again, up to a limit. */
+  | "prematureJoin"
+  /** The run is unknown anyway: the cluster has not started, the simulator has met a limit, or a kill was ignored. */
+  | "ownFailure";
+
 /**
- * "prematureJoin": the world starts the member again, up to a limit. "slowExit" is a crash, although a failed call
- * would explain it if the machine was too busy.
+ * "lateExit" is a crash, although an error of the disk would excuse an earlier end. A busy machine may explain the delay
+ * of a "slowExit".
  */
-export type ExitReason = "removal" | "failpoint" | "disk" | "damage" | "prematureJoin" | "slowExit" | "crash";
+export type ExitReason = Excuse | "slowExit" | "lateExit" | "crash";
 
 /** Time in which a program may stop because of a failed call, while its disk is still broken. */
 export const stopsWithinMs = 5_000;
 /** After the repair, only an exit that was already in progress is legal. */
 export const exitTakesMsMax = 1_000;
 
+/** A shell reports an end by SIGTERM as 143. */
+const orderlyEnds: readonly EndedProcess["status"][] = [0, 143, "SIGTERM"];
+/** The kernel sends these for a wrong address or instruction. A shell adds 128 to their numbers. */
+const fatalSignals: readonly EndedProcess["status"][] = ["SIGSEGV", 139, "SIGBUS", 135, "SIGILL", 132, "SIGFPE", 136];
+
 export function reasonOfExit(ended: EndedProcess): ExitReason {
+  const { status, log, wasAsked = false, stopMs } = ended;
+  if (wasAsked && orderlyEnds.includes(status)) return "stopped";
+  // A program may decide to stop after an error. A nil pointer or a wrong index is no such decision.
+  if (fatalSignals.includes(status) || isRuntimeError(log)) return "crash";
+  if (ended.wasKilled === true) return "killed";
   if (ended.isRemoved === true) return "removal";
-  if (ended.hasFailpoints === true && hasFailpointPanic(ended.log)) return "failpoint";
-  // A program may decide to stop after an error. A nil pointer or a wrong index in Go is no such decision.
-  const hasBug = ended.reportsBug === true || crashReasonIn(ended.log)?.startsWith("panic: runtime error: ");
-  const ranMs = hasBug ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
-  if (ranMs <= (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs)) return "disk";
+  if (ended.hasFailpoints === true && hasFailpointPanic(log)) return "failpoint";
+  const ranMs = ended.reportsBug === true ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
+  if (ranMs <= (stopMs ?? (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs))) return "disk";
   // A server may find the damage at its start, or whenever it first reads that place. No repair ends this fault.
-  if (ended.isDamaged === true && ended.reportsSuccess !== true) return "damage";
-  if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(ended.log) ?? "")) return "prematureJoin";
-  return ranMs <= stopsWithinMs ? "slowExit" : "crash";
+  if (ended.isDamaged === true && status !== 0) return "damage";
+  if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(log) ?? "")) return "prematureJoin";
+  if (wasAsked) return ended.reportsBug === true || status === "SIGABRT" || hasPanic(log) ? "crash" : "errorAtStop";
+  if (ranMs === Number.POSITIVE_INFINITY) return "crash";
+  return ranMs <= (stopMs ?? 0) + stopsWithinMs ? "slowExit" : "lateExit";
 }
 
-export const isCrash = (reason: ExitReason): boolean => reason === "crash" || reason === "slowExit";
+export const isCrash = (reason: ExitReason): boolean => ["slowExit", "lateExit", "crash"].includes(reason);
+
+/** The words of Go and of Rust. */
+const hasPanic = (log: readonly string[]): boolean =>
+  log.some((line) => /^(?:panic: |fatal error: |thread .* panicked at )/.test(line));
 
 export const hasFailpointPanic = (log: readonly string[]): boolean =>
   log.some((line) => line.includes("panic: failpoint panic"));

@@ -226,6 +226,8 @@ export interface FaultEvent {
   readonly powerLoss?: true;
   /** This event follows the end of the run. It says that an earlier fault, recorded as done, had no observed effect. */
   readonly withdraws?: { readonly fault: string; readonly atMs: number };
+  /** The position of the fault among those of the plan. Absent: a repair or an interrupt has begun it. */
+  readonly planned?: number;
   /** For a stall: the number of the function at which a goroutine sleeps. */
   readonly site?: number;
   /** For a fault of a program's client or process: its name. */

@@ -139,3 +139,6 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
     ]),
   },
 };
+
+/** The search adds this flag, which etcd 3.4 lacks. It counts as a setting, so a run without it still has a verdict. */
+export const defragmentAtStart = "--bootstrap-defrag-threshold-megabytes=1";

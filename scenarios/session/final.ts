@@ -37,7 +37,12 @@ export interface FinalReads {
   readonly keyByKey?: Offer | undefined;
   /** With `keyByKey`: only its leader answers, so each key is read once. After an error the next member is asked. */
   readonly atLeader?: boolean | undefined;
+  /** How long a call to it may take. */
+  readonly callMs?: number | undefined;
 }
+
+/** A client that gives a call up sooner proves no lack of progress. */
+export const callMsOf = ({ callMs = 2_000 }: Pick<FinalReads, "callMs">): number => callMs;
 
 export type FinalOutput =
   | ClientOutput
@@ -46,10 +51,10 @@ export type FinalOutput =
 
 /** Time limit of one attempt, pause before the next, and time limit of all attempts of one step. */
 const attemptMs = 5_000;
-const noAnswer = `no answer within ${attemptMs} ms`;
+const noAnswerWithin = (ms: number): string => `no answer within ${ms} ms`;
 /** The errors that a slow machine can cause. */
 const lateErrors = [
-  ...[noAnswer, connectionRefused, connectionLost],
+  ...[noAnswerWithin(attemptMs), connectionRefused, connectionLost],
   ...(
     [
       "timedOut",
@@ -99,6 +104,7 @@ export class FinalSession {
   /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
   readonly #fallenBack = new Set<number>();
   readonly #boundMs: number;
+  readonly #attemptMs: number;
   /** Members that have failed the read of one key. They are not asked for the others. */
   readonly #givenUp = new Set<number>();
   /** By read and member: the acknowledged call that the last read lacked, after the time to catch up. */
@@ -143,6 +149,7 @@ export class FinalSession {
     const reads = (this.#leader === undefined ? members : [0]).map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
     const { keyByKey, withoutHashes, recorder } = options;
+    this.#attemptMs = Math.max(attemptMs, callMsOf(options));
     this.#boundMs = options.boundMs ?? stepBoundMs;
     const history = keyByKey && compileHistory(recorder.history);
     const ofStore =
@@ -185,7 +192,7 @@ export class FinalSession {
     const callId = this.#recorder.freshCall();
     const operation = this.#operationOf(step);
     const seenRevision = this.#recorder.revisions.newest;
-    this.#attempt = { callId, operation, deadlineMs: nowMs + attemptMs, seenRevision };
+    this.#attempt = { callId, operation, deadlineMs: nowMs + this.#attemptMs, seenRevision };
     const call = { id: callId, client: this.#client, atMs: nowMs, member: this.#nameOf(step), operation };
     if (step.kind === "read") this.#recorder.record({ type: "call", ...call });
     outputs.push(callOutputOf({ callId, member: step.member, operation, credential: certificateOf(this.#user) }));
@@ -209,7 +216,7 @@ export class FinalSession {
   #giveUp(outputs: FinalOutput[], attempt: Attempt, nowMs: number): void {
     const member = this.#step()?.member ?? 0;
     outputs.push({ type: "abandon", callId: attempt.callId, member });
-    this.#handleOutcome(attempt, { kind: "unknown", error: noAnswer, moveOn: true }, nowMs);
+    this.#handleOutcome(attempt, { kind: "unknown", error: noAnswerWithin(this.#attemptMs), moveOn: true }, nowMs);
   }
 
   #handleOutcome(attempt: Attempt, outcome: Outcome, nowMs: number): void {

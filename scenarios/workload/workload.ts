@@ -100,8 +100,8 @@ export interface Workload<Request extends Tagged, Answer extends Tagged, Method 
     request: Request,
     keyOf: (key: string) => string,
   ): Invocation<Method> & { answerOf(value: unknown): Answer };
-  /** Those of missing functions are left out later. */
-  probesOf(key: string, store: Offer): Probes<Method>;
+  /** Those of missing functions are left out later. `mark` ends each written value, so that a repeated write is new. */
+  probesOf(key: string, store: Offer, mark: string): Probes<Method>;
   finalReadsOf(history: Calls<Request, Answer>, store: Offer): readonly FinalRead<Request, Answer>[];
   finalWritesOf(history: Calls<Request, Answer>): FinalWrites;
   /** Returns a problem if a run without faults does not show the effect of each function. No check could then fail. */

@@ -35,8 +35,8 @@ export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = def
     plan,
     { untilMs, ...(verify && { onEffect: first.add }) },
     (world) => ({
-      situations: [...reachedIn(world.recorder.history), ...world.reached, ...world.assertions.met],
-      points: world.assertions.met,
+      situations: [...reachedIn(world.run.recorder.history), ...world.reached, ...world.logs.assertions.met],
+      points: world.logs.assertions.met,
     }),
   );
   if (!verify) return { result, reached };
@@ -101,7 +101,7 @@ async function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf, on
   return withWorld(
     plan,
     { isRecorded: true, untilMs },
-    ({ trace, server: { nodes: members }, obstacle, outcome, nowMs }) => {
+    ({ trace, server: { nodes: members }, obstacle, run, nowMs }) => {
       onDisks?.(new Map(members.map(({ name, machine }) => [name, machine.disk.tree.root])));
       const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
       const events = shown.map(
@@ -113,7 +113,7 @@ async function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf, on
       const stacks = members
         .filter(({ name }) => name === stacksOf)
         .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: stacksOfProcess(process) }));
-      const isEarly = obstacle !== undefined || (outcome !== undefined && untilMs !== undefined);
+      const isEarly = obstacle !== undefined || (run.isComplete && untilMs !== undefined);
       const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
       return { parts: [{ events: [...events, ...end, state] }, ...stacks] };
     },

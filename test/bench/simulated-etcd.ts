@@ -59,7 +59,7 @@ function simulated() {
   const world = new GuestWorld(plan, etcd, { untilMs: durationMs });
   const startMs = cpuMsOf(() => {
     world.start();
-    while (world.recorder.history.length === 0 && world.step());
+    while (world.run.recorder.history.length === 0 && world.step());
   });
   const loadMs = cpuMsOf(() => {
     while (world.step());

@@ -31,7 +31,7 @@ function phasesOf(plan: Plan, untilMs?: number) {
   };
   const start = cpuMsOf(() => {
     world.start();
-    stepWhile(() => world.recorder.history.length === 0);
+    stepWhile(() => world.run.recorder.history.length === 0);
   });
   const faults = cpuMsOf(() => stepWhile(() => world.nowMs() < plan.phases.safetyMs));
   const healed = cpuMsOf(() => stepWhile(() => true));

@@ -1,30 +1,22 @@
 /*
- * Drills a flawed store in virtual time. Plans, sessions, the effects of faults, checks and the verdict are those of a
- * real drill; only the process, its disk and the clock are replaced.
+ * Drills a flawed store in virtual time. The run and the description of the store are those of both worlds; only the
+ * process, its disk and the clock are replaced.
  */
 import { setImmediate as promisesSettled } from "node:timers/promises";
+import { seededRandom } from "../../chaos/member/random.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
-import { resultOf } from "../../scenarios/check/verdict.ts";
-import {
-  concludeFaults,
-  type FaultResult,
-  faultEventOf,
-  type Outcome,
-  skipped,
-} from "../../scenarios/drive/fault-effect.ts";
+import { type FaultResult, skipped } from "../../scenarios/drive/fault-effect.ts";
 import type { Signs } from "../../scenarios/drive/observed-effect.ts";
-import { type PlanOutcome, PlanRunner } from "../../scenarios/drive/plan-runner.ts";
-import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
+import { Run, type RunWorld } from "../../scenarios/drive/run.ts";
+import { launch, waitFor } from "../../scenarios/drive/work.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
-import { finalReadsOf } from "../../scenarios/server/store/facts.ts";
 import type { Store } from "../../scenarios/server/store/store.ts";
 import { type CallWorld, StoreCalls } from "../../scenarios/server/store/store-calls.ts";
-import { storeClient } from "../../scenarios/server/store/store-client.ts";
-import { Recorder } from "../../scenarios/session/recorder.ts";
+import { StoreServer } from "../../scenarios/server/store/store-server.ts";
 import { virtualClock } from "../scenarios/drive/virtual-clock.ts";
 import {
   type Answer,
@@ -38,60 +30,63 @@ import {
 
 type Clock = ReturnType<typeof virtualClock>;
 
-export async function drillInVirtualTime(plan: Plan, facts: StoreFacts, flaws: readonly Flaw[]): Promise<RunResult> {
-  const clock = virtualClock();
-  const { nowMs } = clock;
-  const node = new VirtualNode(flaws, clock);
-  const recorder = new Recorder({ plan });
-  const origin = { scenario: plan.scenario, seed: plan.seed, world: "real", target: "flawed" } as const;
-  recorder.record({ type: "meta", format: 1, ...origin, members: ["n1"], startRevision: unreported });
-  const outcomes: Outcome[] = [];
-  const record = (fault: Fault, result: FaultResult): void => {
-    outcomes.push({ fault, result, beganMs: nowMs(), atMs: nowMs(), signs: node.signs });
-    recorder.record(faultEventOf(fault.fault, result, nowMs()));
-  };
-  let outcome: PlanOutcome | undefined;
-  const errors: unknown[] = [];
-  const client = storeClient(callsOf(node, flaws, clock, (error) => errors.push(error)).call, 0);
-  new PlanRunner({
-    ...{ plan, recorder, members: ["n1"], nowMs, later: clock.later, ...finalReadsOf(facts) },
-    clientsOf: () => [client],
-    servesClients: () => true,
-    makeFault: (fault, done) => {
-      record(fault, node.make(fault));
-      done();
-    },
-    skipFault: (fault, reason) => record(fault, skipped(reason)),
-    ended: (ended) => {
-      outcome = ended;
-    },
-  }).begin();
-  while (outcome === undefined && errors.length === 0 && clock.step()) await promisesSettled();
-  if (outcome === undefined) throw new Error("the plan has not ended", { cause: errors[0] });
-  const { history } = recorder;
-  const faults = concludeFaults(outcomes, { history, signs: node.signs, isDurable: plan.checks.includes("durable") });
-  history.push(...faults.events);
-  const checks = [
-    ...checkRun(history, plan),
-    resultOf("final-reads", outcome.missing, 1, "n1 answered"),
-    ...faults.checks,
-  ];
-  return { ...origin, plan, history, ...verdictOfRun({ checks, history, plan }), wallMs: 0, operations: 0 };
+/** The times that a node takes, and changes of its world. */
+export interface Circumstances extends Pick<RunWorld, "aroundFault"> {
+  /** Default: 1. */
+  readonly answerMs?: number;
+  /** Of each restart. Default: 0. */
+  readonly startMs?: number;
 }
 
-const latencyMs = 1;
+export async function drillInVirtualTime(
+  plan: Plan,
+  facts: StoreFacts,
+  flaws: readonly Flaw[],
+  circumstances: Circumstances = {},
+): Promise<RunResult> {
+  const clock = virtualClock();
+  const { nowMs, later } = clock;
+  const node = new VirtualNode(flaws, clock, circumstances);
+  const errors: unknown[] = [];
+  const { call } = callsOf(node, flaws, clock, (error) => errors.push(error));
+  const file = { name: "flawed.ts", placeOf: () => "" };
+  const names = ["n1"];
+  const server = new StoreServer(facts, {
+    file,
+    names,
+    call,
+    nowMs,
+    later,
+    random: seededRandom("1"),
+    isRunning: () => true,
+  });
+  const run = new Run(plan, server, {
+    ...{ ...circumstances, nowMs, later, launch },
+    signs: () => waitFor((done) => done(node.signs)),
+    faultsOf: () => (fault) => waitFor((done) => done(node.make(fault))),
+  });
+  const origin = { world: "real", target: "flawed" } as const;
+  run.begin({ ...origin, startRevision: unreported }, []);
+  launch(run.carryOut());
+  while (!run.isComplete && errors.length === 0 && clock.step()) await promisesSettled();
+  if (!run.isComplete) throw new Error("the plan has not ended", { cause: errors[0] });
+  return { ...run.result({ ofHistory: checkRun(run.recorder.history, plan), ofWorld: [] }), ...origin, wallMs: 0 };
+}
 
 class VirtualNode {
   readonly #flaws: readonly Flaw[];
   readonly #clock: Clock;
   readonly #entries: Entry[] = [];
+  readonly #times: { readonly answerMs: number; readonly startMs: number };
+  #servesFromMs = 0;
   #synced = 0;
   #changedAtMs: number | undefined;
   /** Undefined: the node is down. */
   #answer: ((call: Call) => Answer) | undefined;
   #isPaused = false;
 
-  constructor(flaws: readonly Flaw[], clock: Clock) {
+  constructor(flaws: readonly Flaw[], clock: Clock, { answerMs = 1, startMs = 0 }: Circumstances) {
+    this.#times = { answerMs, startMs };
     this.#flaws = flaws;
     this.#clock = clock;
     this.#start(false);
@@ -127,13 +122,17 @@ class VirtualNode {
   }
 
   async send(call: Call): Promise<Answer> {
-    do await new Promise<void>((resolve) => this.#clock.later(this.#isPaused ? 50 : latencyMs, resolve));
+    do await new Promise<void>((resolve) => this.#clock.later(this.#isPaused ? 50 : 1, resolve));
     while (this.#isPaused);
-    if (this.#answer === undefined) throw Object.assign(new Error("connection refused"), { code: "ECONNREFUSED" });
-    return this.#answer(call);
+    if (this.#answer === undefined || this.#clock.nowMs() < this.#servesFromMs)
+      throw Object.assign(new Error("connection refused"), { code: "ECONNREFUSED" });
+    const [answer, { answerMs }] = [this.#answer(call), this.#times];
+    if (answerMs > 1) await new Promise<void>((resolve) => this.#clock.later(answerMs - 1, resolve));
+    return answer;
   }
 
   #start(isRestart: boolean): void {
+    if (isRestart) this.#servesFromMs = this.#clock.nowMs() + this.#times.startMs;
     const append = (entry: Entry): void => {
       this.#entries.push(entry);
       if (!this.#flaws.includes("logIsElsewhere")) this.#changedAtMs = this.#clock.nowMs();

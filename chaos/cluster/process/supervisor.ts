@@ -35,6 +35,8 @@ export interface ProcessEnd {
   readonly signal: NodeJS.Signals | null;
   /** Whether the supervisor ended the process, or expected it to end by itself. */
   readonly expected: boolean;
+  /** The last signal with which the supervisor has asked it to end. */
+  readonly askedBy?: "SIGTERM" | "SIGKILL";
 }
 export type ProcessState = "running" | "paused" | "down";
 
@@ -54,6 +56,7 @@ interface ProcessRun {
 export interface SupervisorOptions {
   /** Called when a process ends for any reason. */
   readonly onEnd?: (end: ProcessEnd) => void;
+  readonly onStart?: ((name: string) => void) | undefined;
   /** Time between SIGTERM and SIGKILL; default 5 s. */
   readonly gracefulMs?: number;
 }
@@ -62,6 +65,7 @@ export class Supervisor {
   readonly #runs = new Map<string, ProcessRun>();
   readonly #lastEnds = new Map<string, ProcessEnd>();
   readonly #onEnd: (end: ProcessEnd) => void;
+  readonly #onStart: SupervisorOptions["onStart"];
   readonly #gracefulMs: number;
   #closed = false;
   readonly #directories: string[] = [];
@@ -69,6 +73,7 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions = {}) {
     this.#onEnd = options.onEnd ?? (() => {});
+    this.#onStart = options.onStart;
     this.#gracefulMs = options.gracefulMs ?? 5_000;
   }
 
@@ -142,7 +147,7 @@ export class Supervisor {
         // A scan is too slow for each kill. Only a script that succeeds may have left a daemon outside its group.
         const hasChildren = sendSignal(-pid, 0) || ((exitCode === 0 || mayLeaveGroup) && tree.scan().length > 0);
         const last = hasChildren ? await endOfChildren(run, own) : own;
-        const end = { name, ...last, expected: run.endExpected };
+        const end = { name, ...last, expected: run.endExpected, ...(run.endSignal && { askedBy: run.endSignal }) };
         if (this.#runs.get(name) === run) this.#runs.delete(name);
         this.#lastEnds.set(name, end);
         this.#updateGuard();
@@ -154,6 +159,7 @@ export class Supervisor {
     const run: ProcessRun = { pid, tree, mayLeaveGroup, ended, paused: false, endExpected: false };
     this.#runs.set(name, run);
     this.#updateGuard();
+    this.#onStart?.(name);
   }
 
   /** Waits for the end of the process. If it is down, returns its last end. */

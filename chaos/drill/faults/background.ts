@@ -19,6 +19,9 @@ export class Background {
     this.#failed.catch(() => undefined);
   }
 
+  /** Ends the run with that error. */
+  readonly fail = (error: unknown): void => this.#fail(error);
+
   /** Starts work that `cancel` does not wait for. */
   readonly launch = <Result>(work: Work<Result>, done?: (result: Result) => void): void =>
     void promiseOf(work).then(done).catch(this.#fail);

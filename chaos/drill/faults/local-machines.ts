@@ -35,6 +35,7 @@ export function localMachines(
   return {
     names,
     shutdownMsPerPeer: processes.setup.shutdownMsPerPeer ?? 0,
+    stopMs: processes.setup.stopMs,
     // Only disks that the drill serves still know that data.
     keepsUnsyncedData: processes.hasServedDisks,
     whyNot: (fault) => whyNotPossible(fault, capabilities),

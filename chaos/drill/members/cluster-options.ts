@@ -16,6 +16,7 @@ export interface ClusterOptions {
   readonly logFileOf: (member: string) => string;
   /** The run directory, if the run has one. */
   readonly directory?: string | undefined;
+  readonly onStart?: (name: string) => void;
   readonly onEnd?: (end: ProcessEnd) => void;
   /** Called at each start of a member, for each setting or flag that it does not get as planned. */
   readonly onSetting?: (note: SettingNote) => void;

@@ -8,12 +8,14 @@ import { setTimeout as pause } from "node:timers/promises";
 import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { Operations } from "../../../scenarios/drive/machines.ts";
+import type { Server } from "../../../scenarios/drive/server.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
-import type { PlanClient } from "../../client/with-callbacks.ts";
+import { withCallbacks } from "../../client/with-callbacks.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import type { ProcessState } from "../../cluster/process/supervisor.ts";
+import { workOf } from "../load/promises.ts";
 import { Timers } from "../load/timers.ts";
 import type { ClusterOptions } from "./cluster-options.ts";
 import type { MembershipStatus } from "./member-processes.ts";
@@ -76,8 +78,17 @@ export class Cluster {
     this.#options = options;
   }
 
-  /** The clients that make the calls of a plan as that user. */
-  clientsOf(user: string): readonly PlanClient[] {
+  /** @param broken receives the error of a call that has failed without a result */
+  serverOf(broken: (error: unknown) => void): Server {
+    return {
+      names: this.names,
+      clientsOf: (user = "root") => this.#clientsOf(user).map((client) => withCallbacks(client, broken)),
+      allServe: () => workOf(() => this.allServe()),
+      servesClients: (member) => this.servesClients(member),
+    };
+  }
+
+  #clientsOf(user: string): readonly EtcdClient[] {
     const { connectAs } = this.#connections;
     if (user === "root" || connectAs === undefined) return this.clients;
     const clients = this.#clientsOfUser.get(user) ?? connectAs(user);

@@ -13,14 +13,9 @@ import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/crash-log.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
-import type { Shutdown } from "../../../scenarios/drive/machines.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
-import {
-  type EndedProcess,
-  type ExitReason,
-  ProcessTimes,
-  reasonOfExit,
-} from "../../../scenarios/drive/process-exit.ts";
+import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
+import { type EndedProcess, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
@@ -58,6 +53,8 @@ export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup"> {
   readonly hasFaultPoints?: boolean;
   /** The fault `shutDown` allows this much more time for each peer. */
   readonly shutdownMsPerPeer?: number;
+  /** The time that the server may need for an orderly stop, if its file says so. */
+  readonly stopMs?: number | undefined;
   /** Its messages are not known. So its log is not checked. */
   readonly hasUnknownLog?: boolean;
   /**
@@ -94,7 +91,7 @@ export class MemberProcesses extends LocalMembers {
   readonly #failpointAddresses = new Map<string, string>();
   readonly #times = new Map<string, ProcessTimes>();
   /** The rule needs the time of an end, so each is decided once, when it occurs. */
-  readonly #reasons = new WeakMap<ProcessEnd, ExitReason>();
+  readonly #ends = new WeakMap<ProcessEnd, End>();
   /** Members that have changed to another release. */
   readonly #launchers = new Map<string, Launcher>();
   /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
@@ -192,15 +189,19 @@ export class MemberProcesses extends LocalMembers {
     this.expectEnd(name);
   }
 
-  /** Why the process has ended, if no kill ended it. The first call must come at its end. */
-  reasonOf(end: ProcessEnd): ExitReason {
-    const reason = this.#reasons.get(end) ?? reasonOfExit(this.#factsOf(end));
-    this.#reasons.set(end, reason);
-    return reason;
+  /** Says why the process has ended. The first call must come at its end. */
+  endOf(ended: ProcessEnd): End {
+    const { name, how, signal, askedBy } = ended;
+    if (askedBy === "SIGKILL" && signal === "SIGKILL") return killedBy(how);
+    const known = this.#ends.get(ended);
+    if (known !== undefined) return known;
+    const log = this.lastLog(name);
+    const end = { how, log, wasAsked: askedBy === "SIGTERM", reason: reasonOfExit(this.#factsOf(ended, log)) };
+    this.#ends.set(ended, end);
+    return end;
   }
 
-  #factsOf({ name, exitCode }: ProcessEnd): EndedProcess {
-    const log = this.lastLog(name);
+  #factsOf({ name, exitCode, signal, askedBy, expected }: ProcessEnd, log: readonly string[]): EndedProcess {
     // Faultline's member ends with one of these codes because of its disk, and in its start also with the system's error.
     const mayBeDisk =
       exitCode === exitCodes.disk || exitCode === exitCodes.failed || noSpaceLine.test(crashReasonIn(log) ?? "");
@@ -208,7 +209,11 @@ export class MemberProcesses extends LocalMembers {
       ...this.#timesOf(name).ended(),
       log,
       failedAtMs: this.disks.failedAtMs(name, log),
-      reportsSuccess: exitCode === 0,
+      status: exitCode ?? signal,
+      wasAsked: askedBy === "SIGTERM",
+      wasKilled: askedBy === "SIGKILL",
+      stopMs: this.setup.stopMs,
+      isRemoved: (expected && askedBy === undefined) || this.membershipOf(name) === "nevermore",
       reportsBug: this.setup.hasFaultPoints === true && !mayBeDisk,
       hasFailpoints: this.#failpointAddresses.has(name),
       hasJoined: this.#joinedAmong.has(name),
@@ -325,11 +330,10 @@ export class MemberProcesses extends LocalMembers {
   }
 
   /** The member must be running or paused. Returns undefined if it had to be killed after that time. */
-  async shutDown(name: string, withinMs: number): Promise<Shutdown | undefined> {
+  async shutDown(name: string, withinMs: number): Promise<End | undefined> {
     const isInTime = await this.stop(name, withinMs);
     const end = await this.ended(name);
-    if (!isInTime) return undefined;
-    return { how: end.how, status: end.exitCode ?? end.signal, reason: this.reasonOf(end), log: this.lastLog(name) };
+    return isInTime ? this.endOf(end) : undefined;
   }
 
   /**

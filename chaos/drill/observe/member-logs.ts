@@ -1,33 +1,34 @@
 /*
- * Reads the logs of the members for what no client sees: installed snapshots, errors that a member survived, frames that
- * it rejected from a peer, connections that break or state that is lost without a fault, and its roles. It knows the
- * messages of etcd and of Faultline.
+ * Reads the log files of the members. Of etcd and of Faultline's member, it also knows the messages for installed snapshots,
+ * broken connections and roles.
  */
 
 import { readFileSync, statSync } from "node:fs";
-import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { Assertions } from "../../../scenarios/drive/assertions.ts";
-import { logMessageOf, noSpaceLine, stackFrom } from "../../../scenarios/drive/crash-log.ts";
+import { noSpaceLine } from "../../../scenarios/drive/crash-log.ts";
+import type { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
-import { alarmingLines, rolesIn } from "../../../scenarios/server/etcd/member-log.ts";
+import { alarmIn, rolesIn } from "../../../scenarios/server/etcd/member-log.ts";
 import { tailOf } from "../../cluster/process/crash-reason.ts";
 
 const installedSnapshot = /"msg":"applied snapshot"/g;
 const lostConnection = /"msg":"lost TCP streaming connection with remote peer"/g;
-/** Faultline's member recovers lost state from the others, so no client notices that its log was not durable. */
-const lostState = {
-  rule: "state-lost",
-  pattern: /^.*"msg":"(?:this member lost state that|dropped a message from a peer that).*$/m,
-};
 /** etcd logs one broken connection up to four times. */
 const lostConnectionsMax = 8;
-const quotedMax = 400;
-const stackBytesMax = 32 * 1024;
+
+interface LoggedRun {
+  /** The members log as etcd does. */
+  readonly isEtcd: boolean;
+  /** A fault or a flag lets a disk lose what the member has synced. */
+  readonly mayLoseState: boolean;
+  hasDiskFailed(member: string, log: readonly string[]): boolean;
+}
 
 export class MemberLogs {
   readonly #files: ReadonlyMap<string, string>;
   readonly #calmFrom: ReadonlyMap<string, number>;
   #calmUntil: ReadonlyMap<string, number> | undefined;
+  /** By member: where the log of each later process begins. */
+  readonly #starts = new Map<string, number[]>();
 
   /** Create it when the cluster serves. @param files the log file of each member */
   constructor(files: ReadonlyMap<string, string>) {
@@ -40,50 +41,36 @@ export class MemberLogs {
     this.#calmUntil ??= this.#sizes();
   }
 
-  /**
-   * @param run.mayLoseState a fault or a flag lets a disk lose what the member has synced
-   * @returns `withoutSpace`: the members that logged a full disk
-   */
-  read(run: { readonly mayLoseState: boolean }): {
-    readonly check: CheckResult;
-    readonly snapshots: number;
-    readonly withoutSpace: readonly string[];
-  } {
-    const violations: Violation[] = [];
+  /** Call it at each start of a process. */
+  started(member: string): void {
+    this.#starts.set(member, [...(this.#starts.get(member) ?? []), sizeOf(this.#files.get(member) ?? "")]);
+  }
+
+  /** Passes all lines on. Returns the number of installed snapshots, and the members that logged a full disk. */
+  readInto(logs: NodeLogs, run: LoggedRun): { readonly snapshots: number; readonly withoutSpace: readonly string[] } {
     let snapshots = 0;
     const withoutSpace: string[] = [];
     for (const [member, file] of this.#files) {
-      const log = sizeOf(file) === 0 ? "" : readFileSync(file, "latin1");
+      const bytes = sizeOf(file) === 0 ? Buffer.alloc(0) : readFileSync(file);
+      const log = bytes.toString();
       snapshots += log.match(installedSnapshot)?.length ?? 0;
       if (noSpaceLine.test(log)) withoutSpace.push(member);
-      for (const { rule, pattern } of run.mayLoseState ? alarmingLines : [...alarmingLines, lostState]) {
-        const match = pattern.exec(log);
-        if (match === null) continue;
-        const stack = stackFrom(log.slice(match.index, match.index + stackBytesMax).split("\n"));
-        const text = `${member} logged ${match[0].slice(0, quotedMax)}`;
-        const message = logMessageOf(match[0]).slice(0, quotedMax);
-        violations.push({ rule, text, calls: [], watches: [], member, message, ...(stack && { stack }) });
+      const circumstances = { hasDiskFailed: run.hasDiskFailed(member, log.split("\n")) };
+      const starts = [0, ...(this.#starts.get(member) ?? [])];
+      for (const [incarnation, from] of starts.entries()) {
+        logs.started(member);
+        for (const line of bytes.toString("utf8", from, starts[incarnation + 1]).split("\n")) {
+          logs.read(member, line, circumstances);
+          const alarm = run.isEtcd ? alarmIn(member, line, run.mayLoseState) : undefined;
+          if (alarm !== undefined) logs.note(alarm);
+        }
       }
-      const lost = log.slice(this.#calmFrom.get(member), this.#calmUntil?.get(member)).match(lostConnection) ?? [];
-      if (lost.length > lostConnectionsMax) {
-        const text = `${member} logged ${lost.length} lost connections to peers before any fault`;
-        violations.push({ rule: "connections-break", text, calls: [], watches: [], member });
-      }
+      const calm = bytes.toString("latin1", this.#calmFrom.get(member), this.#calmUntil?.get(member));
+      const lost = run.isEtcd ? (calm.match(lostConnection)?.length ?? 0) : 0;
+      const text = `${member} logged ${lost} lost connections to peers before any fault`;
+      if (lost > lostConnectionsMax) logs.note({ rule: "connections-break", text, calls: [], watches: [], member });
     }
-    const holds = "no member logged a panic, a rejected frame, or a loss of connections or state without a fault";
-    return { check: resultOf("member-logs", violations, this.#files.size, holds), snapshots, withoutSpace };
-  }
-
-  /** Empty unless a Go program that Faultline has compiled has logged a broken assertion. */
-  checkAssertions(hasDiskFailed: (member: string, log: readonly string[]) => boolean): readonly CheckResult[] {
-    const assertions = new Assertions();
-    for (const [member, file] of this.#files) {
-      const log = sizeOf(file) === 0 ? "" : readFileSync(file, "utf8");
-      const lines = log.split("\n");
-      const circumstances = { hasDiskFailed: hasDiskFailed(member, lines) };
-      for (const line of lines) assertions.noteLine(member, line, circumstances);
-    }
-    return assertions.checks.filter(({ verdict }) => verdict === "violated");
+    return { snapshots, withoutSpace };
   }
 
   #sizes(): ReadonlyMap<string, number> {

@@ -4,16 +4,20 @@
  */
 
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
+import type { Work } from "../../../scenarios/drive/work.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
+import type { Fault } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility } from "../../../scenarios/plan/profile.ts";
 import type { Trial } from "../../../scenarios/server/store/trial.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
-import type { FaultMaker } from "../faults/faults.ts";
 import type { Ability, Capabilities, Machine, NetworkKind } from "../machine/abilities.ts";
+import type { Cluster } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
+import type { MemberProcesses } from "../members/member-processes.ts";
 
 /** The text names the error and the remedy. */
 export interface Problem {
@@ -67,8 +71,13 @@ export interface Target {
 }
 
 /** The target during one run. */
-export interface OpenTarget extends FaultMaker {
-  /** Absent: as for etcd. */
+export interface OpenTarget {
+  readonly cluster: Cluster;
+  /** Absent: the drill has not started the members, and sees neither their ends, nor their disks and links. */
+  readonly processes?: MemberProcesses;
+  /** Makes the faults of members that the drill has not started. */
+  make?(fault: Fault): Work<FaultResult>;
+  /** Absent: those of the cluster's server. */
   readonly finalReads?: FinalReads;
   /** The processes that do the members' work. Absent: they may be elsewhere, for example in containers. */
   readonly pids?: (() => readonly number[]) | undefined;

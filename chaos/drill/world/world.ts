@@ -1,49 +1,43 @@
 /*
- * Runs a plan on real processes in real time. It starts a cluster, drives the sessions and the phase schedule, makes
- * the faults, and returns the history with the verdicts of the checks. Each event goes to the sink as it happens.
+ * The world of a drill: it starts a cluster of real processes, gives the run real time and the machines, and removes
+ * everything afterwards. It withdraws the violations that a busy or full machine explains.
  */
 
 import type { Random } from "../../../core/index.ts";
-import { checkFlags } from "../../../scenarios/check/flags.ts";
-import {
-  type CheckResult,
-  resultOf,
-  runCompleteCheck,
-  unknownResult,
-  type Violation,
-} from "../../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../../scenarios/drive/crash-log.ts";
-import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
-import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
+import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { type Outcome, skipped } from "../../../scenarios/drive/fault-effect.ts";
+import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { killedBy, stayUpCheck } from "../../../scenarios/drive/process-ends.ts";
+import { Run, type RunWorld } from "../../../scenarios/drive/run.ts";
+import type { BesideLoad, Server } from "../../../scenarios/drive/server.ts";
+import { atOnce, ready, type Work } from "../../../scenarios/drive/work.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import type { ExerciseRun } from "../../../scenarios/server/etcd/exercise/exercise-run.ts";
-import { Recorder } from "../../../scenarios/session/recorder.ts";
+import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
+import type { Recorder } from "../../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
-import { beginExercises } from "../exercise/drill-exercises.ts";
-import { DrillFaults } from "../faults/faults.ts";
+import { Background } from "../faults/background.ts";
+import { localMachines } from "../faults/local-machines.ts";
 import { withoutUnpromised } from "../faults/unpromised.ts";
-import { Contenders } from "../load/contenders.ts";
-import { type PlanOutcome, runPlan } from "../load/plan-runner.ts";
 import { promiseOf, workOf } from "../load/promises.ts";
-import type { Ability, Machine } from "../machine/abilities.ts";
+import { Timers } from "../load/timers.ts";
+import { type Ability, type Machine, whyNot } from "../machine/abilities.ts";
 import type { Cluster } from "../members/cluster.ts";
 import type { SettingNote } from "../members/cluster-options.ts";
 import { observeAlarms } from "../observe/alarm-observer.ts";
 import { excuseMissedLimits, whyTooBusy } from "../observe/busy-machine.ts";
 import { checkHistory } from "../observe/check-history.ts";
 import { excuseFullDisk } from "../observe/full-machine.ts";
-import { checkLearners } from "../observe/learners.ts";
 import { LostTime } from "../observe/lost-time.ts";
 import { MemberLogs } from "../observe/member-logs.ts";
-import { checkResponses, responseSilenceMs } from "../observe/responses.ts";
 import { RoleObserver } from "../observe/roles.ts";
 import type { Aftermath, OpenTarget, Target } from "../targets/target.ts";
+import { beginBesideLoad } from "./beside-load.ts";
 
 /** A running drill, for code that makes its own calls and faults. */
 export interface DrillStage {
@@ -75,303 +69,281 @@ export interface DrillOptions extends Omit<Machine, "needs"> {
  *
  * @throws ClusterError when the cluster does not start
  */
-export const runDrill = (options: DrillOptions): Promise<RunResult> => new DrillRun(options).run();
-
-class DrillRun {
-  readonly #options: DrillOptions;
-  readonly #plan: Plan;
-  readonly #recorder: Recorder;
-  readonly #beganMs = performance.now();
-  /** Time 0 of the history: all members serve. */
-  #zeroMs = 0;
-  readonly #unexpectedEnds: Violation[] = [];
-  #roles: RoleObserver | undefined;
-  readonly #lostTime = new LostTime();
-  /** On the clock of `#lostTime`. */
-  #healedMs: number | undefined;
-  #logs: MemberLogs | undefined;
-  /** The checks that need the running cluster. */
-  readonly #liveChecks: CheckResult[] = [];
-  #faults: DrillFaults | undefined;
-  #faultChecks: readonly CheckResult[] = [];
-  /** Aborts when so many members have crashed after healing that waiting for progress is pointless. */
-  readonly #quorumLost = new AbortController();
-  readonly #settings = new Map<string, SettingNote>();
-  #recordedSettings = 0;
-  #exercises: ExerciseRun | undefined;
-  /** The history is complete. Exercises stop and start members afterwards. */
-  #isRecorded = false;
-  readonly #closing = new AbortController();
-  #open: OpenTarget | undefined;
-
-  constructor(options: DrillOptions) {
-    this.#options = options;
-    this.#plan = options.plan;
-    this.#recorder = new Recorder({ plan: options.plan, sink: options.sink });
-  }
-
-  async run(): Promise<RunResult> {
-    const { target, network, capabilities } = this.#options;
-    const open = await target
-      .open({
-        ...this.#options,
-        planned: this.#plan.members,
-        users: usersOf(this.#plan),
-        machine: { network, capabilities, needs: needsOf(this.#options) },
-        onEnd: (end) => this.#handleEnd(end),
-        onSetting: (note) => this.#settings.set(JSON.stringify(note), note),
-      })
-      .catch((error: unknown) => {
-        this.#lostTime.close();
-        // A busy machine explains only a missed time limit.
-        const busy = whyTooBusy(this.#lostTime.samples);
-        throw error instanceof LateStartError && busy !== undefined
-          ? new ClusterError(`${error.message}\n${busy}`)
-          : error;
-      });
-    this.#open = open;
+export async function runDrill(options: DrillOptions): Promise<RunResult> {
+  const { plan, target, network, capabilities } = options;
+  const beganMs = performance.now();
+  const lostTime = new LostTime();
+  const settings = new Map<string, SettingNote>();
+  let world: DrillWorld | undefined;
+  const open = await target
+    .open({
+      ...options,
+      planned: plan.members,
+      users: usersOf(plan),
+      machine: { network, capabilities, needs: needsOf(options) },
+      onStart: (name) => world?.noteStart(name),
+      onEnd: (end) => world?.noteEnd(end),
+      onSetting: (note) => settings.set(JSON.stringify(note), note),
+    })
+    .catch((error: unknown) => {
+      lostTime.close();
+      // A busy machine explains only a missed time limit.
+      const busy = whyTooBusy(lostTime.samples);
+      throw error instanceof LateStartError && busy !== undefined
+        ? new ClusterError(`${error.message}\n${busy}`)
+        : error;
+    });
+  const close = async (): Promise<Aftermath> => {
+    lostTime.close();
+    const ending = world?.close() ?? Promise.resolve();
+    return ending.then(open.close, (error: unknown) => open.close().then(() => Promise.reject(error)));
+  };
+  let tested: Tested;
+  try {
     const { cluster } = open;
-    let outcome: PlanOutcome;
-    let tested: Tested;
-    try {
-      const startRevision = await cluster.emptyStoreRevision();
-      const running = cluster.clients.filter((_, member) => cluster.stateOf(cluster.names[member] ?? "") === "running");
-      tested = await target.tested(this.#plan.members, running);
-      this.#zeroMs = performance.now();
-      const { names, logFileOf } = cluster;
-      this.#logs = logFileOf && new MemberLogs(new Map(names.map((name) => [name, logFileOf(name)])));
-      // Reading the waits of members costs time, so it begins with the first limit that needs them.
-      if (open.pids && this.#plan.faults.some(({ fault }) => fault.fault === "shutDown"))
-        this.#lostTime.observe(open.pids);
-      this.#recordMeta(cluster, startRevision, tested);
-      this.#recordSettings();
-      outcome = await this.#drive(open);
-    } catch (error) {
-      // If the cluster cannot be closed either, the user needs both errors.
-      await this.#close(open).catch((later: Error) => {
-        const areTwo = error instanceof ClusterError && error !== later;
-        throw areTwo ? new ClusterError(`${error.message}\n${later.message}`) : later;
-      });
-      throw error;
-    }
-    return { ...(await this.#resultOf(outcome, await this.#close(open))), tested };
+    const startRevision = await cluster.emptyStoreRevision();
+    const running = cluster.clients.filter((_, member) => cluster.stateOf(cluster.names[member] ?? "") === "running");
+    tested = await target.tested(plan.members, running);
+    world = new DrillWorld(options, open, { lostTime, settings });
+    await world.carryOut({ promises: 2, world: "real", target: target.name, tested, startRevision });
+  } catch (error) {
+    // If the cluster cannot be closed either, the user needs both errors.
+    await close().catch((later: Error) => {
+      const areTwo = error instanceof ClusterError && error !== later;
+      throw areTwo ? new ClusterError(`${error.message}\n${later.message}`) : later;
+    });
+    throw error;
   }
+  return {
+    ...(await world.resultOf(await close())),
+    ...{ world: "real", target: target.name, tested, wallMs: Math.round(performance.now() - beganMs) },
+    ...(network === "netns" && { network }),
+  };
+}
 
-  async #close(open: OpenTarget): Promise<Aftermath> {
-    this.#closing.abort();
-    this.#lostTime.close();
-    this.#logs?.endCalm();
-    this.#roles?.close();
-    const endWork = async (): Promise<void> => {
-      if (this.#exercises !== undefined) await promiseOf(this.#exercises.end({ isHealthy: false }));
-      this.#liveChecks.push(...(this.#exercises?.checks() ?? []));
-      await this.#faults?.close();
-    };
-    return endWork().then(open.close, (error: unknown) => open.close().then(() => Promise.reject(error)));
+/** What a drill has observed since before the start of its cluster. */
+interface Observed {
+  readonly lostTime: LostTime;
+  /** Each start of a member may add some. */
+  readonly settings: ReadonlyMap<string, SettingNote>;
+}
+
+/** Create it when the cluster serves. That is time 0 of the history. */
+class DrillWorld {
+  readonly run: Run;
+  readonly #options: DrillOptions;
+  readonly #target: OpenTarget;
+  readonly #observed: Observed;
+  readonly #zeroMs = performance.now();
+  readonly #background = new Background();
+  readonly #timers = new Timers();
+  readonly #closing = new AbortController();
+  readonly #logs: MemberLogs | undefined;
+  readonly #lines = new NodeLogs();
+  #operator: EtcdOperator | undefined;
+  #beside: BesideLoad | undefined;
+  #roles: RoleObserver | undefined;
+  /** On the clock of the lost time. */
+  #healedMs: number | undefined;
+  /** So many members have crashed after the healing that waiting for progress is pointless. */
+  #isQuorumLost = false;
+  #recordedSettings = 0;
+
+  constructor(options: DrillOptions, target: OpenTarget, observed: Observed) {
+    const { names, logFileOf } = target.cluster;
+    const background = this.#background;
+    this.#options = options;
+    this.#target = target;
+    this.#observed = observed;
+    this.#logs = logFileOf && new MemberLogs(new Map(names.map((name) => [name, logFileOf(name)])));
+    this.run = new Run(options.plan, this.#server(), {
+      ...{ nowMs: this.#nowMs, later: this.#timers.later, launch: background.launch, broken: this.#broken },
+      ...{
+        sink: options.sink,
+        logs: this.#logs && this.#lines,
+        whyNoPowerLoss: whyNot(options.capabilities.powerLoss),
+      },
+      signs: () => workOf(async () => target.processes?.signs()),
+      faultsOf: (run) => this.#faultsOf(run),
+      aroundFault: (fault, making) => this.#aroundFault(fault, making),
+      track: (making) => workOf(() => background.run(() => promiseOf(making))),
+    });
   }
 
   readonly #nowMs = (): number => Math.round((performance.now() - this.#zeroMs) * 1_000) / 1_000;
 
-  #recordMeta(cluster: Cluster, startRevision: number, tested: Tested): void {
-    this.#recorder.record({
-      type: "meta",
-      format: 1,
-      promises: 2,
-      scenario: this.#plan.scenario,
-      seed: this.#plan.seed,
-      world: "real",
-      target: this.#options.target.name,
-      tested,
-      members: cluster.names,
-      startRevision,
+  readonly #broken = (error: unknown): void => {
+    this.run.close();
+    this.#background.fail(error);
+  };
+
+  readonly #makeFault = async (fault: Fault): Promise<void> =>
+    void (await this.#background.settled(this.run.makeFault(fault)));
+
+  /** Runs the plan, and records roles and alarms meanwhile. */
+  async carryOut(origin: Parameters<Run["begin"]>[0]): Promise<void> {
+    const [run, { cluster, processes, pids }, { plan, signal, prologue }] = [this.run, this.#target, this.#options];
+    const members = cluster.names.filter(cluster.isMember);
+    // Reading the waits of members costs time, so it begins with the first limit that needs them.
+    if (pids && plan.faults.some(({ fault }) => fault.fault === "shutDown")) this.#observed.lostTime.observe(pids);
+    run.begin(origin, members);
+    this.#recordSettings();
+    const observed = { cluster, nowMs: this.#nowMs, record: run.record };
+    this.#roles = new RoleObserver(observed);
+    // A member may have ended since it was ready.
+    for (const name of members.filter((each) => processes?.stateOf(each) === "down")) {
+      const end = processes?.lastEndOf(name);
+      if (end !== undefined) this.noteEnd(end);
+    }
+    if (plan.checks.includes("corruption")) void observeAlarms(observed, this.#closing.signal);
+    const rest = await prologue?.({ cluster, recorder: run.recorder, nowMs: this.#nowMs, makeFault: this.#makeFault });
+    signal.addEventListener("abort", run.interrupt, { signal: this.#closing.signal });
+    if (signal.aborted) run.interrupt();
+    await this.#background.settled(run.carryOut(rest));
+  }
+
+  noteStart(name: string): void {
+    this.#logs?.started(name);
+    this.run.started(name);
+  }
+
+  noteEnd(ended: ProcessEnd): void {
+    const [run, { cluster, processes }, { name }] = [this.run, this.#target, ended];
+    const end = processes?.endOf(ended) ?? killedBy(ended.how);
+    // The server that has survived its kill still has the port, so the new process fails.
+    const hasSurvived = ({ fault, result }: Outcome): boolean =>
+      result.wasIgnored === true && fault.fault !== "pause" && result.members.includes(name);
+    const isExcused = end.reason !== "killed" && run.log.outcomes.some(hasSurvived);
+    run.ended(name, isExcused ? { ...end, reason: "ownFailure" } : end);
+    this.#roles?.note(name, "down");
+    const voters = cluster.names.filter((_name, member) => cluster.servesClients(member));
+    if (this.#healedMs === undefined || 2 * voters.filter((voter) => run.ends.hasCrashed(voter)).length < voters.length)
+      return;
+    this.#isQuorumLost = true;
+    run.interrupt();
+  }
+
+  /** Ends all calls and all waits for a moment. @throws the error of any fault */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.run.close();
+    this.#logs?.endCalm();
+    this.#roles?.close();
+    this.#timers.close();
+    const unended = this.run.outcome === undefined ? this.#beside : undefined;
+    if (unended !== undefined) await promiseOf(unended.end({ isHealthy: false, beforeRestarts: atOnce() }));
+    await this.#background.settled(this.run.table?.cancel() ?? atOnce());
+  }
+
+  /** Call it when the cluster is closed. */
+  async resultOf({ otherRevisions = [], revise }: Aftermath) {
+    const [run, { processes }, options] = [this.run, this.#target, this.#options];
+    const [{ plan, target, signal }, { recorder }] = [options, run];
+    const { history } = recorder;
+    if (otherRevisions.length > 0) {
+      // The checks take the time of the last event as the end of the run.
+      const atMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
+      recorder.record({ type: "otherWrites", atMs, revisions: otherRevisions });
+    }
+    const logs = this.#logs?.readInto(this.#lines, {
+      isEtcd: processes?.setup.hasUnknownLog !== true,
+      mayLoseState: mayLoseState(options),
+      hasDiskFailed: (name, log) => processes?.disks.failedAtMs(name, log) !== undefined,
     });
-    for (const member of cluster.names.filter(cluster.isMember)) {
-      this.#recorder.record({ type: "life", atMs: this.#nowMs(), member, event: "started", detail: "serves clients" });
+    const planned = await checkHistory(history, plan, signal);
+    let tooBusy: string | undefined;
+    const result = run.result({
+      ofHistory: revise?.(planned) ?? planned,
+      ofWorld: run.isComplete ? [] : [this.#incomplete()],
+      installedSnapshots: logs?.snapshots,
+      revise: (all) => {
+        const promised = target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
+        const withSpace = excuseFullDisk(promised, { members: logs?.withoutSpace ?? [], needs: needsOf(options) });
+        const { samples } = this.#observed.lostTime;
+        const excused = excuseMissedLimits(withSpace, {
+          ...plan.phases,
+          faults: plan.faults,
+          samples,
+          healedMs: this.#healedMs,
+        });
+        if (excused.checks.some(({ verdict }) => verdict === "unknown")) tooBusy = excused.tooBusy;
+        return excused.checks;
+      },
+    });
+    return { ...result, ...(tooBusy !== undefined && { tooBusy }) };
+  }
+
+  #server(): Server {
+    const [
+      target,
+      {
+        plan,
+        random,
+        signal,
+        target: { facilities },
+      },
+    ] = [this.#target, this.#options];
+    const server = target.cluster.serverOf(this.#broken);
+    if (target.cluster.clients.length === 0) return server;
+    const beside = {
+      facilities,
+      random,
+      signal,
+      nowMs: this.#nowMs,
+      revision: () => this.run.recorder.revisions.newest,
+    };
+    return {
+      ...server,
+      finalReads: target.finalReads,
+      besideLoad: (makeFault) =>
+        (this.#beside = beginBesideLoad(plan, target, { ...beside, makeFault, operator: this.#operator })),
+    };
+  }
+
+  #faultsOf(run: Run): ReturnType<RunWorld["faultsOf"]> {
+    const target = this.#target;
+    const { cluster, processes } = target;
+    if (processes === undefined) return (fault) => target.make?.(fault) ?? ready(skipped("the target has no faults"));
+    const machines = localMachines(this.#options.capabilities, {
+      ...{ cluster, processes, background: this.#background, record: run.log.record, makeFault: this.#makeFault },
+      notice: (moment, member) => run.table?.notice(moment, { member }),
+    });
+    this.#operator = machines.operator;
+    return machines;
+  }
+
+  *#aroundFault({ fault }: Fault, making: Work): Work {
+    if (this.#closing.signal.aborted) return;
+    const { cluster, processes, pids } = this.#target;
+    this.#logs?.endCalm();
+    const isLast = (event: HistoryEvent): boolean => event.type === "phase" && event.phase === "liveness";
+    const isHealing = (fault === "healAll" || fault === "healCore") && this.run.recorder.history.some(isLast);
+    if (isHealing && pids !== undefined) this.#observed.lostTime.observe(pids);
+    yield* making;
+    if (isHealing) this.#healedMs ??= performance.now();
+    this.#recordSettings();
+    for (const name of cluster.names) {
+      const state = cluster.stateOf(name);
+      // Nothing reports the start of a node that an operator's command has repaired.
+      if (processes === undefined && state === "running" && !this.run.ends.running.has(name)) this.run.started(name);
+      if (state === "paused") this.#roles?.note(name, "paused");
     }
   }
 
   /** Records the notes that the starts since the last call have added. Another release may lack other flags. */
   #recordSettings(): void {
-    const atMs = this.#nowMs();
-    for (const note of [...this.#settings.values()].slice(this.#recordedSettings)) {
-      if ("given" in note) this.#recorder.record({ type: "flag", atMs, ...note });
-      else this.#recorder.record({ type: "fault", atMs, fault: "setting", members: [], result: "skipped", ...note });
+    const [atMs, notes] = [this.#nowMs(), [...this.#observed.settings.values()]];
+    for (const note of notes.slice(this.#recordedSettings)) {
+      if ("given" in note) this.run.record({ type: "flag", atMs, ...note });
+      else this.run.record({ type: "fault", atMs, fault: "setting", members: [], result: "skipped", ...note });
     }
-    this.#recordedSettings = this.#settings.size;
+    this.#recordedSettings = notes.length;
   }
 
-  #handleEnd(end: ProcessEnd): void {
-    if (this.#closing.signal.aborted || this.#zeroMs === 0 || (this.#isRecorded && end.expected)) return;
-    const { name, how, expected } = end;
-    const processes = this.#open?.processes;
-    const isSlowExit = processes?.reasonOf(end) === "slowExit";
-    const detail = expected ? how : `${how}, by itself`;
-    this.#recorder.record({
-      type: "life",
-      atMs: this.#nowMs(),
-      member: name,
-      event: "ended",
-      detail,
-      ...(!expected && { byItself: true }),
-    });
-    this.#roles?.note(name, "down");
-    if (expected || this.#faults?.explains(end) === true) return;
-    const crash = crashViolation(name, { how, endedAtMs: this.#nowMs() }, processes?.lastLog(name) ?? []);
-    this.#unexpectedEnds.push(isSlowExit ? { ...crash, isLate: true } : crash);
-    const voters = this.#open?.cluster.names.filter((_name, member) => this.#open?.cluster.servesClients(member)) ?? [];
-    const crashed = voters.filter((voter) => this.#hasCrashed(voter));
-    if (this.#healedMs !== undefined && 2 * crashed.length >= voters.length) this.#quorumLost.abort();
-  }
-
-  /** Runs the plan and records roles and alarms meanwhile. */
-  async #drive(target: OpenTarget): Promise<PlanOutcome> {
-    const { cluster } = target;
-    const record = (event: HistoryEvent) => this.#recorder.record(event);
-    const observed = { cluster, nowMs: this.#nowMs, record };
-    this.#roles = new RoleObserver(observed);
-    if (this.#plan.checks.includes("corruption")) void observeAlarms(observed, this.#closing.signal);
-    const makeFault = (fault: Fault) => this.#makeFault(fault, target);
-    const { capabilities } = this.#options;
-    this.#faults = new DrillFaults({ target, capabilities, nowMs: this.#nowMs, record, makeLater: makeFault });
-    const rest = await this.#options.prologue?.({ cluster, recorder: this.#recorder, nowMs: this.#nowMs, makeFault });
-    const contending = new AbortController();
-    const world = { clients: cluster.clients, random: this.#options.random, nowMs: this.#nowMs };
-    const { contenders } = this.#plan;
-    const contended = contenders && new Contenders(contenders, { ...world, signal: contending.signal }).run();
-    this.#exercises = beginExercises(this.#plan, target, {
-      facilities: this.#options.target.facilities,
-      nowMs: this.#nowMs,
-      random: this.#options.random.fork("exercises"),
-      signal: this.#options.signal,
-      operator: this.#faults.operator,
-      makeFault: (fault) => workOf(() => makeFault(fault)),
-    });
-    const outcome = await runPlan({
-      plan: rest ?? this.#plan,
-      recorder: this.#recorder,
-      members: cluster.names,
-      clients: cluster.clientsOf("root"),
-      allServe: () => cluster.allServe(),
-      clientsOf: (user) => cluster.clientsOf(user),
-      isDamaged: (name) => this.#faults?.isDamaged(name) === true,
-      // The end of a member is a violation already, and its final reads would only delay the verdict.
-      servesClients: (member) => cluster.servesClients(member) && !this.#isGone(cluster.names[member] ?? ""),
-      ...target.finalReads,
-      nowMs: this.#nowMs,
-      makeFault,
-      faultsEnded: () => {
-        this.#faults?.endPhase();
-        this.#exercises?.endFaults();
-      },
-      skipFault: (fault, reason) => this.#faults?.log.skip(fault, reason),
-      signal: AbortSignal.any([this.#options.signal, this.#quorumLost.signal]),
-    }).finally(() => contending.abort());
-    if (contended !== undefined) this.#liveChecks.push(await contended);
-    const { signal } = this.#options;
-    const allAnswer = !outcome.interrupted && outcome.missing.length === 0;
-    if (allAnswer) this.#liveChecks.push(...(await checkLearners(cluster, this.#recorder.revisions.newest, signal)));
-    const waiting = allAnswer ? { signal, silenceMs: responseSilenceMs } : undefined;
-    this.#liveChecks.push(...(await checkResponses(cluster, waiting)));
-    if (allAnswer && this.#exercises !== undefined) {
-      this.#roles.close();
-      this.#isRecorded = true;
-      await promiseOf(this.#exercises.end({ isHealthy: true }));
-    }
-    const { history } = this.#recorder;
-    this.#faultChecks = await this.#faults.conclude({ history, isDurable: this.#plan.checks.includes("durable") });
-    return outcome;
-  }
-
-  #isGone(name: string): boolean {
-    return this.#hasCrashed(name) || this.#faults?.refusesDamage(name) === true;
-  }
-
-  #hasCrashed(name: string): boolean {
-    return this.#open?.cluster.stateOf(name) === "down" && this.#unexpectedEnds.some(({ member }) => member === name);
-  }
-
-  async #makeFault(fault: Fault, { cluster, pids }: OpenTarget): Promise<void> {
-    if (this.#closing.signal.aborted) return;
-    this.#logs?.endCalm();
-    const heals = fault.fault === "healAll" || fault.fault === "healCore";
-    if (heals && pids !== undefined) this.#lostTime.observe(pids);
-    const before = new Map(cluster.names.map((name) => [name, cluster.stateOf(name)]));
-    await this.#faults?.make(fault);
-    if (heals) this.#healedMs ??= performance.now();
-    this.#recordSettings();
-    for (const name of cluster.names) {
-      const state = cluster.stateOf(name);
-      if (before.get(name) === "down" && state === "running") {
-        const detail = "process started";
-        this.#recorder.record({ type: "life", atMs: this.#nowMs(), member: name, event: "started", detail });
-      }
-      if (state === "paused") this.#roles?.note(name, "paused");
-    }
-  }
-
-  async #resultOf(outcome: PlanOutcome, { otherRevisions = [], revise }: Aftermath): Promise<RunResult> {
-    if (otherRevisions.length > 0) {
-      // The checks take the time of the last event as the end of the run.
-      const atMs = this.#recorder.history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
-      this.#recorder.record({ type: "otherWrites", atMs, revisions: otherRevisions });
-    }
-    const { history } = this.#recorder;
-    const logs = this.#logs?.read({ mayLoseState: mayLoseState(this.#options) });
-    const situations = situationsOf(history, logs?.snapshots);
-    const planned = await checkHistory(history, this.#plan, this.#options.signal);
-    const { meets, faults, phases } = this.#plan;
-    const disks = this.#open?.processes?.disks;
-    const all = [
-      ...(revise?.(planned) ?? planned),
-      ...this.#ownChecks(outcome),
-      ...checkFlags(history),
-      ...this.#liveChecks,
-      ...(logs === undefined || this.#open?.processes?.setup.hasUnknownLog === true ? [] : [logs.check]),
-      ...(this.#logs?.checkAssertions((name, log) => disks?.failedAtMs(name, log) !== undefined) ?? []),
-      ...(meets === undefined || outcome.interrupted ? [] : [checkSituations(meets, situations)]),
-    ];
-    const promised = this.#options.target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);
-    const measured = { ...phases, faults, samples: this.#lostTime.samples, healedMs: this.#healedMs };
-    const withSpace = excuseFullDisk(promised, { members: logs?.withoutSpace ?? [], needs: needsOf(this.#options) });
-    const { checks, tooBusy } = excuseMissedLimits(withSpace, measured);
-    return {
-      scenario: this.#plan.scenario,
-      seed: this.#plan.seed,
-      world: "real",
-      target: this.#options.target.name,
-      ...(this.#options.network === "netns" ? { network: this.#options.network } : {}),
-      plan: this.#plan,
-      history,
-      ...verdictOfRun({
-        checks,
-        history,
-        plan: this.#plan,
-        untested: [...(outcome.untested ?? []), ...(this.#exercises?.untested ?? [])],
-      }),
-      ...(tooBusy !== undefined && checks.some(({ verdict }) => verdict === "unknown") && { tooBusy }),
-      situations,
-      wallMs: Math.round(performance.now() - this.#beganMs),
-      operations: history.filter(({ type }) => type === "call").length,
-    };
-  }
-
-  /**
-   * Checks that need more than the history: members that ended by themselves, unanswered final reads, an interrupted
-   * run, a run without its faults.
-   */
-  #ownChecks({ missing, interrupted }: PlanOutcome): CheckResult[] {
-    const success = "no member's process ended by itself";
-    const stayUp = resultOf("members-stay-up", this.#unexpectedEnds, this.#plan.members.length, success);
-    const results = this.#open?.processes === undefined ? [] : [stayUp];
-    if (interrupted) {
-      const why = this.#quorumLost.signal.aborted ? "ended early, because its members crashed" : "was interrupted";
-      const detail = `the run ${why}; the other checks cover what happened before`;
-      const needs = this.#quorumLost.signal.aborted ? { needs: stayUp.name } : undefined;
-      return [...results, { ...unknownResult(runCompleteCheck, 0, detail), ...needs }];
-    }
-    const judged = this.#plan.members.length * 2;
-    const final = resultOf("final-reads", missing, judged, "every member answered the final reads");
-    return [...results, final, ...this.#faultChecks];
+  #incomplete(): CheckResult {
+    const why = this.#isQuorumLost ? "ended early, because its members crashed" : "was interrupted";
+    const detail = `the run ${why}; the other checks cover what happened before`;
+    return { ...unknownResult(runCompleteCheck, 0, detail), ...(this.#isQuorumLost && { needs: stayUpCheck }) };
   }
 }
 

@@ -22,8 +22,8 @@ import { usersAndRights } from "../../generate/workload/users.ts";
 import * as watch from "../../generate/workload/watch-kinds.ts";
 import { exerciseNames, exercises } from "../../plan/exercises.ts";
 import type { Pace } from "../../plan/profile.ts";
+import { defragmentAtStart } from "../../plan/profile.ts";
 import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
-import { defragmentAtStart } from "../../server/etcd/member-settings.ts";
 import { jobs } from "./jobs.ts";
 import { times } from "./search-scenario.ts";
 

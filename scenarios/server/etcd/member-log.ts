@@ -3,6 +3,8 @@
  * use the same messages.
  */
 
+import type { Violation } from "../../check/verdict.ts";
+import { logMessageOf, shortened } from "../../drive/crash-log.ts";
 import type { Belief } from "../../history/trace.ts";
 import type { LogMoment } from "../../plan/moments.ts";
 
@@ -59,12 +61,19 @@ export const showsServing = (line: string): boolean => line.includes('"ready to 
 export const removedPeerIn = (line: string): string | undefined =>
   /"msg":"removed member".*"removed-remote-peer-urls":\["([^"]+)"/.exec(line)?.[1];
 
-/** A panic that ends the process is found by the check members-stay-up. */
-export const alarmingLines = [
-  { rule: "survived-panic", pattern: /^.*(?:"msg":"unexpected error"|http2?: panic serving).*$/m },
-  {
-    rule: "peer-frame-rejected",
-    pattern:
-      /^.*"msg":"(?:closed connection from a peer"(?!.*permanently removed)|failed to unmarshal Raft message).*$/m,
-  },
-] as const;
+const rejectedFrame =
+  /"msg":"(?:closed connection from a peer"(?!.*permanently removed)|failed to unmarshal Raft message)/;
+/** Faultline's member recovers lost state from the others, so no client notices that its log was not durable. */
+const lostState = /"msg":"(?:this member lost state that|dropped a message from a peer that)/;
+
+/**
+ * Returns the violation of a line that reports an error which no client sees. `NodeLogs` finds the panics.
+ *
+ * @param mayLoseState a fault or a flag lets a disk lose what the member has synced
+ */
+export function alarmIn(member: string, line: string, mayLoseState: boolean): Violation | undefined {
+  const rule = rejectedFrame.test(line) ? "peer-frame-rejected" : !mayLoseState && lostState.test(line) && "state-lost";
+  if (rule === false) return undefined;
+  const message = logMessageOf(line).slice(0, 400);
+  return { rule, text: `${member} logged ${shortened(line)}`, calls: [], watches: [], member, message };
+}

@@ -2,9 +2,11 @@
  * Turns the settings of a planned member into the flags that its program accepts. Releases of etcd spell the same
  * setting in different ways, and their help texts omit some flags, so the world asks the program for each spelling.
  */
+
 import type { MemberConfig } from "../../../core/index.ts";
 import type { FlagEvent } from "../../history/history.ts";
 import type { PlannedMember } from "../../plan/plan.ts";
+import { defragmentAtStart } from "../../plan/profile.ts";
 
 export interface MemberSettings {
   readonly flags: readonly string[];
@@ -60,9 +62,6 @@ const spellings: { readonly [field: string]: Spell | undefined } = {
   leaseAllowanceTicks: flag("lease-allowance-ticks"),
   promoteLearners: flag("promote-learners"),
 } satisfies { readonly [Field in keyof MemberConfig]?: Spell };
-
-/** The search adds this flag, which etcd 3.4 lacks. It counts as a setting, so a run without it still has a verdict. */
-export const defragmentAtStart = "--bootstrap-defrag-threshold-megabytes=1";
 
 /** Yields each flag that it needs to know about. The caller answers whether the program has it. */
 type Asking<Result> = Generator<string, Result, boolean>;

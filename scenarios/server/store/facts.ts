@@ -3,7 +3,6 @@
  */
 
 import { damageKinds } from "../../plan/fault-fields.ts";
-import type { FinalReads } from "../../session/final.ts";
 import {
   aFunction,
   describeValue,
@@ -93,6 +92,8 @@ const storeShape = objectOf(
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
     startMs: milliseconds,
     mayGrow: objectOf({}, { goroutines: growth, descriptors: growth, memoryMb: growth }),
+    callMs: milliseconds,
+    stopMs: milliseconds,
     version: commandShape,
     install: name,
     go: goPackages,
@@ -162,17 +163,12 @@ export function factsOf(described: Store): StoreFacts {
   };
 }
 
-export const finalReadsOf = (store: StoreFacts): FinalReads => ({
-  keyByKey: store,
-  atLeader: store.readsAt === "leader",
-});
-
 /** No plan uses this key. */
 export const probeKey = "probe";
 
-/** The probes of all workloads, as far as the store has their functions. */
-export function probesOf(store: Offer, key = probeKey): Probes<WorkloadMethod> {
-  const all = workloadsOf(store).map((workload) => workload.probesOf(key, store));
+/** The probes of all workloads, as far as the store has their functions. `mark` ends each written value. */
+export function probesOf(store: Offer, key = probeKey, mark = ""): Probes<WorkloadMethod> {
+  const all = workloadsOf(store).map((workload) => workload.probesOf(key, store, mark));
   const of = (kind: "reads" | "writes" | "rewrites") =>
     all.flatMap((probes) => probes[kind]).filter(({ method }) => store.has.includes(method));
   return { keys: all.flatMap(({ keys }) => keys), reads: of("reads"), writes: of("writes"), rewrites: of("rewrites") };

@@ -63,6 +63,18 @@ export function loadOnStore(
   };
 }
 
+/** Returns writes that prove progress if they succeed. Each has a key of its own, which hides no loss. */
+export function progressWritesOf(store: StoreFacts, random: Random): (callId: number) => PlannedOperation {
+  const planner = isOffered(registers, store)
+    ? undefined
+    : storeWorkloads.find((it) => isOffered(it, store))?.plannerOf(store);
+  return (id) => {
+    const put = { op: "put", key: `w${id}`, value: `v${id}` } as const;
+    const ofKeys = store.has.includes("write") ? put : compareAndSet(put.key, "absent", put.value);
+    return planner?.({ id, isRead: false, random }) ?? ofKeys;
+  };
+}
+
 /** A store that also has keys gives its other workloads one of this many calls. */
 const callsPerStoreCall = 4;
 

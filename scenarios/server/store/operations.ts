@@ -3,31 +3,29 @@
  */
 import { skipped } from "../../drive/fault-effect.ts";
 import type { Operations } from "../../drive/machines.ts";
-import { sleep, type Work, waitFor } from "../../drive/work.ts";
-import type { Later } from "../../later.ts";
+import { sleep, type Work } from "../../drive/work.ts";
+import { callMsOf } from "../../session/final.ts";
 import type { StoreFacts } from "./facts.ts";
-import { attemptMs, retryMs, withTimeLimit } from "./readiness.ts";
-import type { StoreCall } from "./store-calls.ts";
-import type { ArgsOf } from "./store-functions.ts";
-import { failoverMsOf, recoveryMsOf } from "./store-scenario.ts";
+import { progressMsOf } from "./limits.ts";
+import { retryMs } from "./readiness.ts";
+import { failoverMsOf } from "./store-scenario.ts";
+import { ask, type CallingWorld } from "./timed-call.ts";
 
-interface OperationsWorld {
+interface OperationsWorld extends CallingWorld {
   readonly names: readonly string[];
-  readonly call: StoreCall;
   readonly nowMs: () => number;
-  readonly later: Later;
 }
 
 /** Returns undefined if the store has none. */
 export function storeOperations(store: StoreFacts, world: OperationsWorld): Operations | undefined {
   if (store.operations === undefined) return undefined;
   const { names, nowMs, later } = world;
-  const limited = withTimeLimit(world.call, later, attemptMs + 3 * failoverMsOf(store));
+  const limitMs = callMsOf(store) + 3 * failoverMsOf(store);
   /** Returns the error of the call, or undefined if it has succeeded. */
-  const errorOf = <Method extends "operation" | "restore">(method: Method, name: string, args: ArgsOf<Method>) =>
-    waitFor<{ readonly message: string; readonly isNotDone?: boolean } | undefined>((done) =>
-      limited(method, names.indexOf(name), args, (result) => done("value" in result ? undefined : result.error)),
-    );
+  function* errorOf(method: "operation" | "restore", name: string, args: readonly string[]) {
+    const result = yield* ask(world, limitMs, names.indexOf(name), { method, args });
+    return "value" in result ? undefined : result.error;
+  }
   const used = new Set<string>();
 
   /** Repeats `restore` until it succeeds. At the time limit it returns the last error. */
@@ -48,7 +46,7 @@ export function storeOperations(store: StoreFacts, world: OperationsWorld): Oper
       return skipped(`${operation} has failed${doubt}: ${error.message}`, [name]);
     },
     *afterHealing(onFailure) {
-      const untilMs = nowMs() + recoveryMsOf(store);
+      const untilMs = nowMs() + progressMsOf(store);
       for (const name of store.has.includes("restore") ? [...used] : []) {
         const error = yield* restore(name, untilMs);
         const problem = `restore never succeeded at ${name}, so the file may be to blame if that node does not serve`;

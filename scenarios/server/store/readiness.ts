@@ -2,26 +2,23 @@
  * Waits until the nodes of a store are set up and ready, and each function of its file has worked once.
  */
 
-import type { Cancel } from "../../drive/member-client.ts";
-import type { Later } from "../../later.ts";
+import { sleep, type Work } from "../../drive/work.ts";
+import { callMsOf } from "../../session/final.ts";
+import type { Invocation } from "../../workload/workload.ts";
 import { probeKey, probesOf, type StoreFacts } from "./facts.ts";
-import type { StoreCall, StoreResult } from "./store-calls.ts";
+import { startMsOf } from "./limits.ts";
 import { errorText, plainError, type StoreSource } from "./store-error.ts";
-import type { ArgsOf, StoreMethod } from "./store-functions.ts";
+import type { StoreMethod } from "./store-functions.ts";
+import { ask, type CallingWorld } from "./timed-call.ts";
 
-export const startMsOf = ({ startMs = 8_000 }: StoreFacts): number => startMs;
-
-/** Time limit of one call on an idle machine. */
-export const attemptMs = 2_000;
 export const retryMs = 100;
 /** A longer wait prints its last error, and again each time that its length has doubled. */
 const silentMsMax = 5_000;
 
-export interface Wait {
+export interface Wait extends CallingWorld {
   readonly store: StoreFacts;
   readonly file: StoreSource;
   readonly names: readonly string[];
-  readonly call: StoreCall;
   /** No plan uses this key. Default: `probeKey`. */
   readonly key?: string;
   /** Asked before and after each call. A text ends the wait with that problem, such as a failure of the file. */
@@ -29,9 +26,6 @@ export interface Wait {
   /** Receives the last error of a long wait. */
   readonly tell?: (text: string) => void;
   readonly nowMs: () => number;
-  readonly later: Later;
-  /** Converts a time limit for an idle machine. Absent: the limits are exact. */
-  readonly stretch?: (idleMs: number) => number;
 }
 
 export interface NotReady {
@@ -41,11 +35,9 @@ export interface NotReady {
 }
 
 /** One condition of readiness. It must hold at one of its nodes. */
-interface Condition {
+interface Condition extends Invocation<StoreMethod> {
   readonly nodes: readonly number[];
-  readonly method: StoreMethod;
-  readonly args: ArgsOf<StoreMethod>;
-  /** Default: `attemptMs`. */
+  /** Default: the limit of a call. */
   readonly limitMs?: number;
   /** The problem if the call returns false. Absent: every answer will do. */
   readonly ifFalse?: string;
@@ -53,79 +45,44 @@ interface Condition {
   readonly hint?: string;
 }
 
-/** @param done receives undefined if the nodes are ready in time */
-export function untilReady(wait: Wait, done: (late: NotReady | undefined) => void): void {
+/** Returns undefined if the nodes are ready in time. */
+export function* untilReady(wait: Wait): Work<NotReady | undefined> {
   const { store, file, names, nowMs, later, stretch = (idleMs) => idleMs } = wait;
-  const call = (timeoutMs: number) => withTimeLimit(wait.call, later, stretch(timeoutMs));
-  const conditions = conditionsOf(wait);
   const beganMs = nowMs();
   let tellsAtMs = silentMsMax;
-  const test = (step: number, attempt: number): void => {
-    const condition = conditions[step];
-    if (condition === undefined) return void done(undefined);
-    const { nodes, method, args, limitMs = attemptMs, ifFalse, hint } = condition;
+  for (let [step, attempt] = [0, 0]; ; ) {
+    // A server may refuse a write that it has seen, so each attempt has a new value.
+    const condition = conditionsOf(wait, attempt === 0 ? "" : `r${attempt}`)[step];
+    if (condition === undefined) return undefined;
+    const { nodes, limitMs = callMsOf(store), ifFalse, hint } = condition;
     const position = nodes[attempt % nodes.length] ?? 0;
     const node = names[position] ?? "";
-    const hasEnded = (): boolean => {
-      const problem = wait.problem();
-      if (problem !== undefined) done({ node, problem });
-      return problem !== undefined;
-    };
-    const retry = (reason: string): void => {
-      const waitedMs = Math.round(nowMs() - beganMs);
-      if (waitedMs > stretch(startMsOf(store))) {
-        const remedy = "correct the file, or raise its startMs";
-        return void done({ node, problem: `${reason}\n${node} is not ready after ${waitedMs} ms; ${remedy}` });
-      }
-      if (waitedMs >= tellsAtMs) {
-        tellsAtMs = 2 * waitedMs;
-        wait.tell?.(`waiting for ${node} since ${Math.round(waitedMs / 1_000)} s: ${reason}`);
-      }
-      later(retryMs, () => test(step, attempt + 1));
-    };
-    if (hasEnded()) return;
-    call(limitMs)(method, position, args, (result: StoreResult) => {
-      if (hasEnded()) return;
-      const isFalse = "value" in result && result.value === false && ifFalse !== undefined;
-      const error = "error" in result ? result.error : isFalse ? plainError("", ifFalse) : undefined;
-      if (error === undefined) test(step + 1, 0);
-      else retry([errorText(error, file), ...(hint === undefined ? [] : [hint])].join("\n"));
-    });
-  };
-  test(0, 0);
+    const result = wait.problem() === undefined ? yield* ask(wait, stretch(limitMs), position, condition) : undefined;
+    const problem = wait.problem();
+    if (result === undefined || problem !== undefined) return { node, problem: problem ?? "" };
+    const isFalse = "value" in result && result.value === false && ifFalse !== undefined;
+    const error = "error" in result ? result.error : isFalse ? plainError("", ifFalse) : undefined;
+    [step, attempt] = error === undefined ? [step + 1, 0] : [step, attempt + 1];
+    if (error === undefined) continue;
+    const reason = [errorText(error, file), ...(hint === undefined ? [] : [hint])].join("\n");
+    const waitedMs = Math.round(nowMs() - beganMs);
+    if (waitedMs > stretch(startMsOf(store) + (step + 1) * (store.callMs ?? 0))) {
+      const remedy = `correct the file, or raise its ${result.isLate ? "callMs or its startMs" : "startMs"}`;
+      return { node, problem: `${node} is not ready after ${waitedMs} ms; ${remedy}\n${reason}` };
+    }
+    if (waitedMs >= tellsAtMs) {
+      tellsAtMs = 2 * waitedMs;
+      wait.tell?.(`waiting for ${node} since ${Math.round(waitedMs / 1_000)} s: ${reason}`);
+    }
+    yield* sleep(later, retryMs);
+  }
 }
 
-/** Gives each call up after that time. Its result is then an error. */
-export const withTimeLimit =
-  (call: StoreCall, later: Later, timeoutMs: number): StoreCall =>
-  (method, node, args, done): Cancel => {
-    let isOver = false;
-    const end: typeof done = (result) => {
-      if (isOver) return;
-      isOver = true;
-      done(result);
-    };
-    const cancel = call(method, node, args, end);
-    later(timeoutMs, () => {
-      if (isOver) return;
-      cancel();
-      end({ error: plainError(method, `it did not return within ${timeoutMs} ms`) });
-    });
-    return () => {
-      isOver = true;
-      cancel();
-    };
-  };
-
-function conditionsOf({ store, names, key = probeKey }: Wait): Condition[] {
+function conditionsOf({ store, names, key = probeKey }: Wait, mark: string): Condition[] {
   const all = [...names.keys()];
-  const atOne = <Name extends StoreMethod>(method: Name, ...args: ArgsOf<Name>): Condition => ({
-    nodes: all,
-    method,
-    args,
-  });
+  const atOne = (method: StoreMethod): Condition => ({ nodes: all, method, args: [] });
   const atEach = (condition: Condition): Condition[] => all.map((node) => ({ ...condition, nodes: [node] }));
-  const probes = probesOf(store, key);
+  const probes = probesOf(store, key, mark);
   const reads = probes.reads.map((read) => ({ ...read, nodes: all }));
   const hint = 'another node answers reads; if only the leader does, add readsAt: "leader" to the file';
   const conditions = [

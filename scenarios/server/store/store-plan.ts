@@ -14,8 +14,8 @@ import type { Plan } from "../../plan/plan.ts";
 import { type Pace, profiles } from "../../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
 import { loadOnStore } from "./fit-load.ts";
+import { progressMsOf } from "./limits.ts";
 import type { StoreFault } from "./store.ts";
-import { recoveryMsOf } from "./store-scenario.ts";
 import { canHave, survives } from "./store-topics.ts";
 
 /** A fault without a row needs etcd's API, its files or its log. */
@@ -72,7 +72,7 @@ export function planOnStore(
     clients: load.clients,
     phases: {
       safetyMs,
-      progressBoundMs: recoveryMsOf(store),
+      progressBoundMs: progressMsOf(store),
       settleMs: 100,
       ...(awaitsRestarts && { awaitsRestarts }),
     },

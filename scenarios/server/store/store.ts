@@ -61,10 +61,14 @@ export interface Store<Port extends string = string, Client = unknown> extends W
   readonly survivesDamage?: readonly DamageKind[];
   /** About how long the store needs to replace a failed node. Faults and time limits grow with it. Default: 1,000. */
   readonly failoverMs?: number;
-  /** Time limit for a new cluster to become ready, on an idle machine. Default: 8,000. */
+  /** Time limit for a new cluster to become ready on an idle machine; default: 8,000. A restart gets it on top of 20 s. */
   readonly startMs?: number;
   /** How far each pool or cache of a node may grow before it counts as a leak. Default: 1,024, 1,024 and 64. */
   readonly mayGrow?: { readonly goroutines?: number; readonly descriptors?: number; readonly memoryMb?: number };
+  /** How long a call may take without faults. Default: 2,000. */
+  readonly callMs?: number;
+  /** How long a node may take to stop after SIGTERM or an error of its disk. With it, the fault `shutDown` is checked. */
+  readonly stopMs?: number;
   /** A command that prints the server's version, for reports. */
   readonly version?: StoreCommand;
   /** The shell command that installs the server. The drill prints it if the server is missing. */

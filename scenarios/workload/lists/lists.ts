@@ -74,10 +74,10 @@ export const lists = {
         }
       : { method: "readAll", args: [list], answerOf: (items: string[]) => ({ op: "readAll", items }) };
   },
-  probesOf(key) {
+  probesOf(key, _store, mark) {
     // Many stores have one space of names for keys and lists.
     const list = `${key}-list`;
-    const append = (item: string) => ({ method: "append", args: [list, item] }) as const;
+    const append = (item: string) => ({ method: "append", args: [list, item + mark] }) as const;
     return {
       keys: [list],
       reads: [{ method: "readAll", args: [list] }],

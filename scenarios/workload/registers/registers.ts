@@ -75,10 +75,10 @@ export const registers = {
       answerOf: (result: boolean | "stale") => (result === "stale" ? staleAnswer : compareAndSetAnswer(result)),
     };
   },
-  probesOf(key, { has }) {
-    const write = (value: string) => ({ method: "write", args: [key, value] }) as const;
+  probesOf(key, { has }, mark) {
+    const write = (value: string) => ({ method: "write", args: [key, value + mark] }) as const;
     const swap = (old: string | undefined, value: string) =>
-      ({ method: "compareAndSet", args: [key, old, value] }) as const;
+      ({ method: "compareAndSet", args: [key, old, value + mark] }) as const;
     const canWrite = has.includes("write");
     return {
       keys: [key],

@@ -6,7 +6,7 @@
  */
 import { type CheckResult, resultOf, untestedResult } from "../../../scenarios/check/verdict.ts";
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
-import { launch, sleep, type Work, waitFor } from "../../../scenarios/drive/work.ts";
+import { sleep, type Work } from "../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
@@ -27,7 +27,7 @@ export interface LeakWorld extends Pick<Stage, "plan" | "timeline" | "network"> 
   /** The field of a store file, or `{}` if it has none. Undefined for etcd. */
   readonly mayGrow?: MayGrow | undefined;
   /** Runs a plan and its exercises on the cluster as it is, without a history. Repetitions count from 1. */
-  readonly run: (plan: Plan, repetition: number, done: () => void) => void;
+  readonly run: (plan: Plan, repetition: number) => Work;
 }
 
 /** Fewer are not examined: the work of a moment, such as a request to a peer, needs as many. */
@@ -121,19 +121,12 @@ export class LeakSearch {
     return this.#lack === endedByRestart;
   }
 
-  /** Call it when the plan has ended. */
-  begin(done: () => void): void {
-    launch(this.#steps(), done);
-  }
-
-  /** Replaces `begin` in a run that goes on. Skipped time and repetitions would break the expectations of that run. */
-  countOnly(done: () => void): void {
-    launch(this.#findSuspects(), () => {
-      this.#lack = this.#suspects.some(({ holding }) => !holding.mayBeData) ? endedByRestart : undefined;
-      this.#suspects = [];
-      this.#world.network.admitClients();
-      done();
-    });
+  /** Replaces `examine` in a run that goes on. Skipped time and repetitions would break the expectations of that run. */
+  *countOnly(): Work {
+    yield* this.#findSuspects();
+    this.#lack = this.#suspects.some(({ holding }) => !holding.mayBeData) ? endedByRestart : undefined;
+    this.#suspects = [];
+    this.#world.network.admitClients();
   }
 
   *#findSuspects(): Work {
@@ -144,7 +137,8 @@ export class LeakSearch {
     this.#suspects = suspects.sort(byWeight);
   }
 
-  *#steps(): Work {
+  /** Call it when the plan has ended. */
+  *examine(): Work {
     yield* this.#findSuspects();
     yield* this.#settle(shortWaits, this.#hasSurplus);
     for (const suspect of this.#suspects) suspect.first = suspect.holding;
@@ -181,7 +175,7 @@ export class LeakSearch {
       return repeated === undefined ? [] : { atMs, fault: repeated };
     });
     network.admitClients();
-    yield* waitFor((done) => run({ ...plan, faults }, turn, done));
+    yield* run({ ...plan, faults }, turn);
     yield* this.#wait(disconnectMs);
     yield* this.#settle(shortWaits, this.#hasGrown);
     if (turn > 1 || faults.length === plan.faults.length) return;

@@ -3,12 +3,11 @@
  */
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
 import { heapBytesMax, mappingBytes } from "../wasm/instance.ts";
-import type { Exit } from "./stage.ts";
 
 const stackLinesMax = 40;
 
 /** The limit of the simulation that has ended the process, if there is one. */
-export function limitOf(node: string, { lines }: Pick<Exit, "lines">): string | undefined {
+export function limitOf(node: string, lines: readonly string[]): string | undefined {
   const text = crashReasonIn(lines) ?? "";
   if (/^fatal error: (?:runtime: )?out of memory/.test(text)) {
     const stack = lines.slice(lines.indexOf(text)).slice(1, stackLinesMax).join("\n");

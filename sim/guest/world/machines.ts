@@ -3,91 +3,50 @@
  */
 
 import { assert, type Random } from "../../../core/index.ts";
-import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import { ruleOf } from "../../../scenarios/disk/call-faults.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { etcdShutdownMsPerPeer, type FaultResult, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
 import { type Candidates, leaderAmong } from "../../../scenarios/drive/fault-targets.ts";
-import { Faults } from "../../../scenarios/drive/faults.ts";
 import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts";
-import type { Link, Machines, OwnFaults, Shutdown } from "../../../scenarios/drive/machines.ts";
+import type { Link, Machines, OwnFaults } from "../../../scenarios/drive/machines.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
-import { atOnce, launch, ready, type Work, waitFor } from "../../../scenarios/drive/work.ts";
-import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import type { Run } from "../../../scenarios/drive/run.ts";
+import { atOnce, launch, type Work } from "../../../scenarios/drive/work.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
 import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
 import type { GuestNode } from "./node.ts";
 import { whyNotSimulated } from "./profile.ts";
-import type { Server } from "./server.ts";
+import type { GuestServer } from "./server.ts";
 import type { Stage } from "./stage.ts";
 import { beginStall } from "./stall-fault.ts";
 
-/** The faults of one run. */
-export class GuestFaults {
-  /** Empty until `conclude`. */
-  checks: readonly CheckResult[] = [];
-  readonly table: Faults;
-  readonly log: FaultLog;
-  readonly machines: GuestMachines;
-  readonly #stage: Stage;
-
-  constructor(stage: Stage, server: Server) {
-    const { nowMs, record, timeline } = stage;
-    this.#stage = stage;
-    this.machines = new GuestMachines(stage, server, this);
-    this.log = new FaultLog({ nowMs, record, signs: () => ready(this.machines.signs()) });
-    const makeFault = (fault: Fault): Work<unknown> => this.table.make(fault);
-    this.table = new Faults(this.machines, this.log, { nowMs, later: timeline.later, launch, makeFault });
-  }
-
-  readonly make = (fault: Fault, done: () => void): void => launch(this.table.make(fault), () => done());
-
-  /** A node has reached a moment. It is inside a call to its host, so a kill comes before that call. */
-  notice(member: string, moment: CriticalMoment): void {
-    this.table.notice(moment, { member, makeAtOnce: this.#killAtOnce });
-  }
-
-  readonly #killAtOnce = (fault: Fault): boolean => {
-    const isKill = fault.fault === "kill" || fault.fault === "killAll";
-    if (isKill) this.make(fault, () => undefined);
-    return isKill;
-  };
-
-  /** Records the faults that had no observed effect. Call it once, after the last event of the run. */
-  conclude(history: readonly HistoryEvent[]): void {
-    const { log, machines } = this;
-    for (const { fault, name } of machines.idleStalls)
-      log.record(fault, skipped("no goroutine passed its sites", [name]));
-    const isDurable = this.#stage.plan.checks.includes("durable");
-    this.checks = log.conclude({ history, signs: machines.signs(), isDurable });
-  }
-}
-
-class GuestMachines implements Machines {
+export class GuestMachines implements Machines {
   readonly names: readonly string[];
-  readonly shutdownMsPerPeer = etcdShutdownMsPerPeer;
+  readonly shutdownMsPerPeer: number;
   readonly keepsUnsyncedData = true;
   readonly restartsAfterDiskError: boolean | undefined;
+  readonly stopMs: number | undefined;
   readonly operator: Machines["operator"];
   readonly operations: Machines["operations"];
   /** The stalls that no goroutine has met so far. */
-  readonly idleStalls = new Set<{ readonly fault: Fault; readonly name: string }>();
+  readonly #idleStalls = new Set<{ readonly fault: Fault; readonly name: string }>();
   readonly #stage: Stage;
-  readonly #server: Server;
-  readonly #faults: GuestFaults;
+  readonly #server: GuestServer;
+  readonly #run: Run;
   readonly #links: Links;
   /** The function that begins each interrupt that waits at a trap of the disks, by the trap's id. */
   readonly #traps: ((occasion: Occasion) => void)[] = [];
 
-  constructor(stage: Stage, server: Server, faults: GuestFaults) {
+  constructor(stage: Stage, server: GuestServer, run: Run) {
     this.#stage = stage;
     this.#server = server;
-    this.#faults = faults;
+    this.#run = run;
     this.#links = new Links(stage, server.nodes);
     this.names = server.nodes.map(({ name }) => name);
-    this.restartsAfterDiskError = server.restartsAfterDiskError;
+    this.restartsAfterDiskError = server.store?.needsRestartAfterDiskError;
+    this.stopMs = server.store?.stopMs;
+    this.shutdownMsPerPeer = server.store === undefined ? etcdShutdownMsPerPeer : 0;
     this.operator = server.operator;
     this.operations = server.operations;
   }
@@ -97,17 +56,35 @@ class GuestMachines implements Machines {
     return { disks, stoppedData: this.#links.stoppedPackets };
   }
 
+  /** A node has reached a moment. It is inside a call to its host, so a kill comes before that call. */
+  notice(member: string, moment: CriticalMoment): void {
+    this.#run.table?.notice(moment, { member, makeAtOnce: this.#killAtOnce });
+  }
+
+  readonly #killAtOnce = (fault: Fault): boolean => {
+    const isKill = fault.fault === "kill" || fault.fault === "killAll";
+    if (isKill) launch(this.#run.makeFault(fault));
+    return isKill;
+  };
+
+  recordIdleFaults(): void {
+    for (const { fault, name } of this.#idleStalls)
+      this.#run.log.record(fault, skipped("no goroutine passed its sites", [name]));
+  }
+
   whyNot(fault: Fault): string | undefined {
     // The table skips an operation that the server lacks.
     if (fault.fault === "operation") return undefined;
     if (fault.fault !== "damageDisk") return whyNotSimulated(fault);
-    return this.#server.survivesDamage?.includes(fault.how) ? undefined : "the server does not promise to survive it";
+    return this.#server.store?.survivesDamage?.includes(fault.how)
+      ? undefined
+      : "the server does not promise to survive it";
   }
 
   *candidates(): Work<Candidates> {
     const { random, nowMs } = this.#stage;
     const server = this.#server;
-    if (server.learnRoles !== undefined) yield* waitFor((done) => server.learnRoles?.(done));
+    if (server.learnRoles !== undefined) yield* server.learnRoles();
     return {
       names: this.names,
       leader: () => leaderAmong(server.nodes, ({ belief }) => belief),
@@ -134,7 +111,7 @@ class GuestMachines implements Machines {
     for (const name of names) this.#node(name).kill({ powerLoss: false });
   }
 
-  shutDown = (name: string, withinMs: number) => shutDown(this.#node(name), withinMs);
+  shutDown = (name: string, withinMs: number) => this.#node(name).shutDown(withinMs);
 
   *start(names: readonly string[]): Work<readonly string[]> {
     for (const name of names) this.#node(name).start();
@@ -218,10 +195,10 @@ class GuestMachines implements Machines {
     delayLink: ({ from, to }, delayMs) => this.#links.delay((a, b) => a === from && b === to, delayMs),
     stall: (name, fault) => {
       const idle = { fault, name };
-      this.idleStalls.add(idle);
+      this.#idleStalls.add(idle);
       beginStall(fault, this.#node(name), this.#stage, () => {
-        if (this.idleStalls.delete(idle)) this.#faults.log.count(fault, { members: [name], detail: "" });
-        this.#faults.notice(name, "goroutineStalled");
+        if (this.#idleStalls.delete(idle)) this.#run.log.count(fault, { members: [name], detail: "" });
+        this.notice(name, "goroutineStalled");
       });
     },
   };
@@ -232,11 +209,3 @@ class GuestMachines implements Machines {
     return node;
   }
 }
-
-/** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */
-export const shutDown = (node: GuestNode, withinMs: number): Work<Shutdown | undefined> =>
-  waitFor((done) =>
-    node.shutDown(withinMs, (exit) =>
-      done(exit && { how: `exit code ${exit.code}`, status: exit.code, reason: exit.reason, log: exit.lines }),
-    ),
-  );

@@ -1,9 +1,12 @@
 /*
  * One node: a machine, and the Go process on it. A server adds how that process starts, and what its log means.
  */
+
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
+import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
 import { type ExitReason, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
+import { type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
@@ -13,12 +16,14 @@ import type { Machine } from "../machine/machine.ts";
 import { type GuestProcess, type Launch, sigterm } from "../machine/process.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { nodeFilesOf } from "./node-files.ts";
-import type { Exit, Stage } from "./stage.ts";
+import type { Stage } from "./stage.ts";
 
 interface Place {
   readonly ip: number;
   /** Whether the Go function of that name belongs to the server, and not to a library. Only those stall. */
   readonly isOwn: (name: string) => boolean;
+  /** The time that the server may need for an orderly stop, if its file says so. */
+  readonly stopMs?: number | undefined;
 }
 
 /** More than the stacks of all goroutines. */
@@ -44,15 +49,17 @@ export abstract class GuestNode {
   #starts = 0;
   #powerLosses = 0;
   /** Set when it is asked to shut down. It runs when the process has ended. */
-  #afterEnd: ((exit?: Exit) => void) | undefined;
+  #afterEnd: ((end: End) => void) | undefined;
+  readonly #stopMs: number | undefined;
 
-  constructor(stage: Stage, planned: PlannedMember, { ip, isOwn }: Place) {
+  constructor(stage: Stage, planned: PlannedMember, { ip, isOwn, stopMs }: Place) {
     const { timeline, network, plan, diskFaults: faults } = stage;
     const { name } = planned;
     this.stage = stage;
     this.planned = planned;
     this.name = name;
     this.isOwn = isOwn;
+    this.#stopMs = stopMs;
     this.times = new ProcessTimes(() => timeline.nowMs);
     this.membership = planned.joins ? "later" : "now";
     const clock = new Clock(timeline);
@@ -104,29 +111,34 @@ export abstract class GuestNode {
   /** It must be down. */
   start(): void {
     const { name, stage } = this;
+    const circumstances = () => ({
+      atMs: stage.nowMs(),
+      hasDiskFailed: stage.diskUses.of(name).failedAtMs !== undefined,
+    });
     this.#files = this.files;
     this.times.started();
     this.#lines = [];
+    stage.started(name);
     this.process = this.launch({
       machine: this.machine,
       random: (this.#starts === 0 ? stage.random : this.#laterRandom).fork(`process/${name}/${++this.#starts}`),
       onLine: (line) => {
         if (this.#lines.push(line) > 2 * linesMax) this.#lines.splice(0, linesMax);
+        stage.logs.read(name, line, circumstances());
         this.read(line);
       },
       onEffect: () => stage.notice(name, "hostCalled"),
-      onAssertion: (assertion) => {
-        const hasDiskFailed = stage.diskUses.of(name).failedAtMs !== undefined;
-        stage.assertions.note(name, assertion, { atMs: stage.nowMs(), hasDiskFailed });
-      },
+      onAssertion: (assertion) => stage.logs.assertions.note(name, assertion, circumstances()),
       onExit: (code) => {
-        const reason = this.#reasonOfExit(code);
-        const exit: Exit = { code, reason, wasAsked: this.#afterEnd !== undefined, lines: this.#lines };
-        this.#ended(`exit code ${code}`, exit);
-        stage.exited(name, exit);
+        const wasAsked = this.#afterEnd !== undefined;
+        this.#ended({
+          how: `exit code ${code}`,
+          reason: this.#reasonOfExit(code, wasAsked),
+          wasAsked,
+          log: this.#lines,
+        });
       },
     });
-    this.#recordLife({ event: "started", detail: "process started" });
   }
 
   believe(belief: Belief): void {
@@ -138,25 +150,26 @@ export abstract class GuestNode {
   kill({ powerLoss }: { readonly powerLoss: boolean }): string | undefined {
     if (this.process !== undefined) {
       this.process.kill(powerLoss);
-      this.#ended(powerLoss ? "power lost" : "SIGKILL");
+      this.#ended(killedBy(powerLoss ? "power lost" : "SIGKILL"));
     }
     if (!powerLoss) return undefined;
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
     return describeLoss(this.machine.disk.tree.losePower(random));
   }
 
-  /** Sends SIGTERM, and kills it after the time limit. `done` gets no exit then. It must not be down. */
-  shutDown(withinMs: number, done: (exit?: Exit) => void): void {
-    const { process } = this;
-    const earlier = this.#afterEnd;
-    this.#afterEnd = (exit) => {
-      earlier?.(exit);
-      done(exit);
-    };
-    this.resume();
-    process?.signal(sigterm);
-    this.stage.timeline.later(withinMs, () => {
-      if (this.process === process) this.kill({ powerLoss: false });
+  /** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */
+  shutDown(withinMs: number): Work<End | undefined> {
+    return waitFor((done) => {
+      const [{ process }, earlier] = [this, this.#afterEnd];
+      this.#afterEnd = (end) => {
+        earlier?.(end);
+        done(end.reason === "killed" ? undefined : end);
+      };
+      this.resume();
+      process?.signal(sigterm);
+      this.stage.timeline.later(withinMs, () => {
+        if (this.process === process) this.kill({ powerLoss: false });
+      });
     });
   }
 
@@ -184,31 +197,21 @@ export abstract class GuestNode {
     return plan.schedule === undefined ? random : random.fork(`schedule/${plan.schedule}`);
   }
 
-  #reasonOfExit(code: number): ExitReason {
+  #reasonOfExit(status: number, wasAsked: boolean): ExitReason {
     const { failedAtMs } = this.stage.diskUses.of(this.name);
-    const hasJoined = this.planned.joins === true;
-    const facts = { failedAtMs, hasJoined, isRemoved: this.isRemoved, reportsSuccess: code === 0 };
-    return reasonOfExit({ ...this.times.ended(), ...facts, log: this.#lines });
+    const facts = { status, wasAsked, failedAtMs, hasJoined: this.planned.joins === true, isRemoved: this.isRemoved };
+    return reasonOfExit({ ...this.times.ended(), ...facts, stopMs: this.#stopMs, log: this.#lines });
   }
 
-  #ended(detail: string, exit?: Exit): void {
+  #ended(end: End): void {
     const [afterEnd, term] = [this.#afterEnd, this.belief?.term ?? 0];
     this.process = undefined;
     this.belief = undefined;
     this.#afterEnd = undefined;
-    const byItself = exit !== undefined && afterEnd === undefined;
-    this.#recordLife({ event: "ended", detail, ...(byItself && { byItself }) });
-    this.#recordRole({ role: "down", term });
     // The process may still be on the stack.
-    if (afterEnd !== undefined) this.stage.timeline.later(0, () => afterEnd(exit));
-  }
-
-  #recordLife(change: {
-    readonly event: "started" | "ended";
-    readonly detail: string;
-    readonly byItself?: true;
-  }): void {
-    this.stage.record({ type: "life", atMs: this.stage.nowMs(), member: this.name, ...change });
+    if (afterEnd !== undefined) this.stage.timeline.later(0, () => afterEnd(end));
+    this.stage.ended(this.name, end);
+    this.#recordRole({ role: "down", term });
   }
 
   #recordRole(belief: Belief): void {

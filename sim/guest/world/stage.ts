@@ -5,8 +5,8 @@
 import type { Random } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
-import type { Assertions } from "../../../scenarios/drive/assertions.ts";
-import type { ExitReason } from "../../../scenarios/drive/process-exit.ts";
+import type { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import type { End } from "../../../scenarios/drive/process-ends.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -21,7 +21,7 @@ export interface Stage {
   readonly diskFaults: CallFaults;
   /** Its times are those of the timeline. */
   readonly diskUses: DiskUses;
-  readonly assertions: Assertions;
+  readonly logs: NodeLogs;
   /** The time of the history, which begins when all initial nodes serve. */
   readonly nowMs: () => number;
   /** Drops the events before the history's beginning. */
@@ -29,7 +29,8 @@ export interface Stage {
   readonly log: (node: string, line: LogLine) => void;
   /** Runs inside a call of the node to its host. */
   readonly notice: (node: string, moment: CriticalMoment) => void;
-  readonly exited: (node: string, exit: Exit) => void;
+  readonly started: (node: string) => void;
+  readonly ended: (node: string, end: End) => void;
   /** Ends the run without a verdict. */
   readonly giveUp: (reason: string) => void;
 }
@@ -41,14 +42,4 @@ export interface LogLine {
   readonly place: string | undefined;
   /** Its message, and whether that often explains a failure. Only a recorded run asks. */
   describe(): { readonly label: string; readonly isNotable: boolean };
-}
-
-/** A process has ended without a kill. */
-export interface Exit {
-  readonly code: number;
-  readonly reason: ExitReason;
-  /** It had got SIGTERM. */
-  readonly wasAsked: boolean;
-  /** The end of the log of that process. */
-  readonly lines: readonly string[];
 }

@@ -5,6 +5,7 @@
 import { assert } from "../../../core/index.ts";
 import { callsByPath } from "../../../core/wire/calls.ts";
 import { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
+import { launch } from "../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/program/calls/transport.ts";
 import { type ProgramCluster, progressClient } from "../../../scenarios/program/program-cluster.ts";
@@ -18,7 +19,7 @@ import type { VirtualMembers } from "./members.ts";
 
 export class EtcdMembers implements VirtualMembers {
   readonly members: readonly string[];
-  readonly recorder: GuestWorld["recorder"];
+  readonly recorder: GuestWorld["run"]["recorder"];
   readonly startMs = 0;
   readonly #world: GuestWorld<EtcdServer>;
   readonly #startUs: number;
@@ -35,16 +36,16 @@ export class EtcdMembers implements VirtualMembers {
     });
     const obstacle = advance({ step: () => !isServing && world.step(), interrupted: () => world.interrupted() });
     world.obstacle ??= obstacle;
-    world.recorder.record({ type: "phase", atMs: 0, phase: "safety" });
+    world.run.recorder.record({ type: "phase", atMs: 0, phase: "safety" });
     this.#world = world;
     this.#startUs = world.timeline.nowNs / nsPerUs;
     this.members = world.server.nodes.map(({ name }) => name);
-    this.recorder = world.recorder;
+    this.recorder = world.run.recorder;
   }
 
   readonly nowMs = (): number => this.#world.nowMs();
   readonly isPaused = (member: number): boolean => this.#world.server.nodes[member]?.process?.isPaused === true;
-  readonly makeFault: ProgramCluster["makeFault"] = (fault) => this.#world.faults.make(fault, () => {});
+  readonly makeFault: ProgramCluster["makeFault"] = (fault) => launch(this.#world.run.makeFault(fault));
 
   readonly servesClients = (position: number): boolean => {
     const member = this.#world.server.nodes[position];
@@ -110,7 +111,7 @@ export class EtcdMembers implements VirtualMembers {
       if (world.obstacle === undefined) {
         // These members have no users, and would refuse the token of root.
         const { user: _root, ...writer } = progressClient(this, plan);
-        world.run({ ...plan, clients: [writer], phases: { ...plan.phases, safetyMs: 0 } });
+        world.carryOut({ ...plan, clients: [writer], phases: { ...plan.phases, safetyMs: 0 } });
         const obstacle = advance(world);
         world.obstacle ??= obstacle;
       }

@@ -42,7 +42,7 @@ describe.skipIf(whyNoFuse !== undefined)(`with served disks${whyNoFuse === undef
     processes.expectDiskFailure("n1");
     await processes.disks.fill("n1");
     await processes.startMember("n1");
-    expect(processes.reasonOf(await processes.ended("n1"))).toBe(reason);
+    expect(processes.endOf(await processes.ended("n1")).reason).toBe(reason);
   });
 
   test("a member that cannot be spawned is an error of the cluster", async () => {

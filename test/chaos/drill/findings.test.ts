@@ -1,6 +1,7 @@
 /*
  * What a drill concludes from a run, on histories and logs written here: situations and reduced plans.
  */
+
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +10,7 @@ import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { reduce } from "../../../chaos/drill/search/reduce.ts";
 import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
+import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
 import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -64,7 +66,9 @@ describe("logs of members", () => {
     appendFileSync(file, inCalm);
     logs.endCalm();
     appendFileSync(file, afterFault);
-    expect(logs.read({ mayLoseState }).check.violations.map(({ rule }) => rule)).toEqual(rules);
+    const lines = new NodeLogs();
+    logs.readInto(lines, { isEtcd: true, mayLoseState, hasDiskFailed: () => false });
+    expect(lines.checks.flatMap(({ violations }) => violations.map(({ rule }) => rule))).toEqual(rules);
   });
 });
 

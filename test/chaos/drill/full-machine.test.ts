@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { excuseFullDisk } from "../../../chaos/drill/observe/full-machine.ts";
 import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
 import type { Ability } from "../../../scenarios/plan/abilities.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
@@ -17,7 +18,8 @@ test.each<[string, string, Ability[], string]>([
   const logs = new MemberLogs(new Map([["n1", join(temporaryFolder({ "n1.log": log }), "n1.log")]]));
   const checks = [violated("members-stay-up"), violated("durable")];
   const excused = excuseFullDisk(checks, {
-    members: logs.read({ mayLoseState: false }).withoutSpace,
+    members: logs.readInto(new NodeLogs(), { isEtcd: true, mayLoseState: false, hasDiskFailed: () => false })
+      .withoutSpace,
     needs: new Set(needs),
   });
   expect(excused).toMatchObject([{ verdict }, { verdict: "violated" }]);

@@ -1,10 +1,12 @@
 /*
  * What a drill concludes from the calls of a store file. A table answers them, and the time is virtual.
  */
+
 import { describe, expect, test } from "vitest";
 import { fileBehindEnd } from "../../../chaos/drill/disk/unsupported-files.ts";
 import { BlockWatch, pingEveryMs } from "../../../chaos/drill/targets/store/block-watch.ts";
 import { oneAtATime } from "../../../chaos/drill/targets/store/one-at-a-time.ts";
+import { launch, ready } from "../../../scenarios/drive/work.ts";
 import type { Later } from "../../../scenarios/later.ts";
 import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
 import { type NotReady, untilReady, type Wait } from "../../../scenarios/server/store/readiness.ts";
@@ -15,12 +17,12 @@ import { virtualClock } from "../../scenarios/drive/virtual-clock.ts";
 
 const facts: StoreFacts = { nodes: 3, ports: ["client"], promises: [], startMs: 30_000, has: ["read", "write"] };
 
-type Works = (method: string, node: unknown) => boolean;
+type Works = (method: string, node: unknown, args: readonly unknown[]) => boolean;
 
 const callOf =
   (works: Works, later: Later): StoreCall =>
-  (method, node, _args, done) => {
-    const result = works(method, node) ? { value: undefined } : { error: plainError(method, "not the primary") };
+  (method, node, args, done) => {
+    const result = works(method, node, args) ? { value: undefined } : { error: plainError(method, "not the primary") };
     later(0, () => done(result as Parameters<typeof done>[0]));
     return () => undefined;
   };
@@ -34,7 +36,7 @@ describe("the wait for a new cluster", () => {
     const ends: (NotReady | undefined)[] = [];
     const call = callOf(works, later);
     const [file, names] = [{ name: "s.ts", placeOf: () => "" }, ["n1", "n2", "n3"]];
-    untilReady({ store, file, names, call, problem, nowMs, later, tell: (text) => told.push(text) }, (late) =>
+    launch(untilReady({ store, file, names, call, problem, nowMs, later, tell: (text) => told.push(text) }), (late) =>
       ends.push(late),
     );
     run();
@@ -45,7 +47,7 @@ describe("the wait for a new cluster", () => {
   test("prints its last error, and names the remedy if only one node answers reads", () => {
     const { late, told } = waitFor(facts, onlyAtN2);
     expect(late?.problem).toMatch(
-      /^s.ts: read: not the primary\n.*add readsAt: "leader".*\nn1 is not ready after 30100 ms/,
+      /^n1 is not ready after 30100 ms.*\ns.ts: read: not the primary\n.*add readsAt: "leader"/,
     );
     expect(told.map((text) => text.split("\n")[0])).toEqual(
       [5, 10, 20].map((seconds) => `waiting for n1 since ${seconds} s: s.ts: read: not the primary`),
@@ -58,7 +60,13 @@ describe("the wait for a new cluster", () => {
 
   test("does not suggest readsAt if no node answers reads", () => {
     const { late } = waitFor(facts, (method) => method !== "read");
-    expect(late?.problem).toMatch(/^s.ts: read: not the primary\nn\d is not ready/);
+    expect(late?.problem).toMatch(/^n\d is not ready.*\ns.ts: read: not the primary$/);
+  });
+
+  test("repeats no write, which a server may refuse after a slow first attempt", () => {
+    const seen: string[] = [];
+    const isNew = (request: string): boolean => !seen.includes(request) && seen.push(request) > 1;
+    expect(waitFor(facts, (method, _node, args) => method !== "write" || isNew(args.join())).late).toBeUndefined();
   });
 
   test("makes no call after a node has ended", () => {
@@ -73,8 +81,8 @@ describe("a call that fails at the end of a run", () => {
   function stuckOf(used: Works, fresh: Works, store = facts) {
     const { later, run } = virtualClock();
     const found: (string | undefined)[] = [];
-    const calls = { store, nodes: [0, 1, 2], timeoutMs: 1, later, used: callOf(used, later) };
-    findStuckCall({ ...calls, fresh: (done) => done(callOf(fresh, later)) }, (name) => found.push(name));
+    const calls = { store, nodes: [0, 1, 2], later, call: callOf(used, later) };
+    launch(findStuckCall({ ...calls, fresh: ready(callOf(fresh, later)) }), (name) => found.push(name));
     run();
     expect(found).toHaveLength(1);
     return found[0];

@@ -1,8 +1,9 @@
 /*
  * The table of faults on fake machines, which answer at once as a simulation does, or later as a drill does.
  */
+
 import { describe, expect, test } from "vitest";
-import { phaseEnded } from "../../../scenarios/drive/fault-effect.ts";
+import { checkShutdowns, phaseEnded } from "../../../scenarios/drive/fault-effect.ts";
 import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
 import { Faults } from "../../../scenarios/drive/faults.ts";
 import type { Occasion } from "../../../scenarios/drive/interrupts.ts";
@@ -190,8 +191,9 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     const { make, log, calls } = worldOf();
     make(now.shutDown("n1", { withinMs: 100 }));
     expect(calls).toEqual(["shutDown n1 120"]);
-    const checks = log.conclude({ history: [], signs: undefined, isDurable: false });
-    expect(checks).toMatchObject([{ name: "shutdowns", violations: [{ rule: "shutdown-late" }] }]);
+    expect(checkShutdowns(log.outcomes, [])).toMatchObject([
+      { name: "shutdowns", violations: [{ rule: "shutdown-late" }] },
+    ]);
   });
 
   test("healing a quorum frees every disk, and repairs only its members", () => {

@@ -117,7 +117,7 @@ test("the load goes on while the faults are late, and the calls that measure pro
   const parts = { faults: crashes, clients, phases: { ...awaited, progressBoundMs: 1_000 } };
   const { run, recorder } = worldOf(parts, { servesFromMs: 800 });
   run();
-  const times = recorder.history.flatMap((event) => (event.type === "call" ? event.atMs : []));
+  const times = recorder.history.flatMap((it) => (it.type === "call" && it.operation.op === "range" ? it.atMs : []));
   expect(times.filter((atMs) => atMs < 2_600)).toEqual([900, 1_500, 1_650, 1_750]);
 });
 

@@ -97,6 +97,6 @@ test("a database that outgrows its mapping is a limit of the simulation, and no 
   const lines = [
     '{"level":"fatal","msg":"failed to commit tx","error":"truncate /data/member/snap/db: File too large"}',
   ];
-  const limit = limitOf("n1", { lines });
+  const limit = limitOf("n1", lines);
   expect(limit).toMatch(/^the database of n1 needs more than 256 MiB/);
 });

@@ -4,7 +4,6 @@
  */
 import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
-import { finalReadsOf } from "../../../../scenarios/server/store/facts.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { errorText } from "../../../../scenarios/server/store/store-error.ts";
 import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
@@ -94,7 +93,7 @@ async function open(
     }
     return { revise: (checks) => [...checks, ...effectChecks(nodes.faultsWithoutEffect)] } satisfies Aftermath;
   };
-  return { cluster, finalReads: finalReadsOf(store), make: (fault) => makeNodeFault(fault, nodes), close };
+  return { cluster, make: (fault) => makeNodeFault(fault, nodes), close };
 }
 
 /** Waits until the repaired nodes serve, and deletes the drill's keys. @throws ClusterError that says what is left to do */

@@ -1,21 +1,21 @@
 /*
- * The cluster of a store without etcd's API. It answers the drill's questions with the functions of the store's file.
+ * The cluster of a store without etcd's API. Its file runs in a process of its own.
  */
+
+import { setTimeout as pause } from "node:timers/promises";
 import { memberIdOf } from "../../../../core/index.ts";
-import { messageOf } from "../../../../core/text.ts";
+import type { Server } from "../../../../scenarios/drive/server.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
-import { probeKey, probeReadOf, probesOf, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
-import { storeOperations } from "../../../../scenarios/server/store/operations.ts";
-import { attemptMs, type NotReady, untilReady } from "../../../../scenarios/server/store/readiness.ts";
+import { probeKey, probesOf, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import type { NotReady } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
-import { storeClient } from "../../../../scenarios/server/store/store-client.ts";
-import { findStuckCall, stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
-import type { PlanClient } from "../../../client/with-callbacks.ts";
+import { StoreServer } from "../../../../scenarios/server/store/store-server.ts";
+import { stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
 import { ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
 import { runsAt } from "../../faults/port-probe.ts";
-import { Timers } from "../../load/timers.ts";
+import { promiseOf, workOf } from "../../load/promises.ts";
 import { Cluster, type KnownMembers, type MemberStatus } from "../../members/cluster.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";
 import { loadMs, onThisMachine, type StoreFile, StoreProcess } from "./store-process.ts";
@@ -34,6 +34,9 @@ interface Place {
   readonly beforeCalls?: ((check: () => void) => Promise<void>) | undefined;
 }
 
+/** Time in which a node that fails when its clients go away has ended. */
+const disconnectMs = 50;
+
 export class StoreCluster extends Cluster {
   readonly host: StoreProcess;
   /** The store's keys that a call may have created. */
@@ -41,11 +44,10 @@ export class StoreCluster extends Cluster {
   readonly #store: LoadedStore;
   readonly #nodes: StoreNodes;
   readonly #signal: AbortSignal;
-  readonly #clients: readonly PlanClient[];
-  readonly #prefix: string;
+  readonly #server: StoreServer;
   readonly #beforeCalls: Place["beforeCalls"];
   readonly #clientLog: string;
-  readonly #timers = new Timers();
+  #broken: ((error: unknown) => void) | undefined;
   /** The nodes that claim to lead, the newest claim last. A deposed leader may not know its successor yet. */
   readonly #claims = new Set<number>();
 
@@ -54,37 +56,40 @@ export class StoreCluster extends Cluster {
     super(place.members, { clients: [] }, options);
     this.#store = store;
     this.#nodes = place.nodes;
-    this.#prefix = place.prefix ?? "";
-    for (const key of probesOf(store, this.#prefix + probeKey).keys) this.usedKeys.add(key);
+    const { prefix = "" } = place;
+    for (const key of probesOf(store, prefix + probeKey).keys) this.usedKeys.add(key);
     this.#signal = options.signal;
     this.#beforeCalls = place.beforeCalls;
     this.#clientLog = options.logFileOf("client");
     this.host = new StoreProcess(store.file, this.#clientLog);
-    this.#clients = place.nodes.map((_, node) => (broken) => storeClient(this.#callOr(broken), node, this.#keyOf));
-    const clock = { nowMs: () => performance.now(), later: this.#timers.later };
-    this.operations = storeOperations(store, { names: this.names, call: this.host.call, ...clock });
+    this.#server = new StoreServer(store, {
+      ...{ file: store.file, names: this.names, call: this.#call, random: options.random },
+      ...{ nowMs: () => performance.now(), later: this.later, stretch: onThisMachine },
+      isRunning: (node) => this.stateOf(this.names[node] ?? "") === "running",
+      keyOf: (key) => {
+        this.usedKeys.add(prefix + key);
+        return prefix + key;
+      },
+    });
+    this.operations = this.#server.operations;
     this.restartsAfterDiskError = store.needsRestartAfterDiskError;
   }
 
-  /** After a failure of the file, `broken` gets that failure instead of each result. That ends the run. */
-  #callOr(broken: (error: unknown) => void): StoreCall {
-    const { host } = this;
-    return (method, node, args, done) =>
-      host.call(method, node, args, (result) => (host.failure === undefined ? done(result) : broken(host.failure)));
-  }
+  /** A failure of the file ends the run. */
+  readonly #call: StoreCall = (method, node, args, done) =>
+    this.host.call(method, node, args, (result) => {
+      if (this.host.failure !== undefined) this.#broken?.(this.host.failure);
+      done(result);
+    });
 
   /** @throws OptionError */
   async load(): Promise<void> {
     await this.host.load(this.#nodes);
   }
 
-  readonly #keyOf = (key: string): string => {
-    this.usedKeys.add(this.#prefix + key);
-    return this.#prefix + key;
-  };
-
-  override clientsOf(): readonly PlanClient[] {
-    return this.#clients;
+  override serverOf(broken: (error: unknown) => void): Server {
+    this.#broken = broken;
+    return this.#server;
   }
 
   /** Each run has new nodes, or keys of its own. */
@@ -92,32 +97,13 @@ export class StoreCluster extends Cluster {
     return unreported;
   }
 
-  override async serves(node: number, timeoutMs: number): Promise<boolean> {
-    const { host } = this;
-    const read = probeReadOf(this.#store, this.#prefix + probeKey);
-    const asked = read ? host.ask(timeoutMs, read.method, node, ...read.args) : host.ask(timeoutMs, "connect", node);
-    return "value" in (await asked);
+  override allServe(timeoutMs?: number): Promise<boolean> {
+    return promiseOf(this.#server.allServe(timeoutMs));
   }
-
-  override async allServe(timeoutMs = 300): Promise<boolean> {
-    if (this.#store.readsAt !== "leader") return super.allServe(timeoutMs);
-    const nodes = this.#runningNodes();
-    const method = this.#store.has.includes("isLeader") ? "isLeader" : "connect";
-    const [reads, answers] = await Promise.all([
-      Promise.all(nodes.map((node) => this.serves(node, timeoutMs))),
-      Promise.all(nodes.map((node) => this.host.ask(timeoutMs, method, node))),
-    ]);
-    return (nodes.length === 0 || reads.includes(true)) && answers.every((answer) => "value" in answer);
-  }
-
-  #runningNodes = (): number[] => this.names.flatMap((name, node) => (this.stateOf(name) === "running" ? [node] : []));
 
   /** Whether the node leads; undefined if it does not answer. */
-  async leads(node: number, timeoutMs: number): Promise<boolean | undefined> {
-    if (!this.#store.has.includes("isLeader"))
-      return (await this.serves(node, timeoutMs)) ? this.names.length === 1 : undefined;
-    const result = await this.host.ask(timeoutMs, "isLeader", node);
-    return "value" in result ? result.value : undefined;
+  leads(node: number, timeoutMs: number): Promise<boolean | undefined> {
+    return promiseOf(this.#server.leads(node, timeoutMs));
   }
 
   override async status(node: number, timeoutMs: number): Promise<MemberStatus | undefined> {
@@ -158,22 +144,11 @@ export class StoreCluster extends Cluster {
 
   /** As `untilReady`, but it goes on after Ctrl-C, and returns a failure of the file as its problem. */
   untilServing(check?: () => void): Promise<NotReady | undefined> {
-    const { host, names } = this;
-    const timers = new Timers();
-    return new Promise<NotReady | undefined>((resolve, reject) => {
-      const problem = (): string | undefined => {
-        try {
-          check?.();
-          return host.failure?.message;
-        } catch (error) {
-          reject(error);
-          return messageOf(error);
-        }
-      };
-      const calls = { store: this.#store, file: host.file, names, call: host.call, key: this.#keyOf(probeKey) };
-      const clock = { nowMs: () => performance.now(), later: timers.later, stretch: onThisMachine };
-      untilReady({ ...calls, ...clock, problem, tell: (text) => process.stderr.write(`${text}\n`) }, resolve);
-    }).finally(() => timers.close());
+    const problem = (): string | undefined => {
+      check?.();
+      return this.host.failure?.message;
+    };
+    return promiseOf(this.#server.untilReady({ problem, tell: (text) => process.stderr.write(`${text}\n`) }));
   }
 
   /** Returns the failure of the store's file during the run, if it had one. Call it while the nodes still run. */
@@ -189,15 +164,7 @@ export class StoreCluster extends Cluster {
       await second.ask(onThisMachine(loadMs), "place", this.#nodes);
       return second.call;
     };
-    const timers = new Timers();
-    const calls = { store: this.#store, nodes: this.#runningNodes(), key: this.#keyOf(probeKey), used: used.call };
-    const stuck = await new Promise<string | undefined>((resolve, reject) => {
-      const fresh = (done: (call: StoreCall) => void) => void startSecond().then(done).catch(reject);
-      findStuckCall({ ...calls, timeoutMs: onThisMachine(attemptMs), later: timers.later, fresh }, resolve);
-    }).finally(() => {
-      timers.close();
-      return second?.close();
-    });
+    const stuck = await promiseOf(this.#server.stuckCall(workOf(startSecond))).finally(() => second?.close());
     if (used.failure !== undefined || stuck === undefined) return used.failure;
     return new RecurringError(stuckCallText(used.file.name, stuck));
   }
@@ -208,8 +175,8 @@ export class StoreCluster extends Cluster {
   }
 
   override async close(): Promise<void> {
-    this.#timers.close();
     await super.close();
     await this.host.close();
+    if (this.#broken !== undefined) await pause(disconnectMs);
   }
 }

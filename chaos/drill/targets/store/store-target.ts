@@ -8,8 +8,8 @@ import { shellWord } from "../../../../core/text.ts";
 import { withoutFiles } from "../../../../scenarios/check/evidence.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
-import { finalReadsOf, probeKey } from "../../../../scenarios/server/store/facts.ts";
-import { startMsOf } from "../../../../scenarios/server/store/readiness.ts";
+import { probeKey } from "../../../../scenarios/server/store/facts.ts";
+import { startMsOf } from "../../../../scenarios/server/store/limits.ts";
 import type { StoreFault, StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
 import { storeScenario } from "../../../../scenarios/server/store/store-scenario.ts";
@@ -183,7 +183,15 @@ async function open(
     return created;
   };
   const opened = await openMembers(
-    { ...setup, launcher, withoutDiskFaults, hasUnknownLog: true, mayLeaveGroup: true, directPorts: shared ?? [] },
+    {
+      ...setup,
+      launcher,
+      stopMs: store.stopMs,
+      withoutDiskFaults,
+      hasUnknownLog: true,
+      mayLeaveGroup: true,
+      directPorts: shared ?? [],
+    },
     options,
     create,
   );
@@ -201,7 +209,7 @@ async function open(
     if (failure !== undefined) throw failure;
     return needsFiles(store) && files.length === 0 ? { ...aftermath, revise: withoutFiles } : aftermath;
   };
-  return { ...opened, finalReads: finalReadsOf(store), close };
+  return { ...opened, close };
 }
 
 async function nodesOf(

@@ -1,9 +1,11 @@
 /*
  * Runs the exercises of a plan on simulated members, in virtual time.
  */
+
 import { createHash } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
 import type { GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
+import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { atOnce, ready } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ExerciseName } from "../../../../scenarios/plan/exercises.ts";
@@ -12,8 +14,6 @@ import { ExerciseRun } from "../../../../scenarios/server/etcd/exercise/exercise
 import type { ExercisedCluster } from "../../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/network.ts";
-import { shutDown } from "../../world/machines.ts";
-import type { BesideLoad, MakeFault } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import { peerPort } from "./addresses.ts";
 import { linkOf } from "./exercise-link.ts";
@@ -84,7 +84,7 @@ function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault)
       for (const node of nodes) node.skipTime(byMs);
     },
     kill: (name) => atOnce(() => named(name).kill({ powerLoss: false })),
-    shutDown: (name, withinMs) => shutDown(named(name), withinMs),
+    shutDown: (name, withinMs) => named(name).shutDown(withinMs),
     start: (name, flags = []) => atOnce(() => named(name).startWith(flags)),
     *writeFile(name, text) {
       for (const { machine } of nodes) storeFile(machine.disk.tree, { name, text });

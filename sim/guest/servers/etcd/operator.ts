@@ -3,7 +3,7 @@
  */
 import { terminateWithinMs } from "../../../../scenarios/drive/fault-effect.ts";
 import type { GrpcClient } from "../../../../scenarios/drive/grpc-client.ts";
-import { atOnce, launch, ready, waitFor } from "../../../../scenarios/drive/work.ts";
+import { atOnce, launch, ready } from "../../../../scenarios/drive/work.ts";
 import type { PlannedBuild } from "../../../../scenarios/plan/plan.ts";
 import { EtcdOperator, type OperatedMember, type Release } from "../../../../scenarios/server/etcd/operator.ts";
 import { joiningOf, needsOperator } from "../../../../scenarios/session/operator.ts";
@@ -42,7 +42,7 @@ export function operatorOf(stage: Stage, nodes: readonly EtcdMember[], clients: 
     isRunBy: (name) => named(name).some(({ program }) => program === programOf(build)),
     *restart(name) {
       for (const node of named(name)) {
-        yield* waitFor((done) => node.shutDown(terminateWithinMs, () => done()));
+        yield* node.shutDown(terminateWithinMs);
         node.program = programOf(build);
         if (node.process === undefined) node.start();
       }

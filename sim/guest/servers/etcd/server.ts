@@ -1,16 +1,16 @@
 /*
  * Describes stock etcd to the world: its members, its clients, and the errors in its logs that a member survives.
  */
-import { type CheckResult, resultOf, type Violation } from "../../../../scenarios/check/verdict.ts";
-import { shortened } from "../../../../scenarios/drive/crash-log.ts";
+
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
+import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
+import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
-import { alarmingLines, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
+import { alarmIn, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/network.ts";
-import type { GuestNode } from "../../world/node.ts";
-import type { BesideLoad, MakeFault, Server, ServerKind } from "../../world/server.ts";
-import type { Exit, Stage } from "../../world/stage.ts";
+import type { GuestServer, ServerKind } from "../../world/server.ts";
+import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
 import { clientPort, peerPort } from "./addresses.ts";
 import { targetNameOf, testedOf } from "./builds.ts";
@@ -27,42 +27,38 @@ export const etcd: ServerKind<EtcdServer> = { name: "etcd", create: (stage) => n
 /** Several elections, with the longest timeouts that plans have. */
 const startsWithinMs = 120_000;
 
-export class EtcdServer implements Server {
+export class EtcdServer implements GuestServer {
   readonly nodes: readonly EtcdMember[];
-  readonly finalReads = {};
+  readonly names: readonly string[];
   readonly operator: EtcdOperator;
   readonly #stage: Stage;
   /** By user, one for each member. */
   readonly #clients = new Map<string | undefined, readonly GrpcClient[]>();
-  /** The first violation of each member and rule. */
-  readonly #alarms = new Map<string, Violation>();
   /** Undefined until the history begins. */
   #recordedSettings: Set<string> | undefined;
-  #exercises: BesideLoad | undefined;
 
   constructor(stage: Stage) {
     const observer = { started: this.#recordSettings, line: this.#read };
     this.#stage = stage;
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
+    this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
   }
 
-  get origin(): Server["origin"] {
+  get origin(): GuestServer["origin"] {
     const { plan } = this.#stage;
     return { target: targetNameOf(plan), tested: testedOf(plan), startRevision: 1 };
   }
 
-  start(onServing: () => void): void {
-    const { timeline, giveUp } = this.#stage;
+  *start(): Work<string | undefined> {
+    const { timeline } = this.#stage;
     const initial = this.nodes.filter(({ membership }) => membership === "now");
     for (const member of initial) member.initialCluster = initial;
     for (const member of initial) member.start();
-    const decide = (isServing: boolean): void => {
-      if (isServing) onServing();
-      else if (timeline.nowMs < startsWithinMs) timeline.later(10, () => this.allServe(decide));
-      else giveUp(`the cluster does not serve within ${startsWithinMs} virtual ms`);
-    };
-    this.allServe(decide);
+    for (; !(yield* this.allServe()); yield* sleep(timeline.later, 10)) {
+      if (timeline.nowMs >= startsWithinMs) return `the cluster does not serve within ${startsWithinMs} virtual ms`;
+    }
+    return undefined;
   }
 
   begin(): void {
@@ -71,13 +67,11 @@ export class EtcdServer implements Server {
   }
 
   besideLoad(makeFault: MakeFault, repetition: number): BesideLoad | undefined {
-    const exercises = beginExercises(this.#stage, this, makeFault, repetition);
-    this.#exercises ??= exercises;
-    return exercises;
+    return beginExercises(this.#stage, this, makeFault, repetition);
   }
 
   get untested(): readonly Untested[] {
-    return [...untestedExercises(this.#stage.plan), ...(this.#exercises?.untested ?? [])];
+    return untestedExercises(this.#stage.plan);
   }
 
   /** In a plan with users, a caller without a name is root. */
@@ -98,24 +92,25 @@ export class EtcdServer implements Server {
       authority: `${ipText(machine.ip)}:${clientPort}`,
       dial: dialOf(this.#stage, machine.ip),
       later: this.#stage.timeline.later,
-      onMalformed: (problem) => this.#noteAlarm(name, "response-malformed", `${name}: ${problem}`),
+      onMalformed: (problem) =>
+        this.#stage.logs.note({
+          rule: "response-malformed",
+          text: `${name}: ${problem}`,
+          calls: [],
+          watches: [],
+          member: name,
+        }),
     };
   }
 
-  allServe(answer: (isServing: boolean) => void): void {
-    answer(this.nodes.every((member) => member.isServing || !member.isRunning));
+  allServe(): Work<boolean> {
+    return ready(this.nodes.every((member) => member.isServing || !member.isRunning));
   }
 
-  handlesExit(node: GuestNode, { reason }: Exit): boolean {
-    return reason === "removal" || (reason === "prematureJoin" && this.operator.repeatJoin(node.name));
-  }
-
-  checks(): readonly CheckResult[] {
-    const quiet = "no member logged a panic or a rejected frame, or sent a malformed response";
-    return [
-      resultOf("member-logs", [...this.#alarms.values()], this.nodes.length, quiet),
-      ...(this.#exercises?.checks() ?? []),
-    ];
+  /** A member ends when it learns of its removal, which can be before the operator knows the outcome. */
+  servesClients(position: number): boolean {
+    const node = this.nodes[position];
+    return node?.membership === "now" && !node.isLearner && !(node.isRemoved && node.process === undefined);
   }
 
   decoderOf(port: number): Decoder | undefined {
@@ -140,18 +135,12 @@ export class EtcdServer implements Server {
   };
 
   readonly #read = ({ name }: EtcdMember, line: string): void => {
-    for (const { rule, pattern } of alarmingLines) {
-      if (pattern.test(line)) this.#noteAlarm(name, rule, `${name} logged ${shortened(line)}`);
-    }
+    const alarm = alarmIn(name, line, true);
+    if (alarm !== undefined) this.#stage.logs.note(alarm);
     const removedUrl = removedPeerIn(line);
     if (removedUrl === undefined) return;
     for (const member of this.nodes) member.isRemoved ||= member.peerUrl === removedUrl;
   };
-
-  #noteAlarm(member: string, rule: string, text: string): void {
-    const key = `${member} ${rule}`;
-    if (!this.#alarms.has(key)) this.#alarms.set(key, { rule, text, calls: [], watches: [], member });
-  }
 }
 
 const raftMessagesOf: Decoder = ({ request, response }) =>

@@ -20,6 +20,12 @@ export interface NodeCommand {
   readonly variables: ReadonlyMap<string, string>;
 }
 
+interface NodeParts {
+  readonly command: NodeCommand;
+  readonly files: PreparedNode["files"];
+  readonly stopMs: number | undefined;
+}
+
 /** Go's library, and the packages in which a stall differs little from a slow network or a slow log. */
 const neverStalls = new RegExp(
   [
@@ -33,9 +39,10 @@ const neverStalls = new RegExp(
 export class StoreNode extends GuestNode {
   readonly #command: NodeCommand;
 
-  constructor(stage: Stage, planned: PlannedMember, command: NodeCommand, files: PreparedNode["files"]) {
+  constructor(stage: Stage, planned: PlannedMember, { command, files, stopMs }: NodeParts) {
     super(stage, planned, {
       ip: ipOf(stage.plan.members.indexOf(planned)),
+      stopMs,
       isOwn: (name) => !neverStalls.test(name),
     });
     this.#command = command;

@@ -1,33 +1,30 @@
 /*
  * Follows which nodes of a store believe that they lead, by asking its file's `isLeader`.
  */
-import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
+import { all, type Work } from "../../../../scenarios/drive/work.ts";
 import type { GuestNode } from "../../world/node.ts";
 
 export class Roles {
   readonly #nodes: readonly GuestNode[];
-  readonly #call: StoreCall;
+  readonly #leads: (position: number) => Work<boolean | undefined>;
   /** The last answer of each process. */
   readonly #answers = new WeakMap<object, boolean>();
 
-  /** @param call has a time limit */
-  constructor(nodes: readonly GuestNode[], call: StoreCall) {
+  /** @param leads returns undefined if the node does not answer */
+  constructor(nodes: readonly GuestNode[], leads: (position: number) => Work<boolean | undefined>) {
     this.#nodes = nodes;
-    this.#call = call;
+    this.#leads = leads;
   }
 
   /** Asks each node that runs. A node that does not answer keeps its last role. */
-  learn(done: () => void): void {
-    const asked = this.#nodes.filter(({ isRunning }) => isRunning);
-    let open = asked.length;
-    if (open === 0) done();
-    for (const node of asked) {
-      const { process } = node;
-      this.#call("isLeader", this.#nodes.indexOf(node), [], (result) => {
-        if ("value" in result && node.process === process && node.isRunning) this.#note(node, result.value);
-        if (--open === 0) done();
-      });
-    }
+  *learn(): Work {
+    yield* all(this.#nodes.filter(({ isRunning }) => isRunning).map((node) => this.#ask(node)));
+  }
+
+  *#ask(node: GuestNode): Work {
+    const { process } = node;
+    const leads = yield* this.#leads(this.#nodes.indexOf(node));
+    if (leads !== undefined && node.process === process && node.isRunning) this.#note(node, leads);
   }
 
   #note(node: GuestNode, leads: boolean): void {

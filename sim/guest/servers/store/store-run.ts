@@ -5,10 +5,10 @@
 
 import { shellWord } from "../../../../core/text.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
+import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../../scenarios/program/misuse.ts";
 import { splitCommand } from "../../../../scenarios/server/store/command.ts";
-import { attemptMs } from "../../../../scenarios/server/store/readiness.ts";
 import type { Store } from "../../../../scenarios/server/store/store.ts";
 import {
   type CallWorld,
@@ -17,7 +17,7 @@ import {
   StoreCalls,
 } from "../../../../scenarios/server/store/store-calls.ts";
 import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../scenarios/server/store/store-error.ts";
-import { findStuckCall, stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
+import { stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
 import { BuildError } from "../../compile/build-error.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { advance, isTimeLimit } from "../../world/watchdog.ts";
@@ -25,7 +25,7 @@ import { GuestWorld, type WorldOptions } from "../../world/world.ts";
 import { ClientSandbox } from "./client-sandbox.ts";
 import type { NodeCommand } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
-import { StoreServer } from "./server.ts";
+import { GuestStore } from "./server.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
 export interface SimulatedStore {
@@ -77,7 +77,7 @@ export class StoreRun {
     }
   }
 
-  async #createWorld(options: WorldOptions): Promise<GuestWorld<StoreServer>> {
+  async #createWorld(options: WorldOptions): Promise<GuestWorld<GuestStore>> {
     const { stored, script: file } = this.#store;
     const store = this.#evaluate();
     const prepared = await prepareNodes(store);
@@ -86,9 +86,9 @@ export class StoreRun {
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
     const parts = { ...stored, file, nodes, call };
-    const create: ServerKind<StoreServer>["create"] = (stage) => {
+    const create: ServerKind<GuestStore>["create"] = (stage) => {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
-      return new StoreServer(stage, parts);
+      return new GuestStore(stage, parts);
     };
     const world = new GuestWorld(this.#plan, { name: "store", create }, options);
     this.#world = world;
@@ -144,21 +144,17 @@ export class StoreRun {
   }
 
   /** A client that is stuck misses the same time limits as a store that no longer answers. @throws BuildError */
-  async #requireLiveClient(world: GuestWorld<StoreServer>): Promise<void> {
-    const { outcome, recorder, server, timeline } = world;
+  async #requireLiveClient(world: GuestWorld<GuestStore>): Promise<void> {
+    const { outcome, recorder } = world.run;
     const lacksProgress = (): boolean =>
       checkRun(recorder.history, { ...this.#plan, checks: ["progress"] })[0]?.verdict === "violated";
     if (outcome === undefined || (outcome.missing.length === 0 && !lacksProgress())) return;
-    const { stored, script } = this.#store;
     let isDecided = false;
-    const calls = { store: stored.facts, nodes: server.runningPositions, used: server.call, timeoutMs: attemptMs };
-    findStuckCall(
-      { ...calls, later: timeline.later, fresh: (done) => done(this.#callOf(this.#evaluate())) },
-      (name) => {
-        isDecided = true;
-        if (name !== undefined) this.#failure ??= stuckCallText(script.name, name);
-      },
-    );
+    const fresh = waitFor<StoreCall>((done) => done(this.#callOf(this.#evaluate())));
+    launch(world.server.stuckCall(fresh), (name) => {
+      isDecided = true;
+      if (name !== undefined) this.#failure ??= stuckCallText(this.#store.script.name, name);
+    });
     await this.#runUntil(world, () => isDecided);
   }
 

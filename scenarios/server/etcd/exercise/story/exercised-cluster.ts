@@ -1,7 +1,7 @@
 /*
  * What exercises need from a world: its time, a link to each member, and an operator's control of the processes.
  */
-import type { Shutdown } from "../../../../drive/machines.ts";
+import type { End } from "../../../../drive/process-ends.ts";
 import type { Source, Work } from "../../../../drive/work.ts";
 import type { Later } from "../../../../later.ts";
 import type { Fault } from "../../../../plan/faults.ts";
@@ -29,7 +29,7 @@ export interface ExercisedCluster {
   readonly skipTime?: (byMs: number) => void;
   kill(name: string): Work<unknown>;
   /** Returns undefined if the member had to be killed after that time. */
-  shutDown(name: string, withinMs: number): Work<Shutdown | undefined>;
+  shutDown(name: string, withinMs: number): Work<End | undefined>;
   /** @param flags for this start only */
   start(name: string, flags?: readonly string[]): Work;
   /** Returns the path at which every member finds the file. */

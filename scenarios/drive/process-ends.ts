@@ -1,0 +1,66 @@
+/*
+ * Counts the starts and ends of all processes of a run, from its first start to its last check. Each end is a violation,
+ * or has one of the excuses in process-exit.ts.
+ */
+import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
+import { crashViolation } from "./crash-log.ts";
+import { type ExitReason, isCrash } from "./process-exit.ts";
+
+export const stayUpCheck = "members-stay-up";
+
+/** How a process has ended. */
+export interface End {
+  /** For example "exit code 1" or "SIGKILL". */
+  readonly how: string;
+  readonly reason: ExitReason;
+  /** It had got SIGTERM. */
+  readonly wasAsked: boolean;
+  /** Its last lines. A killed process needs none. */
+  readonly log: readonly string[];
+}
+
+export const killedBy = (how: string): End => ({ how, reason: "killed", wasAsked: false, log: [] });
+
+/** The violation of a process that has ended with an error after SIGTERM. */
+export function shutdownError(name: string, { how, log }: End, endedAtMs: number): Violation {
+  const crash = crashViolation(name, { how, endedAtMs }, log);
+  return { ...crash, rule: "shutdown-error", text: crash.text.replace("ended by itself", "failed after SIGTERM") };
+}
+
+export class ProcessEnds {
+  /** The nodes that have a process, according to the starts and ends so far. */
+  readonly running = new Set<string>();
+  /** The crashes after SIGTERM. */
+  readonly failedShutdowns: Violation[] = [];
+  readonly #crashes: Violation[] = [];
+
+  started(name: string): void {
+    this.running.add(name);
+  }
+
+  ended(name: string, end: End, endedAtMs: number): void {
+    const { how, reason, wasAsked, log } = end;
+    this.running.delete(name);
+    if (!isCrash(reason)) return;
+    if (wasAsked) this.failedShutdowns.push(shutdownError(name, end, endedAtMs));
+    else this.#crashes.push({ ...crashViolation(name, { how, endedAtMs }, log), ...lateness[reason] });
+  }
+
+  get hasCrashes(): boolean {
+    return this.#crashes.length > 0;
+  }
+
+  /** Whether the node has crashed, and is still down. */
+  hasCrashed(name: string): boolean {
+    return !this.running.has(name) && this.#crashes.some(({ member }) => member === name);
+  }
+
+  check(nodes: number): CheckResult {
+    return resultOf(stayUpCheck, this.#crashes, nodes, "no member's process ended by itself");
+  }
+}
+
+const lateness: { readonly [Reason in ExitReason]?: Pick<Violation, "isLate" | "followsDiskError"> } = {
+  slowExit: { followsDiskError: true, isLate: true },
+  lateExit: { followsDiskError: true },
+};

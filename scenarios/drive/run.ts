@@ -1,0 +1,305 @@
+/*
+ * One run of a plan on real programs, in the simulator or in a drill: the load and the faults, the final reads, the checks
+ * and the verdict. A world supplies the clock and the machines, and reports each start and end of a process.
+ *
+ * Call `begin` when the nodes serve, then `carryOut`, and then `result`.
+ */
+
+import { checkFlags } from "../check/flags.ts";
+import { type CheckResult, resultOf } from "../check/verdict.ts";
+import { verdictOfRun } from "../findings/run-verdict.ts";
+import { checkSituations, situationsOf } from "../findings/situations.ts";
+import type { Untested } from "../findings/untested.ts";
+import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
+import type { Fault } from "../plan/faults.ts";
+import type { LeftOut, Plan } from "../plan/plan.ts";
+import type { RunResult } from "../run.ts";
+import { Recorder } from "../session/recorder.ts";
+import { assertBalance, partsLeftOut } from "./balance.ts";
+import { checkShutdowns, type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
+import { FaultLog, type LogWorld } from "./fault-log.ts";
+import { Faults, type TableWorld } from "./faults.ts";
+import type { Machines } from "./machines.ts";
+import type { NodeLogs } from "./node-logs.ts";
+import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
+import { type End, ProcessEnds } from "./process-ends.ts";
+import { isCrash } from "./process-exit.ts";
+import type { BesideLoad, MakeFault, Server } from "./server.ts";
+import { atOnce, Signal, type Work, waitFor } from "./work.ts";
+
+export interface RunWorld
+  extends Pick<TableWorld, "nowMs" | "later" | "launch">,
+    Pick<LogWorld, "signs">,
+    Pick<PlanWorld, "broken"> {
+  /** The world passes the lines of the nodes on to it. Absent: it cannot read them. */
+  readonly logs?: NodeLogs | undefined;
+  /** Receives each event of the history before the next one happens. */
+  readonly sink?: (event: HistoryEvent) => void;
+  /** The machines of the nodes. A world that has not started the nodes makes a few faults itself. */
+  faultsOf(run: Run): Machines | ((fault: Fault) => Work<FaultResult>);
+  /** Why a power loss is only a kill in this world. */
+  readonly whyNoPowerLoss?: string | undefined;
+  /** Lets the world act before and after each fault. */
+  aroundFault?(fault: Fault, making: Work): Work;
+  /** Runs a fault that begins beside those of the plan, in a world whose healing must wait for it. */
+  track?(making: Work<unknown>): Work<unknown>;
+  /** Looks into the nodes after the plan, if all of them serve and none has failed. */
+  readonly inspection?: Inspection | undefined;
+}
+
+export interface Inspection {
+  /** Runs in place of `afterPlan` if further work restarts the nodes. */
+  beforeRestarts(): Work | undefined;
+  afterPlan(): Work | undefined;
+}
+
+/** The first event of the history, without what the run knows itself. */
+export type Origin = Pick<HistoryMeta, "world" | "target" | "tested" | "startRevision" | "promises">;
+
+/** What the world has found out when the run is over. */
+export interface WorldFindings {
+  /** The checks of the plan. A drill runs them on another thread. */
+  readonly ofHistory: readonly CheckResult[];
+  /** The checks that only this world has. They must include `run-complete` unless the run is complete. */
+  readonly ofWorld: readonly CheckResult[];
+  readonly untested?: readonly Untested[];
+  /** Returns the functions in which a node is blocked. Only the simulator knows them. */
+  readonly blockedIn?: (name: string) => readonly string[];
+  readonly installedSnapshots?: number | undefined;
+  /** Withdraws the violations that this world cannot prove, for example because the machine was too busy. */
+  readonly revise?: (checks: readonly CheckResult[]) => readonly CheckResult[];
+}
+
+export class Run {
+  readonly plan: Plan;
+  readonly recorder: Recorder;
+  readonly log: FaultLog;
+  readonly ends = new ProcessEnds();
+  /** Undefined if the world has not started the nodes. */
+  readonly table: Faults | undefined;
+  /** Undefined until the final reads and the work beside the load have ended. */
+  outcome: PlanOutcome | undefined;
+  readonly #server: Server;
+  readonly #world: RunWorld;
+  readonly #machines: Machines | undefined;
+  readonly #make: (fault: Fault) => Work<FaultResult | undefined>;
+  readonly #interruption = new Signal();
+  /** The history has the events of the second phase only, and the crashes of the third. */
+  #phase: "start" | "plan" | "afterPlan" = "start";
+  #runner: PlanRunner | undefined;
+  #beside: BesideLoad | undefined;
+  #faultChecks: readonly CheckResult[] = [];
+
+  constructor(plan: Plan, server: Server, world: RunWorld) {
+    this.plan = plan;
+    this.#server = server;
+    this.#world = world;
+    this.recorder = new Recorder({ plan, sink: world.sink });
+    this.log = new FaultLog({ ...world, record: this.record });
+    const faults = world.faultsOf(this);
+    if (typeof faults === "function") this.#make = (fault) => this.log.observe(fault, faults(fault));
+    else {
+      const makeFault: MakeFault = (fault) => world.track?.(this.makeFault(fault)) ?? this.makeFault(fault);
+      const table = new Faults(faults, this.log, { ...world, makeFault });
+      this.table = table;
+      this.#machines = faults;
+      this.#make = (fault) => table.make(fault);
+    }
+  }
+
+  get hasBegun(): boolean {
+    return this.#phase !== "start";
+  }
+
+  /** The run has carried out its whole plan. */
+  get isComplete(): boolean {
+    return this.outcome?.interrupted === false;
+  }
+
+  /** Drops an event that comes before or after the plan. */
+  readonly record = (event: HistoryEvent): void => {
+    if (this.#phase === "plan") this.recorder.record(event);
+  };
+
+  /** Begins the history. @param running the nodes that serve */
+  begin(origin: Origin, running: readonly string[]): void {
+    const { scenario, seed } = this.plan;
+    this.#phase = "plan";
+    this.record({ type: "meta", format: 1, scenario, seed, ...origin, members: this.#server.names });
+    for (const name of running) this.started(name, "serves clients");
+  }
+
+  started(member: string, detail = "process started"): void {
+    this.ends.started(member);
+    this.#world.logs?.started(member);
+    this.record({ type: "life", atMs: this.#world.nowMs(), member, event: "started", detail });
+  }
+
+  ended(member: string, given: End): void {
+    const atMs = this.#world.nowMs();
+    const isStranded = given.reason === "prematureJoin" && this.#machines?.operator?.repeatJoin(member) !== true;
+    const end: End = isStranded ? { ...given, reason: "crash" } : given;
+    const byItself = end.reason !== "killed" && !end.wasAsked;
+    const event = {
+      type: "life",
+      atMs,
+      member,
+      event: "ended",
+      detail: end.how,
+      ...(byItself && { byItself }),
+    } as const;
+    if (this.#phase === "afterPlan" && isCrash(end.reason)) this.recorder.record(event);
+    else this.record(event);
+    this.ends.ended(member, end, atMs);
+    this.table?.noticeEnd(member, end.reason);
+  }
+
+  readonly makeFault: MakeFault = (fault) => {
+    const making = this.#makeAsAble(fault);
+    return this.#world.aroundFault?.(fault, making) ?? making;
+  };
+
+  /** Ends the plan early and in order. */
+  readonly interrupt = this.#interruption.abort;
+
+  /** @param plan replaces the run's own, after a program has made the calls and faults of the first phase */
+  *carryOut(plan = this.plan): Work {
+    const { inspection, nowMs, signs } = this.#world;
+    const faults = this.log.expect(plan);
+    const beside = this.#server.besideLoad?.(this.makeFault, 0);
+    this.#beside = beside;
+    const outcome = yield* this.#drive({ plan: { ...plan, faults }, recorder: this.recorder, nowMs }, beside);
+    this.#machines?.recordIdleFaults?.();
+    const isDurable = this.plan.checks.includes("durable");
+    this.#faultChecks = this.log.conclude({ history: this.recorder.history, signs: yield* signs(), isDurable });
+    this.#phase = "afterPlan";
+    const isHealthy = !outcome.interrupted && outcome.missing.length === 0;
+    const inspect = (step: keyof Inspection): Work => this.#inspect(isHealthy ? inspection?.[step]() : undefined);
+    if (beside !== undefined) yield* beside.end({ isHealthy, beforeRestarts: inspect("beforeRestarts") });
+    this.outcome = outcome;
+    yield* inspect("afterPlan");
+  }
+
+  /** Runs a plan on the nodes as they are, without a history. Repetitions count from 1. */
+  *repeat(plan: Plan, repetition: number): Work {
+    const { nowMs } = this.#world;
+    const zeroMs = nowMs();
+    const beside = this.#server.besideLoad?.(this.makeFault, repetition);
+    const load = { plan, recorder: new Recorder({ plan }), nowMs: () => nowMs() - zeroMs };
+    const { missing } = yield* this.#drive(load, beside);
+    if (beside !== undefined) yield* beside.end({ isHealthy: missing.length === 0, beforeRestarts: atOnce() });
+  }
+
+  /** Ends all calls after an error. */
+  close(): void {
+    this.#runner?.close();
+  }
+
+  /** @throws Error if a complete run has lost track of a part of its plan */
+  result(found: WorldFindings): Omit<RunResult, "world" | "target" | "wallMs"> {
+    const { plan, outcome, isComplete } = this;
+    const { history } = this.recorder;
+    const situations = situationsOf(history, found.installedSnapshots);
+    const all = [
+      ...found.ofHistory,
+      ...this.#ownChecks(),
+      ...found.ofWorld,
+      ...checkFlags(history),
+      ...(plan.meets === undefined || !isComplete ? [] : [checkSituations(plan.meets, situations)]),
+    ].map(this.#withRemedies);
+    const { logs } = this.#world;
+    const explained = logs?.explainHalts(all, found.blockedIn) ?? all;
+    const checks = found.revise?.(explained) ?? explained;
+    const untested = [this.#server, logs, this.#beside, outcome, found].flatMap((each) => each?.untested ?? []);
+    const leftOut = [...(plan.leftOut ?? []), ...(isComplete ? [] : checksCutOff(plan, checks))];
+    const verdict = verdictOfRun({
+      ...{ checks, history, plan: { ...plan, leftOut } },
+      untested: [...untested, ...(isComplete ? partsLeftOut(plan, [...checks, ...untested]) : [])],
+    });
+    const [counted, machines] = [[...this.ends.running], this.#machines];
+    const running = { counted, seen: machines?.names.filter((name) => machines.stateOf(name) !== "down") ?? counted };
+    if (isComplete) assertBalance({ plan, ...verdict, openFaults: this.log.open, running });
+    return {
+      ...{ scenario: plan.scenario, seed: plan.seed, plan, history, ...verdict, situations },
+      operations: history.filter(({ type }) => type === "call").length,
+    };
+  }
+
+  #drive(load: Pick<PlanWorld, "plan" | "recorder" | "nowMs">, beside: BesideLoad | undefined): Work<PlanOutcome> {
+    const { later, launch, broken } = this.#world;
+    const [server, table] = [this.#server, this.table];
+    return waitFor((ended) => {
+      const runner = new PlanRunner({
+        ...{ ...load, ...server.finalReads, members: server.names, later, ended, broken },
+        clientsOf: ({ user }) => server.clientsOf(user),
+        servesClients: (position) => this.isAsked(position),
+        isDamaged: (name) => table?.isDamaged(name) === true,
+        progressWrite: server.progressWrite,
+        makeFault: (fault, done) => launch(this.makeFault(fault), () => done()),
+        skipFault: this.log.skip,
+        faultsEnded: () => {
+          table?.endPhase();
+          beside?.endFaults?.();
+        },
+        allServe: (answer) => launch(server.allServe(), answer),
+      });
+      this.#runner = runner;
+      runner.begin();
+      this.#interruption.listen(() => runner.interrupt());
+    });
+  }
+
+  /** Whether the final reads include that node. Those of a crashed node would only delay the verdict. */
+  isAsked(position: number): boolean {
+    const name = this.#server.names[position] ?? "";
+    const isGone = this.ends.hasCrashed(name) || this.table?.refusesDamage(name) === true;
+    return this.#server.servesClients?.(position) !== false && !isGone;
+  }
+
+  *#makeAsAble(planned: Fault): Work {
+    const { whyNoPowerLoss, nowMs } = this.#world;
+    if (whyNoPowerLoss === undefined || !("powerLoss" in planned && planned.powerLoss)) {
+      yield* this.#make(planned);
+      return;
+    }
+    const result = yield* this.#make(this.log.inPlaceOf(planned, { ...planned, powerLoss: false }));
+    if (result !== undefined && result.skipped !== true)
+      this.record(faultEventOf("powerLoss", skipped(whyNoPowerLoss, result.members), nowMs()));
+  }
+
+  /** The calls of a node that does not serve pile up, which is no leak. A failed exercise may leave it in any state. */
+  *#inspect(work: Work | undefined): Work {
+    const hasFailed = this.ends.hasCrashes || this.#beside?.checks().some(({ verdict }) => verdict === "violated");
+    if (work !== undefined && !hasFailed) yield* work;
+  }
+
+  /** The checks of what no client sees, and of the final reads. */
+  #ownChecks(): CheckResult[] {
+    const { names } = this.#server;
+    const { missing = [] } = this.outcome ?? {};
+    const final = resultOf("final-reads", missing, names.length * 2, "every member answered the final reads");
+    return [
+      ...(this.table === undefined ? [] : [this.ends.check(names.length)]),
+      ...(this.#world.logs?.checks ?? []),
+      ...(this.#beside?.checks() ?? []),
+      ...(this.isComplete ? [final, ...this.#faultChecks] : []),
+      ...checkShutdowns(this.log.outcomes, this.ends.failedShutdowns),
+    ];
+  }
+
+  readonly #withRemedies = (check: CheckResult): CheckResult => {
+    const violations = check.violations.map((violation) => {
+      const remedy = this.#server.remedyFor?.(violation);
+      return remedy === undefined ? violation : { ...violation, text: `${violation.text}; ${remedy}` };
+    });
+    const [before, after] = [check.violations[0]?.text, violations[0]?.text];
+    const detail =
+      before === undefined || after === undefined ? check.detail : check.detail.replace(before, () => after);
+    return { ...check, detail, violations };
+  };
+}
+
+const checksCutOff = (plan: Plan, made: readonly CheckResult[]): LeftOut[] =>
+  plan.checks
+    .filter((name) => !made.some((check) => check.name === name))
+    .map((name) => ({ kind: "check", name, reason: "the run ended before its history was complete" }));

@@ -1,0 +1,52 @@
+/*
+ * What a run asks of the programs on a world's machines. ../server/ describes etcd and the stores of store files.
+ */
+import type { CheckResult, Violation } from "../check/verdict.ts";
+import type { Untested } from "../findings/untested.ts";
+import type { Fault } from "../plan/faults.ts";
+import type { PlannedOperation } from "../plan/plan.ts";
+import type { FinalReads } from "../session/final.ts";
+import type { MemberClient } from "./member-client.ts";
+import type { Work } from "./work.ts";
+
+/** Ends when the result of the fault is in the history. */
+export type MakeFault = (fault: Fault) => Work<unknown>;
+
+/** The nodes of one run, as their clients see them. */
+export interface Server {
+  /** In the order of the clients. A cluster that was running before can have other nodes than the plan. */
+  readonly names: readonly string[];
+  /** Absent: as for etcd. */
+  readonly finalReads?: FinalReads | undefined;
+  /** What the server's build lacks, or what of the plan it leaves out. */
+  readonly untested?: readonly Untested[] | undefined;
+  /** One for each node. */
+  clientsOf(user: string | undefined): readonly MemberClient[];
+  /** Whether each node serves that runs. */
+  allServe(): Work<boolean>;
+  /** Whether the node at that position is a voter now. Absent: each node is. */
+  servesClients?(position: number): boolean;
+  /** Returns a write that proves progress if it succeeds. Absent: a put of etcd. */
+  readonly progressWrite?: (callId: number) => PlannedOperation;
+  /** The load begins. `repetition` is 0 for the plan itself. A later one stops no node, and is not checked. */
+  besideLoad?(makeFault: MakeFault, repetition: number): BesideLoad | undefined;
+  /** Returns the remedy for a violation that depends on a time limit, if the user can raise that limit. */
+  remedyFor?(violation: Violation): string | undefined;
+}
+
+/** Calls that the history does not record, and their checks. */
+export interface BesideLoad {
+  /** The fault phase is over. */
+  endFaults?(): void;
+  /** The history is complete. This work may stop and start the nodes. */
+  end(load: EndOfLoad): Work;
+  checks(): readonly CheckResult[];
+  readonly untested: readonly Untested[];
+}
+
+export interface EndOfLoad {
+  /** All nodes have answered the final reads. */
+  readonly isHealthy: boolean;
+  /** Runs before the first node is stopped. It may reset the connections of all clients. */
+  readonly beforeRestarts: Work;
+}

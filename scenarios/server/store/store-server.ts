@@ -1,0 +1,100 @@
+/*
+ * The nodes of a store file as a run sees them, in every world. It answers the run's questions with the file's functions.
+ */
+import type { Random } from "../../../core/index.ts";
+import type { Violation } from "../../check/verdict.ts";
+import type { Operations } from "../../drive/machines.ts";
+import type { MemberClient } from "../../drive/member-client.ts";
+import type { Server } from "../../drive/server.ts";
+import { all, type Work } from "../../drive/work.ts";
+import type { PlannedOperation } from "../../plan/plan.ts";
+import type { FinalReads } from "../../session/final.ts";
+import { probeKey, probeReadOf, type StoreFacts } from "./facts.ts";
+import { progressWritesOf } from "./fit-load.ts";
+import { remedyFor } from "./limits.ts";
+import { storeOperations } from "./operations.ts";
+import { type NotReady, untilReady, type Wait } from "./readiness.ts";
+import type { StoreCall } from "./store-calls.ts";
+import { storeClient } from "./store-client.ts";
+import { findStuckCall } from "./stuck-calls.ts";
+import { ask, type CallingWorld } from "./timed-call.ts";
+
+export interface StoreWorld extends CallingWorld, Pick<Wait, "file" | "names" | "nowMs"> {
+  readonly random: Random;
+  /** Neither down nor paused. */
+  isRunning(node: number): boolean;
+  /** Returns the store's name for a key of the plan. Absent: the same. */
+  readonly keyOf?: (key: string) => string;
+}
+
+/** A node that runs answers within a few milliseconds. */
+export const answerMs = 300;
+
+export class StoreServer implements Server {
+  readonly names: readonly string[];
+  readonly finalReads: FinalReads;
+  readonly operations: Operations | undefined;
+  readonly progressWrite: (callId: number) => PlannedOperation;
+  readonly store: StoreFacts;
+  readonly #world: StoreWorld;
+  readonly #clients: readonly MemberClient[];
+  readonly #probeKey: string;
+
+  constructor(store: StoreFacts, world: StoreWorld) {
+    const { names, call, keyOf = (key) => key } = world;
+    this.store = store;
+    this.names = names;
+    this.finalReads = { keyByKey: store, atLeader: store.readsAt === "leader", callMs: store.callMs };
+    this.operations = storeOperations(store, world);
+    this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
+    this.#world = world;
+    this.#clients = names.map((_, node) => storeClient(call, node, keyOf));
+    this.#probeKey = keyOf(probeKey);
+  }
+
+  clientsOf(): readonly MemberClient[] {
+    return this.#clients;
+  }
+
+  /** Waits until the nodes are set up and ready, and each function has worked. Returns undefined then. */
+  untilReady(wait: Pick<Wait, "problem" | "tell">): Work<NotReady | undefined> {
+    return untilReady({ ...this.#world, ...wait, store: this.store, key: this.#probeKey });
+  }
+
+  /** If only the leader answers reads, the other nodes must answer something else. */
+  *allServe(timeoutMs = answerMs): Work<boolean> {
+    const nodes = this.#running;
+    const reads = all(nodes.map((node) => this.serves(node, timeoutMs)));
+    if (this.store.readsAt !== "leader") return !(yield* reads).includes(false);
+    const method = this.store.has.includes("isLeader") ? "isLeader" : "connect";
+    const others = all(nodes.map((node) => ask(this.#world, timeoutMs, node, { method, args: [] })));
+    const [served, answers] = yield* all([reads, others]);
+    return (nodes.length === 0 || served.includes(true)) && answers.every((answer) => "value" in answer);
+  }
+
+  *serves(node: number, timeoutMs: number): Work<boolean> {
+    const read = probeReadOf(this.store, this.#probeKey) ?? { method: "connect", args: [] };
+    return "value" in (yield* ask(this.#world, timeoutMs, node, read));
+  }
+
+  /** Whether the node believes that it leads. Undefined if it does not answer. */
+  *leads(node: number, timeoutMs: number): Work<boolean | undefined> {
+    if (!this.store.has.includes("isLeader"))
+      return (yield* this.serves(node, timeoutMs)) ? this.names.length === 1 : undefined;
+    const result = yield* ask(this.#world, timeoutMs, node, { method: "isLeader", args: [] });
+    return "value" in result ? result.value === true : undefined;
+  }
+
+  /** Returns a function of the file that fails in the run's evaluation of it, and works in a `fresh` one. */
+  stuckCall(fresh: Work<StoreCall>): Work<string | undefined> {
+    return findStuckCall({ ...this.#world, store: this.store, nodes: this.#running, key: this.#probeKey, fresh });
+  }
+
+  remedyFor(violation: Violation): string | undefined {
+    return remedyFor(violation, this.store, this.#world.file.name);
+  }
+
+  get #running(): readonly number[] {
+    return [...this.names.keys()].filter((node) => this.#world.isRunning(node));
+  }
+}

@@ -1,0 +1,36 @@
+/*
+ * Calls a function of a store file with a time limit.
+ */
+import { type Work, waitFor } from "../../drive/work.ts";
+import type { Later } from "../../later.ts";
+import type { Invocation } from "../../workload/workload.ts";
+import type { StoreCall, StoreResult } from "./store-calls.ts";
+import { plainError } from "./store-error.ts";
+import type { StoreMethod } from "./store-functions.ts";
+
+export interface CallingWorld {
+  readonly call: StoreCall;
+  readonly later: Later;
+  /** Converts a time limit for an idle machine. Absent: the limits are exact. */
+  readonly stretch?: (idleMs: number) => number;
+}
+
+/** Gives the call up after that time. Its result is then an error with `isLate`. */
+export const ask = (
+  { call, later }: CallingWorld,
+  timeoutMs: number,
+  node: number,
+  { method, args }: Invocation<StoreMethod>,
+): Work<StoreResult & { readonly isLate?: true }> =>
+  waitFor((done) => {
+    let isOver = false;
+    const cancel = call(method, node, args, (result) => {
+      isOver = true;
+      done(result);
+    });
+    later(timeoutMs, () => {
+      if (isOver) return;
+      cancel();
+      done({ error: plainError(method, `it did not return within ${timeoutMs} ms`), isLate: true });
+    });
+  });
