@@ -48,6 +48,12 @@ const signalsAndIds: readonly Edit[] = [
     replacement: "simParkForSignal()\n",
   },
   { file: "syscall/syscall_wasip1.go", pattern: /^func (Getpid|Getppid)\(/gm, replacement: "func wasi$1(" },
+  // A node has neither /etc/passwd nor the variables of a shell.
+  {
+    file: "os/user/lookup_stubs.go",
+    pattern: /^\tif u.Uid != "" && u.Username != ""/m,
+    replacement: '\tif u.Username == "" { u.Username = "user" }; if u.HomeDir == "" { u.HomeDir = "/" };$&',
+  },
 ];
 
 const errors: readonly Edit[] = [

@@ -39,6 +39,9 @@ export const isOwn = ({ Module: owner }: Listed): boolean =>
 const addsSignals = ({ listed, onWasm, taken }: Part): boolean =>
   changeOf(onWasm, taken).added.some((file) => textOf(join(listed.Dir ?? "", file)).includes('"os/signal"'));
 
+/** A server has no terminal in either world, so the files of these packages for Linux would change nothing. */
+const ofTerminals = /^(?:github\.com\/mattn\/go-isatty|golang\.org\/x\/term)$/;
+
 interface Choice {
   /** The import paths of packages that the overlay adapts. */
   readonly except: ReadonlySet<string>;
@@ -154,6 +157,7 @@ export class OwnFiles {
     // Assembly only makes a library faster, so the comparison is with a processor that has none.
     const others = used
       .filter(({ listed }) => listed.CgoFiles === undefined && !asOnLinux.has(listed.ImportPath))
+      .filter(({ listed }) => !ofTerminals.test(listed.ImportPath))
       .filter(({ onWasm, taken, onLinux: wanted }) =>
         changeOf(onWasm, taken).added.some((file) => wanted.includes(file)),
       )

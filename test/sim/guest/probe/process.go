@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"os/user"
 	"syscall"
 	"time"
 )
@@ -30,6 +31,7 @@ func signals() {
 	must(value(os.FindProcess(os.Getpid())).Signal(os.Interrupt))
 	show("through os.Process", <-caught)
 	signal.Stop(caught)
+	show("the process has a user", value(user.Current()).Username != "")
 	first := time.Now().UnixNano()
 	for time.Now().UnixNano() == first {
 	}

@@ -25,7 +25,15 @@ func setDefaultMulticastSockopts(int) error { return syscall.SimMissing("multica
 func setReadBuffer(fd *netFD, size int) error  { return fd.simSetOption(syscall.SO_RCVBUF, size) }
 func setWriteBuffer(fd *netFD, size int) error { return fd.simSetOption(syscall.SO_SNDBUF, size) }
 func setLinger(fd *netFD, seconds int) error   { return fd.simSetOption(syscall.SO_LINGER, seconds) }
-func setKeepAlive(*netFD, bool) error          { return nil }
+
+// Each connection comes here, so it must neither allocate nor lock: that would change the schedules of earlier plans.
+func setKeepAlive(fd *netFD, isOn bool) error {
+	value := 0
+	if isOn {
+		value = 1
+	}
+	return syscall.SetsockoptInt(fd.pfd.Sysfd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, value)
+}
 
 func (fd *netFD) simSetOption(option, value int) error {
 	return fd.pfd.RawControl(func(number uintptr) { syscall.SetsockoptInt(int(number), syscall.SOL_SOCKET, option, value) })

@@ -127,7 +127,11 @@ func simStatfs(errOfStat error, status *Statfs_t) error {
 
 func Statfs(path string, status *Statfs_t) error { return simStatfs(Stat(path, new(Stat_t)), status) }
 func Fstatfs(fd int, status *Statfs_t) error     { return simStatfs(Fstat(fd, new(Stat_t)), status) }
-func Fdatasync(fd int) error                     { return Fsync(fd) }
+
+//go:wasmimport wasi_snapshot_preview1 fd_datasync
+func simDataSync(fd int32) Errno
+
+func Fdatasync(fd int) error { return simAwait(errnoErr(simDataSync(int32(fd)))) }
 
 // SyncFileRange makes nothing durable, which is all that Linux promises.
 func SyncFileRange(fd int, offset, length int64, flags int) error { return Fstat(fd, new(Stat_t)) }

@@ -76,8 +76,10 @@ func simFileCall(number, a1, a2, a3, a4 uintptr) (result uintptr, errno Errno) {
 		}
 	case SYS_FLOCK:
 		err = Flock(int(a1), int(a2))
-	case SYS_FSYNC, SYS_FDATASYNC:
+	case SYS_FSYNC:
 		err = Fsync(int(a1))
+	case SYS_FDATASYNC:
+		err = Fdatasync(int(a1))
 	case SYS_FALLOCATE:
 		err = Fallocate(int(a1), uint32(a2), int64(a3), int64(a4))
 	case SYS_READAHEAD, SYS_FADVISE64:
