@@ -27,7 +27,7 @@ import type { FaultGenerator } from "./fault-kinds.ts";
 import { workload } from "./workload.ts";
 
 /** The argument of `scenario()`. Only the name is required. */
-export interface ScenarioOptions extends Partial<Omit<Scenario, "name" | "faults" | "durationMs">> {
+export interface ScenarioOptions extends Partial<Omit<Scenario, "name" | "faults" | "durationMs" | "asked">> {
   /** Names the scenario in results and run directories. */
   readonly name: string;
   /** Faults at fixed times from `at`, random ones from `faults`, or your own function of the seed's random stream. */
@@ -124,7 +124,7 @@ const optionsShape = objectOf({ name }, {
   meets: listOf(oneOfTexts(Object.keys(situations))),
   checks: listOf(oneOfTexts(checkNames)),
   meant: validatedInPlan,
-} satisfies { readonly [Field in Exclude<keyof Scenario, "name">]: Shape });
+} satisfies { readonly [Field in Exclude<keyof Scenario, "name" | "asked">]: Shape });
 
 function assertOptions(value: unknown): asserts value is ScenarioOptions {
   requireShape(optionsShape, value, "scenario");

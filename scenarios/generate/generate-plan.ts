@@ -83,6 +83,7 @@ export function generatePlan(
       ...(awaited && { faultsMs: awaited.faultsMs }),
     },
     checks: scenario.checks,
+    ...scenario.asked,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
     ...(scenario.meets === undefined || pace.hasManyRuns ? undefined : { meets: scenario.meets }),
   };

@@ -25,7 +25,7 @@ import { checkNames } from "./checks.ts";
 import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
-import { planFormat, planVersion } from "./plan.ts";
+import { leftOutKinds, planFormat, planVersion } from "./plan.ts";
 import { situations } from "./situations.ts";
 
 const revision = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -234,7 +234,8 @@ export const planShape = objectOf(
     schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     features: listOf(name),
     requires: listOf(oneOfTexts(checkNames)),
-    leftOut: listOf(objectOf({ kind: oneOfTexts(["fault", "check"]), name, reason: name })),
+    ownSettings: listOf(name),
+    leftOut: listOf(objectOf({ kind: oneOfTexts(leftOutKinds), name, reason: name })),
     meets: listOf(oneOfTexts(Object.keys(situations))),
   },
 );

@@ -218,6 +218,8 @@ export interface Plan {
   readonly checks: readonly string[];
   /** The checks that the user has asked for, or that a store promises. The run is unknown if one could not have failed. */
   readonly requires?: readonly string[];
+  /** The fields of `cluster` with which a user's scenario has chosen settings of the members. */
+  readonly ownSettings?: readonly string[];
   /** What the plan lost when it was fitted to its target. */
   readonly leftOut?: readonly LeftOut[];
   /** Absent: every check must hold. */
@@ -233,8 +235,10 @@ export function missingWorkloadOf({ clients }: Plan, has: readonly string[] = []
   return missing && `the plan has calls of ${missing.name}; give --target a store file with ${missing.needs}`;
 }
 
+export const leftOutKinds = ["fault", "check", "setting", "flag", "situation", "test"] as const;
+
 export interface LeftOut {
-  readonly kind: "fault" | "check";
+  readonly kind: (typeof leftOutKinds)[number];
   readonly name: string;
   readonly reason: string;
 }

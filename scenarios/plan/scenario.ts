@@ -112,6 +112,8 @@ export interface Scenario {
    * hold.
    */
   readonly meant?: ExpectedViolation;
+  /** What its plans must note of a user's file. Faultline sets it when it loads one. */
+  readonly asked?: Pick<Plan, "requires" | "ownSettings">;
 }
 
 /**

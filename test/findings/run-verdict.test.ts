@@ -2,7 +2,6 @@
  * The verdict of one run, and its list of what was not tested.
  */
 import { expect, test } from "vitest";
-import { fitPlan } from "../../chaos/drill/commands/fit-plan.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
 import {
   lackingResult,
@@ -16,6 +15,7 @@ import type { FaultEvent } from "../../scenarios/history/history.ts";
 import { askedChecksOf, standardChecks } from "../../scenarios/plan/checks.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
+import { fitPlan } from "../../scenarios/server/fit-plan.ts";
 import { planOf } from "../../sim/cluster/runner.ts";
 
 const judged = resultOf("linearizable", [], 10, "10 operations have an order");

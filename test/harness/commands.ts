@@ -54,8 +54,10 @@ export async function withCommands<Result>(
     case "guest": {
       const target = `${join(import.meta.dirname, "../sim/guest/tiny-store/tiny.mjs")}:server=${subject.server}`;
       await guestOfTarget(target);
-      const scenario = 'cluster: { voters: 1 }, faults: [at(500).pause("n1"), at(600).resume("n1")]';
-      return use(commandsOfSim([builtProgram, "sim", "--target", target], folder, scenario));
+      const { scenario = 'faults: [at(500).pause("n1"), at(600).resume("n1")]' } = subject;
+      return use(
+        commandsOfSim([builtProgram, "sim", "--target", target], folder, `cluster: { voters: 1 }, ${scenario}`),
+      );
     }
     case "program": {
       for (const [name, text] of Object.entries(programs)) writeFileSync(join(folder, name), text);

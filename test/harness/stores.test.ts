@@ -3,7 +3,6 @@
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { fitPlan } from "../../chaos/drill/commands/fit-plan.ts";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { type CampaignRuns, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
@@ -18,7 +17,8 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
+import { fitPlan } from "../../scenarios/server/fit-plan.ts";
+import { storeFitting } from "../../scenarios/server/store/store-fitting.ts";
 import { storeScenario } from "../../scenarios/server/store/store-scenario.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { factsOfSubject } from "./store-facts.ts";
@@ -34,11 +34,7 @@ const outage = scenario({
 
 function drill(subject: StoreSubject, plan: Plan): Promise<RunResult> {
   const facts = factsOfSubject(subject);
-  const fitted = fitPlan(plan, {
-    name: "flawed",
-    functions: facts.has,
-    fit: (given) => planOnStore(given, facts, seededRandom),
-  });
+  const fitted = fitPlan(plan, storeFitting("flawed", facts, seededRandom));
   if ("problem" in fitted) throw new Error(fitted.problem);
   return drillInVirtualTime(fitted, facts, subject.flaws ?? []);
 }

@@ -21,8 +21,11 @@ export type Subject =
   | { readonly kind: "core"; readonly scenario?: string; readonly changes?: readonly Replacement[] }
   /** A checkout of etcd in the simulator. The paths begin in its module `server`. */
   | { readonly kind: "etcd"; readonly changes: readonly Replacement[] }
-  /** The Go server of ../sim/guest/tiny-store in the simulator, with this value of its setting `server`. */
-  | { readonly kind: "guest"; readonly server: string }
+  /**
+   * The Go server of ../sim/guest/tiny-store, with this value of its setting `server`. With the fields of a scenario, a
+   * drill can judge it too.
+   */
+  | { readonly kind: "guest"; readonly server: string; readonly scenario?: string }
   /** The arguments of `faultline run`, in a folder with the programs of ../chaos/run/programs.ts. */
   | { readonly kind: "program"; readonly options: readonly string[]; readonly command: readonly string[] };
 
@@ -35,6 +38,9 @@ const node = process.execPath;
 const onlyWrites = { promises: ["linearizable-writes"], calls: ["read", "write"] } as const;
 const log = { promises: ["durable", "total-order"], calls: ["append", "readAll"] } as const;
 const put = "workload: workload({ operations: { put: 1, get: 1 } })";
+const paused = 'faults: [at(500).pause("n1"), at(600).resume("n1")]';
+const shutDown = 'faults: [at(500).shutDown("n1", { withinMs: 5000 }), at(600).restart("n1")]';
+const failedSync = 'faults: [at(500).failSync("n1", { persistent: false })]';
 const noFaults = ["--members", "1", "--faults", "none"];
 const service = [
   ...["--server", "--members", "1", "--faults", "partitions", "--faults-s", "1", "--recover-s", "1", "--jobs", "1"],
@@ -149,6 +155,35 @@ export const brokenRows: readonly BrokenRow[] = [
   { kind: "guest", name: "leaks goroutines", server: "goroutine-leak", shows: /goroutines from main\.hold/ },
   { kind: "guest", name: "leaks open files", server: "file-leak", shows: /descriptors of \/data\/config/ },
   {
+    kind: "guest",
+    name: "is asked for the check of locks, and for a wiped disk",
+    server: "correct",
+    scenario: 'faults: [at(500).kill("n1"), at(550).wipeDisk("n1"), at(600).restart("n1")], checks: ["locks"]',
+    shows: /the check locks was not tested/,
+  },
+  { kind: "guest", name: "crashes at SIGTERM", server: "nil-at-sigterm", scenario: shutDown, shows: /nil pointer/ },
+  {
+    kind: "guest",
+    name: "crashes when a client leaves",
+    server: "nil-at-disconnect",
+    scenario: paused,
+    shows: /nil pointer/,
+  },
+  {
+    kind: "guest",
+    name: "promises an orderly stop, and reports an error",
+    server: "error-at-sigterm,stopMs=15000",
+    scenario: shutDown,
+    shows: /failed after SIGTERM/,
+  },
+  {
+    kind: "guest",
+    name: "stops too late after a disk error",
+    server: "drains",
+    scenario: failedSync,
+    shows: /raise stopMs/,
+  },
+  {
     kind: "program",
     name: "never calls the store",
     options: noFaults,
@@ -212,5 +247,12 @@ export const correctRows: readonly Row[] = [
   },
   { kind: "guest", name: "keeps a goroutine and a file for five hours after each call", server: "timers" },
   { kind: "guest", name: "starts a worker for each call, until its pool is full", server: "pool" },
+  { kind: "guest", name: "reports its closed listener at SIGTERM", server: "error-at-sigterm", scenario: shutDown },
+  {
+    kind: "guest",
+    name: "stops within its own limit after a disk error",
+    server: "drains,stopMs=15000",
+    scenario: failedSync,
+  },
   { kind: "program", name: "makes a single call", options: noFaults, command: [node, "once.mjs"] },
 ];

@@ -24,6 +24,7 @@ import { scenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { programNamed } from "../../cluster/programs.ts";
 import { isPromised } from "../faults/unpromised.ts";
 import { whyNot } from "../machine/abilities.ts";
@@ -34,7 +35,6 @@ import { plannedDrills, searchedDrills } from "../search/stages.ts";
 import { SearchLoad, summaryOfSearch } from "../search/summary.ts";
 import type { TargetOptions } from "../targets/parse-target.ts";
 import type { Target } from "../targets/target.ts";
-import { fitPlan } from "./fit-plan.ts";
 
 export interface DrillFlags extends TargetOptions {
   readonly target?: string;

@@ -10,8 +10,8 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { reachedIn } from "../../../scenarios/search/reached.ts";
+import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { seededRandom } from "../../member/random.ts";
-import { fitPlan } from "../commands/fit-plan.ts";
 import { type DrillOptions, generateDrill } from "../record/drill-plans.ts";
 import { type ChosenScenarios, profileOf } from "./choose-scenarios.ts";
 

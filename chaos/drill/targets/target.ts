@@ -9,8 +9,9 @@ import type { Work } from "../../../scenarios/drive/work.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
+import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { Facility } from "../../../scenarios/plan/profile.ts";
+import type { Fitting, Problem } from "../../../scenarios/server/fit-plan.ts";
 import type { Trial } from "../../../scenarios/server/store/trial.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { EtcdClient } from "../../client/client.ts";
@@ -19,12 +20,9 @@ import type { Cluster } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
 
-/** The text names the error and the remedy. */
-export interface Problem {
-  readonly problem: string;
-}
+export type { Problem };
 
-export interface Target {
+export interface Target extends Fitting {
   /** The value of `--target`, and the name in histories and reports. */
   readonly name: string;
   /** For the names of directories. Default: `name`. */
@@ -46,8 +44,6 @@ export interface Target {
   readonly prefersNamespaces?: boolean;
   /** What a search runs unless the user names scenarios. Absent: `combined`, which is made for etcd's API. */
   readonly searchScenario?: GuidedScenario;
-  /** The names of the functions of its store file. */
-  readonly functions?: readonly string[];
   /** A run without faults that precedes all others, for a target whose client is the user's code. */
   readonly trial?: Trial;
   /** The abilities that targets of its kind can have, on any machine. Absent: a probe lists all. */
@@ -62,8 +58,6 @@ export interface Target {
   ): Promise<{ readonly target: Target; readonly api: object; readonly lines: readonly string[] }>;
   /** The faults that it supports on this machine. For `netns` it must run inside the drill's namespaces. */
   abilities(network: NetworkKind): Promise<Capabilities>;
-  /** Returns the plan without what the target cannot or must not do. */
-  fit(plan: Plan): Plan | Problem;
   /** @param clients one for each member that runs; none if the cluster did not start */
   tested(members: readonly PlannedMember[], clients: readonly EtcdClient[]): Promise<Tested>;
   /** Returns when all members serve. @throws ClusterError; nothing is left behind then */

@@ -12,9 +12,10 @@ import { nestingMax } from "../../../core/text.ts";
 import { scenarioOfValue } from "../../../scenarios/authoring/define-scenario.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
 import { askedChecksOf } from "../../../scenarios/plan/checks.ts";
+import { isRepair } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
-import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import type { GenerationContext, Scenario } from "../../../scenarios/plan/scenario.ts";
 import { isRecord } from "../../../scenarios/shape.ts";
 import { UsageError } from "../../exit-code.ts";
 import { type CompiledScenario, compileScenario, placeOf, scriptName } from "./compile.ts";
@@ -53,12 +54,30 @@ export async function loadScenarioFiles(
   return files;
 }
 
+const settingFields = ["config", "memberConfig", "clockOffsetMsMax"] as const;
+const afterTheEnd = "it is planned after the end of the fault phase; move it, or raise durationMs";
+
 /** @throws UsageError when the scenario throws, or generates an invalid plan */
 export function planOfFile(compiled: CompiledScenario, seed: number, generate: Generate): Plan {
   return withPlace(compiled, `seed ${seed}: `, () => {
     const scenario = evaluate(compiled);
     const requires = askedChecksOf(scenario.checks);
-    const reading = checkPlan({ ...generate(scenario, seed), ...(requires.length > 0 && { requires }) });
+    const ownSettings = settingFields.flatMap((field) =>
+      scenario.cluster[field] === undefined ? [] : `cluster.${field}`,
+    );
+    const asked = { ...(requires.length > 0 && { requires }), ...(ownSettings.length > 0 && { ownSettings }) };
+    const late = new Set<string>();
+    const faults = (context: GenerationContext) => {
+      const all = typeof scenario.faults === "function" ? scenario.faults(context) : scenario.faults;
+      for (const { atMs, fault } of all) if (atMs >= context.safetyMs && !isRepair(fault)) late.add(fault.fault);
+      return all;
+    };
+    const plan = generate({ ...scenario, asked, faults }, seed);
+    const leftOut = [
+      ...(plan.leftOut ?? []),
+      ...[...late].map((name) => ({ kind: "fault", name, reason: afterTheEnd })),
+    ];
+    const reading = checkPlan({ ...plan, ...(leftOut.length > 0 && { leftOut }) });
     if (!reading.ok) throw new Error(reading.error);
     return reading.plan;
   });

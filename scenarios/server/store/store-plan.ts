@@ -69,7 +69,7 @@ export function planOnStore(
     ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
-    clients: load.clients,
+    clients: load.clients.map((it) => ({ ...it, timeoutMs: Math.max(it.timeoutMs, store.callMs ?? 0) })),
     phases: {
       safetyMs,
       progressBoundMs: progressMsOf(store),
@@ -107,8 +107,9 @@ function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
     const groups = fault.groups.map((group) => group.filter((name) => names.includes(name)));
     return [{ ...fault, groups: groups.filter(({ length }) => length > 0) }];
   }
-  // How a server ends in order is not known.
-  if (fault.fault === "shutDown") return [{ fault: "terminate", target: nodeOf(fault.target) }];
+  // Many servers report their closed listener as an error, so only a file with `stopMs` promises an orderly end.
+  if (fault.fault === "shutDown" && store.stopMs === undefined)
+    return [{ fault: "terminate", target: nodeOf(fault.target) }];
   const changes = {
     ...("target" in fault && { target: nodeOf(fault.target) }),
     ...("powerLoss" in fault && !survives(store, "powerLoss") && { powerLoss: false }),

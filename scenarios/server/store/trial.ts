@@ -13,8 +13,10 @@ import { callsOf } from "../../history/workload-calls.ts";
 import type { Plan, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
 import type { Scenario } from "../../plan/scenario.ts";
 import type { RunResult } from "../../run.ts";
+import { callMsOf } from "../../session/final.ts";
 import { workloadsOf } from "../../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
+import { slownessMsOf } from "./limits.ts";
 import { compareAndSet, storeLoad } from "./store-load.ts";
 import { builtInStores } from "./store-name.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
@@ -37,7 +39,10 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
   const { name } = store.file;
   return {
     // The second leaves time for reads that lag, and for a slow machine.
-    plans: [planOf(store, randomOf, 1_500), planOf(store, randomOf, 3_000 + 2 * failoverMsOf(store))],
+    plans: [
+      planOf(store, randomOf, 1_500),
+      planOf(store, randomOf, Math.max(3_000 + 2 * failoverMsOf(store), 3 * callMsOf(store) + 1_000)),
+    ],
     judge({ checks, history, plan }) {
       if (hasCrashed({ checks })) return { warning: `a node of ${name} crashes even without faults` };
       const violated = checks.filter(({ verdict }) => verdict === "violated");
@@ -113,7 +118,10 @@ function planOf(store: StoreFacts, randomOf: RandomOf, durationMs: number): Plan
     randomOf,
   );
   assert(!("problem" in fitted), "a plan without faults fits each store");
-  return { ...fitted, phases: { ...fitted.phases, progressBoundMs: 4_000 + 2 * failoverMsOf(store) } };
+  return {
+    ...fitted,
+    phases: { ...fitted.phases, progressBoundMs: 4_000 + 2 * failoverMsOf(store) + slownessMsOf(store) },
+  };
 }
 
 const stepMs = 30;

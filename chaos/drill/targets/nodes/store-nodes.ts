@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { errorText } from "../../../../scenarios/server/store/store-error.ts";
-import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
+import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { seededRandom } from "../../../member/random.ts";
@@ -31,8 +31,7 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
     ...target,
     trial: trialOf(store, seededRandom),
     possibleAbilities: ["processes", "cut"],
-    functions: store.has,
-    fit: (plan) => planOnStore(plan, store, seededRandom),
+    ...storeFitting(target.name, store, seededRandom),
     tested: async () => ({ program: target.name, flags: [] }),
     open: (options) => open(file, store, nodes, options),
   };

@@ -11,7 +11,7 @@ import type { Ability } from "../../../../scenarios/plan/abilities.ts";
 import { probeKey } from "../../../../scenarios/server/store/facts.ts";
 import { startMsOf } from "../../../../scenarios/server/store/limits.ts";
 import type { StoreFault, StoreNodes } from "../../../../scenarios/server/store/store.ts";
-import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
+import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
 import { storeScenario } from "../../../../scenarios/server/store/store-scenario.ts";
 import { survives } from "../../../../scenarios/server/store/store-topics.ts";
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
@@ -64,7 +64,6 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
   let tested: Promise<Tested> | undefined;
   const testedOnce = (): Promise<Tested> => (tested ??= programs.tested(name));
   return {
-    name,
     shortName: basename(store.file.name).replace(/\.\w+$/, ""),
     selection: { options, environment: {} },
     startsMembers: true,
@@ -80,9 +79,8 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
       if (store.go !== undefined && buildGo !== undefined) programs.built = await buildGo(name, store.go);
     },
     abilities: (network) => abilitiesOf(store, network, [...programs.used]),
-    functions: store.has,
     programFiles: () => [...programs.used, ...programs.named, ...programs.built.map(({ path }) => path)],
-    fit: (plan) => planOnStore(plan, store, seededRandom),
+    ...storeFitting(name, store, seededRandom),
     tested: () => testedOnce(),
     open: oneAtATime(
       () => known.early?.hasFixedPorts === true,

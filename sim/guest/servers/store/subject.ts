@@ -1,9 +1,11 @@
 /*
  * A simulated store as commands see it.
  */
+
 import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
-import { planOnStore } from "../../../../scenarios/server/store/store-plan.ts";
+import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
+import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
 import { storeScenario } from "../../../../scenarios/server/store/store-scenario.ts";
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { hashName, SimRandom } from "../../../random.ts";
@@ -27,7 +29,7 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Gue
     return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
   };
   const adopt = (plan: Plan): Plan => {
-    const fitted = planOnStore(plan, facts, randomOf, profile.pace);
+    const fitted = fitPlan(plan, storeFitting(stored.target, facts, randomOf, profile.pace));
     if ("problem" in fitted) throw new BuildError(fitted.problem);
     return withTarget(fitted);
   };

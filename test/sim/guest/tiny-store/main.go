@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -45,7 +47,7 @@ func answer(log *os.File, words []string) string {
 		}
 		must(fmt.Fprintf(log, "\n%s %s ;", words[1], words[2]))
 		if flaw != "no-sync" {
-			must(0, log.Sync())
+			must(0, drained(log.Sync()))
 		}
 		values[words[1]] = words[2]
 	}
@@ -120,6 +122,25 @@ func fail(flaw string) {
 	}
 }
 
+// drained delays the error of a sync, as a server does that first finishes its other work.
+func drained(err error) error {
+	if err != nil && flaw == "drains" {
+		time.Sleep(10 * time.Second)
+	}
+	return err
+}
+
+var missing *struct{ count int }
+
+// stop ends the process after SIGTERM.
+func stop(signals chan os.Signal) {
+	<-signals
+	if flaw == "nil-at-sigterm" {
+		missing.count++
+	}
+	must(0, net.ErrClosed)
+}
+
 func main() {
 	config := strings.Fields(string(must(os.ReadFile(os.Args[1]))))
 	log := must(os.OpenFile(config[1], os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
@@ -135,6 +156,10 @@ func main() {
 	case "deaf":
 		fmt.Println("waiting for a licence")
 		config[0] = "127.0.0.1:1"
+	case "nil-at-sigterm", "error-at-sigterm":
+		signals := make(chan os.Signal, 1)
+		signal.Notify(signals, syscall.SIGTERM)
+		go stop(signals)
 	case "exec":
 		must(os.StartProcess("/bin/true", []string{"true"}, &os.ProcAttr{}))
 	}
@@ -153,5 +178,8 @@ func serve(log *os.File, connection net.Conn) {
 	}
 	for lines := bufio.NewScanner(connection); lines.Scan(); {
 		fmt.Fprintln(connection, answer(log, strings.Fields(lines.Text())))
+	}
+	if flaw == "nil-at-disconnect" {
+		missing.count++
 	}
 }

@@ -10,7 +10,9 @@ import { setting, store } from "faultline";
 const resources = ["goroutine-leak", "file-leak", "socket-leak", "memory-leak", "timers", "pool", "garbage", "cache"];
 const growths = ["second-leak", "goroutine-leak+second-leak", "open-files", "expiry", "large-pool"];
 const failures = ["port-error", "index-error", "recovers", "gives-up", "waits"];
-const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources, ...growths, ...failures]);
+const ends = ["nil-at-sigterm", "error-at-sigterm", "nil-at-disconnect", "drains"];
+const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources, ...growths, ...failures, ...ends]);
+const stopMs = Number(setting("stopMs", ["0", "15000"])) || undefined;
 const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
 
 async function ask(socket, line) {
@@ -32,6 +34,7 @@ export default store({
   ports: ["client"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: 200,
+  stopMs,
   // Low limits keep the runs with a leak short.
   mayGrow: server === "large-pool" ? {} : { goroutines: 40, descriptors: 5, memoryMb: server === "cache" ? 10 : 1 },
   prepare: ({ host, ports, directory }) => writeFileSync(`${directory}/config`, `${host}:${ports.client} ${directory}/log`),

@@ -1,0 +1,107 @@
+/*
+ * Fits a plan to a server, in every world, and notes in the plan what it has lost. The run lists that as not tested. The
+ * losses come from a comparison of both plans, so no server can drop a part in silence.
+ */
+import { firstDifference } from "../model/first-difference.ts";
+import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
+import { type LeftOut, missingWorkloadOf, type Plan } from "../plan/plan.ts";
+
+/** The text names the error and the remedy. */
+export interface Problem {
+  readonly problem: string;
+}
+
+/** What a kind of server can do of a plan. */
+export interface Fitting {
+  readonly name: string;
+  /** The names of the functions of its store file. */
+  readonly functions?: readonly string[];
+  /** Returns the plan without what the server cannot or must not do. Call `fitPlan` instead. */
+  fit(plan: Plan): Plan | Problem;
+  /** Returns what would let it have the fault as planned. `made`: the weaker fault that it gets. */
+  remedyFor?(fault: Fault, made: Fault | undefined): string | undefined;
+}
+
+export function fitPlan(plan: Plan, server: Fitting): Plan | Problem {
+  const problem = missingWorkloadOf(plan, server.functions);
+  if (problem !== undefined) return { problem };
+  const fitted = server.fit(plan);
+  if ("problem" in fitted || fitted === plan) return fitted;
+  const all = [...(plan.leftOut ?? []), ...lostFaults(plan, fitted, server), ...lostParts(plan, fitted, server.name)];
+  const leftOut = [...new Map(all.map((it) => [JSON.stringify(it), it])).values()];
+  const requires = [...new Set([...(plan.requires ?? []), ...(fitted.requires ?? [])])];
+  return { ...fitted, ...(requires.length > 0 && { requires }), ...(leftOut.length > 0 && { leftOut }) };
+}
+
+/** A search has chosen its parts, so no user misses a detail. */
+const isGenerated = ({ features }: Plan): boolean => features !== undefined;
+
+function lostFaults(plan: Plan, fitted: Plan, server: Fitting): LeftOut[] {
+  const left = [...fitted.faults];
+  const take = ({ atMs }: PlannedFault, matches: (fault: Fault) => boolean): Fault | undefined => {
+    const position = left.findIndex((it) => it.atMs === atMs && matches(it.fault));
+    return position < 0 ? undefined : left.splice(position, 1)[0]?.fault;
+  };
+  const changed = plan.faults.filter((it) => !take(it, (fault) => firstDifference(fault, it.fault) === undefined));
+  return changed.flatMap((planned): LeftOut[] => {
+    const { fault } = planned;
+    const made = take(
+      planned,
+      (it) => it.fault === fault.fault || (it.fault === "terminate" && fault.fault === "shutDown"),
+    );
+    const changes = made && changesOf(fault, made, fitted);
+    if (isRepair(fault) || changes?.length === 0 || (made !== undefined && isGenerated(plan))) return [];
+    const loss = changes
+      ? `${server.name} gets it with ${changes.join(", and ")}`
+      : `${server.name} cannot have it, or does not promise to survive it`;
+    const remedy = server.remedyFor?.(fault, made);
+    const name = "powerLoss" in fault && fault.powerLoss ? "powerLoss" : fault.fault;
+    return [{ kind: "fault", name, reason: remedy === undefined ? loss : `${loss}; ${remedy}` }];
+  });
+}
+
+/** A sole node is the leader. */
+function changesOf(planned: Fault, made: Fault, { members }: Plan): string[] {
+  const before = new Map(Object.entries(planned));
+  return Object.entries(made)
+    .map(([field, value]) => ({ field, now: JSON.stringify(value), was: JSON.stringify(before.get(field)) }))
+    .filter(({ now, was }) => now !== was && !(was === '"leader"' && members.length === 1))
+    .map(({ field, now, was }) => `the ${field} ${now} in place of ${was}`);
+}
+
+function lostParts(plan: Plan, fitted: Plan, server: string): LeftOut[] {
+  const lost = (kind: LeftOut["kind"], namesOf: (of: Plan) => readonly string[], reason: string): LeftOut[] => {
+    const kept = new Set(namesOf(fitted));
+    return namesOf(plan).flatMap((name) => (kept.has(name) ? [] : { kind, name, reason: `${server} ${reason}` }));
+  };
+  const checks = lost("check", (of) => of.checks, "lacks its calls, or does not promise it");
+  if (isGenerated(plan)) return checks;
+  const callsOf = ({ clients }: Plan) => clients.flatMap(({ calls }) => calls.map(({ id, atMs }) => `${id} ${atMs}`));
+  const hasOwnConfig = fitted.members.some(({ config }, at) => firstDifference(config, plan.members[at]?.config));
+  const settings = [
+    ...(lost("setting", callsOf, "").length > 0
+      ? [["workload", "lacks some of its calls, and gets others or fewer"]]
+      : []),
+    ...(hasOwnConfig ? (plan.ownSettings ?? []) : []).map((name) => [name, "takes no settings from a scenario"]),
+    // Three is the default of a scenario.
+    ...([3, fitted.members.length].includes(plan.members.length)
+      ? []
+      : [["cluster.voters", "has its own number of nodes"]]),
+  ];
+  const testsOf = ({ contenders, exercises }: Plan) => [
+    ...(contenders ? ["contenders"] : []),
+    ...(exercises ? ["exercises"] : []),
+  ];
+  return [
+    ...checks,
+    ...settings.map(([name = "", reason]): LeftOut => ({ kind: "setting", name, reason: `${server} ${reason}` })),
+    ...lost(
+      "check",
+      ({ meant }) => (meant ? [meant.violated] : []),
+      "need not break it, although the scenario expects that",
+    ),
+    ...lost("flag", ({ members }) => members.flatMap(({ flags = [] }) => flags), "takes no flags from a scenario"),
+    ...lost("situation", ({ meets = [] }) => meets, "does not show whether a run has met it"),
+    ...lost("test", testsOf, "lacks the API of etcd"),
+  ];
+}

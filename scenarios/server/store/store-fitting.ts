@@ -1,0 +1,36 @@
+/*
+ * How both worlds fit plans to a store file: it refuses a name that the file lacks, and knows the remedy for each loss.
+ */
+import { isRole } from "../../plan/fault-fields.ts";
+import type { Fault } from "../../plan/faults.ts";
+import type { Pace } from "../../plan/profile.ts";
+import { didYouMean } from "../../similar-names.ts";
+import type { Fitting } from "../fit-plan.ts";
+import type { StoreFacts } from "./facts.ts";
+import { planOnStore, type RandomOf } from "./store-plan.ts";
+
+/** @param pace limits a load that replaces the plan's own */
+export function storeFitting(name: string, store: StoreFacts, randomOf: RandomOf, pace?: Pace): Fitting {
+  const { operations = [] } = store;
+  return {
+    name,
+    functions: store.has,
+    fit(plan) {
+      const named = plan.faults.flatMap(({ fault }) => (fault.fault === "operation" ? fault.name : []));
+      const unknown = named.find((each) => !operations.includes(each));
+      if (unknown === undefined) return planOnStore(plan, store, randomOf, pace);
+      const otherwise = operations.length === 0 ? "add it to operations" : `use one of ${operations.join(", ")}`;
+      const remedy = didYouMean(unknown, operations, otherwise);
+      return { problem: `scenario ${plan.scenario} names the operation "${unknown}", which ${name} lacks; ${remedy}` };
+    },
+    remedyFor: (fault, made) => remedyFor(fault, made, store),
+  };
+}
+
+function remedyFor(fault: Fault, made: Fault | undefined, { has, nodes }: StoreFacts): string | undefined {
+  if (fault.fault === "damageDisk" && made === undefined) return `add "${fault.how}" to survivesDamage`;
+  if (made?.fault === "terminate" && fault.fault === "shutDown")
+    return "add stopMs to check its time and its exit code";
+  const namesRole = "target" in fault && isRole(fault.target);
+  return made !== undefined && namesRole && nodes > 1 && !has.includes("isLeader") ? "add isLeader" : undefined;
+}

@@ -1,0 +1,128 @@
+/*
+ * A run loses no part of its scenario, and no limit of ours accuses a server.
+ */
+import { describe, expect, test } from "vitest";
+import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
+import { seededRandom } from "../../chaos/member/random.ts";
+import { type ScenarioOptions, scenario } from "../../scenarios/authoring/define-scenario.ts";
+import { workload } from "../../scenarios/authoring/workload.ts";
+import { assertBalance } from "../../scenarios/drive/balance.ts";
+import { atOnce } from "../../scenarios/drive/work.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import { fitPlan } from "../../scenarios/server/fit-plan.ts";
+import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { storeFitting } from "../../scenarios/server/store/store-fitting.ts";
+import { factsOfSubject } from "./store-facts.ts";
+import { type Circumstances, drillInVirtualTime } from "./virtual-drill.ts";
+
+const facts = factsOfSubject({ kind: "store", calls: ["read", "write"] });
+const crash = [at(1_500).kill("n1"), at(1_600).restart("n1")];
+const plain = workload({ clients: 2, operationsPerSecond: 10, keys: 2, operations: { put: 1, get: 1 } });
+
+function fitted(options: Partial<ScenarioOptions>, store: Partial<StoreFacts> = {}, changes: Partial<Plan> = {}): Plan {
+  const given = scenario({ name: "mine", workload: plain, faults: crash, durationMs: 4_000, checks: [], ...options });
+  const plan = { ...generateDrill(given, 1), ...changes };
+  const result = fitPlan(plan, storeFitting("kv.ts", { ...facts, ...store }, seededRandom));
+  if ("problem" in result) throw new Error(result.problem);
+  return result;
+}
+
+const run = (plan: Plan, circumstances?: Circumstances, store: Partial<StoreFacts> = {}) =>
+  drillInVirtualTime(plan, { ...facts, ...store }, [], circumstances);
+
+describe("the balance of a run", () => {
+  test.each(["kill", "restart"])("fails if the world drops the fault %s in silence", async (dropped) => {
+    const plan = fitted({});
+    expect((await run(plan)).verdict).toBe("holds");
+    const running = run(plan, { aroundFault: ({ fault }, making) => (fault === dropped ? atOnce() : making) });
+    await expect(running).rejects.toThrow(`the fault ${dropped} at`);
+  });
+
+  test("lists a fault after the fault phase, and parts that the world lacks", async () => {
+    const plan = fitted({});
+    const contenders = { service: "lock", clients: 2 } as const;
+    const { untested } = await run({ ...plan, faults: [...plan.faults, at(9_000).pause("n1")], contenders });
+    expect(untested?.map(({ name }) => name)).toEqual(["pause", "lock-service"]);
+  });
+
+  test.each([
+    [{ running: { counted: ["n1"], seen: [] } }, "a process of n1 has ended without a reason"],
+    [{ checks: [] }, "the check durable has no result"],
+  ])("fails with %j", (change, error) => {
+    const checks = [{ name: "durable", verdict: "holds", detail: "", violations: [], judged: 1 }] as const;
+    const plan = { ...fitted({}), checks: ["durable"], requires: [] };
+    const accounts = { plan, checks, untested: [], openFaults: [], running: { counted: [], seen: [] } };
+    assertBalance(accounts);
+    expect(() => assertBalance({ ...accounts, ...change })).toThrow(error);
+  });
+});
+
+describe("a plan that is fitted to a store", () => {
+  test.each<[string, Partial<ScenarioOptions>, Partial<StoreFacts>, RegExp]>([
+    [
+      "damageDisk",
+      { faults: [...crash, at(9).damageDisk("n1", { how: "cutFile" })] },
+      {},
+      /add "cutFile" to survivesDamage/,
+    ],
+    ["shutDown", { faults: [at(9).shutDown("n1", { withinMs: 50 })] }, {}, /add stopMs/],
+    [
+      "powerLoss",
+      { faults: [at(9).powerLoss("n1")] },
+      { exceptFaults: ["powerLoss"] },
+      /powerLoss false in place of true/,
+    ],
+    ["kill", { faults: [at(9).kill("leader")] }, { nodes: 3 }, /in place of "leader"; add isLeader/],
+    ["kill", { faults: [at(9).kill("n1"), at(9).kill("n3")] }, {}, /target "n1" in place of "n3"/],
+    ["slowFile", { faults: [at(9).slowFile("n1", { byMs: 5, file: "log" })] }, {}, /file "any" in place of "log"/],
+    ["workload", { workload: workload({ operations: { lease: 1 } }) }, {}, /lacks some of its calls/],
+    ["cluster.voters", { cluster: { voters: 5 } }, {}, /its own number of nodes/],
+    ["--debug", { cluster: { voters: 1, flags: ["--debug"] } }, {}, /takes no flags/],
+    ["snapshotInstalled", { meets: ["snapshotInstalled"] }, {}, /does not show/],
+  ])("lists what it has lost of %s", (name, options, store, reason) => {
+    expect(fitted(options, store).leftOut).toMatchObject([{ name, reason: expect.stringMatching(reason) }]);
+  });
+
+  test("lists the settings that its user has chosen, and nothing else", () => {
+    const cluster = { voters: 1, config: { electionTicks: 7 } };
+    expect(fitted({ cluster, faults: [at(9).kill("leader")] }).leftOut).toBeUndefined();
+    expect(fitted({ cluster }, {}, { ownSettings: ["cluster.config"] }).leftOut).toMatchObject([
+      { name: "cluster.config" },
+    ]);
+  });
+
+  test("is refused if it names an operation that the file lacks", () => {
+    const faults = [...crash, at(9).operation("n1", "snapshots")];
+    expect(() => fitted({ faults }, { operations: ["snapshot"] })).toThrow(/"snapshots", which kv.ts lacks.*snapshot/);
+    expect(() => fitted({ faults })).toThrow("add it to operations");
+  });
+});
+
+describe("a slow server", () => {
+  const progressOf = async (circumstances: Circumstances, store: Partial<StoreFacts>) => {
+    const plan = fitted({}, store);
+    const clients = plan.clients.map((client) => ({ ...client, timeoutMs: 400 }));
+    const { checks } = await run({ ...plan, clients }, circumstances, store);
+    return checks.filter(({ name }) => name === "progress" || name === "final-reads");
+  };
+
+  test.each<[Circumstances, Partial<StoreFacts>]>([
+    [{ answerMs: 1_200 }, {}],
+    [{ answerMs: 6_000 }, { callMs: 7_000 }],
+    [{ startMs: 50_000 }, { startMs: 60_000 }],
+  ])(
+    "with %j makes progress if its file has %j, whatever the limits of the clients are",
+    async (circumstances, store) => {
+      expect(await progressOf(circumstances, store)).toMatchObject([{ verdict: "holds" }, { verdict: "holds" }]);
+    },
+  );
+
+  test.each([{ answerMs: 6_000 }, { startMs: 50_000 }])(
+    "with %j is told which limit it can raise",
+    async (circumstances) => {
+      const detail = expect.stringMatching(/raise startMs \(now 8000\) or callMs \(now 2000\) in flawed.ts/);
+      expect(await progressOf(circumstances, {})).toMatchObject([0, 1].map(() => ({ verdict: "violated", detail })));
+    },
+  );
+});

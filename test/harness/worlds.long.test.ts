@@ -1,0 +1,30 @@
+/*
+ * Each subject that both worlds can run gets the same verdict in both, for the same reason.
+ */
+import { spawnSync } from "node:child_process";
+import { expect, test } from "vitest";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { buildMsMax } from "../sim/guest/go.ts";
+import { withCommands } from "./commands.ts";
+import { type BrokenRow, brokenRows, correctRows, type Row } from "./subjects.ts";
+
+const rows: readonly (Row & Partial<BrokenRow>)[] = [...brokenRows, ...correctRows];
+
+test.each(rows.filter((row) => row.kind === "guest" && row.scenario !== undefined))(
+  "$kind that $name",
+  { timeout: buildMsMax },
+  async (row) => {
+    const folder = temporaryFolder();
+    const [sim, drill] = await withCommands(row, folder, async ({ alone: [program = "", _world, ...options] }) =>
+      [["sim", "--drills", "0"], ["drill"]].map((world) => {
+        const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...world, ...options], {
+          cwd: folder,
+        });
+        return { status, output: `${stdout}${stderr}` };
+      }),
+    );
+    expect(sim?.status, `${sim?.output}\n${drill?.output}`).toBe(drill?.status);
+    expect(sim?.status === 0).toBe(row.shows === undefined);
+    for (const world of [sim, drill]) expect(world?.output).toMatch(row.shows ?? /holds/);
+  },
+);

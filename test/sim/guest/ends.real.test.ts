@@ -1,0 +1,33 @@
+/*
+ * Each end of a simulated process is a violation or has an excuse, also after SIGTERM and after the plan.
+ */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { scenario } from "../../../scenarios/authoring/define-scenario.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { buildMsMax, whyNoGo } from "./go.ts";
+
+const shutDown = [at(300).shutDown("n1", { withinMs: 500 }), at(400).restart("n1")];
+const failedSync = [at(300).failSync("n1", { persistent: false })];
+const noGo = whyNoGo();
+
+describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
+  test.each([
+    ["nil-at-sigterm", shutDown, [/^shutdown-error: .*nil pointer/]],
+    ["error-at-sigterm", shutDown, []],
+    ["error-at-sigterm,stopMs=15000", shutDown, [/^shutdown-error: .*closed network connection/]],
+    ["nil-at-disconnect", [], [/^members-stay-up: .*nil pointer/]],
+    ["drains", failedSync, [/^members-stay-up: .*only within 5000 ms.*raise stopMs/, /^no-progress/]],
+    ["drains,stopMs=15000", failedSync, []],
+  ])("the server %s", async (server, faults, expected) => {
+    const target = await guestOfTarget(`${join(import.meta.dirname, "tiny-store/tiny.mjs")}:server=${server}`);
+    const given = scenario({ name: "end", cluster: { voters: 1 }, faults, durationMs: 1_000 });
+    const { checks, verdict } = await guestScope.run(subjectOf(target ?? expect.unreachable()).planOf(given, 1));
+    const texts = checks.flatMap(({ violations }) => violations.map(({ rule, text }) => `${rule}: ${text}`));
+    expect(texts.sort()).toEqual(expected.map((text) => expect.stringMatching(text)));
+    expect(verdict).toBe(expected.length === 0 ? "holds" : "violated");
+  });
+});
