@@ -12,7 +12,14 @@ export type { Credentials } from "./chaos/cluster/credentials.ts";
 export type { ClusterOptions } from "./chaos/cluster/options.ts";
 export { startCluster } from "./chaos/cluster/start-cluster.ts";
 export type { User, Users } from "./chaos/cluster/users.ts";
-export { type Store, type StoreNode, type StoreNodes, setting, store } from "./chaos/drill/targets/store/api.ts";
+export {
+  type Store,
+  type StoreNode,
+  type StoreNodes,
+  setting,
+  store,
+  type TransactionStep,
+} from "./chaos/drill/targets/store/api.ts";
 export type { Log } from "./chaos/member/log/log.ts";
 export * from "./scenarios/authoring/index.ts";
 export type { EmbeddedMember, ListedMember, MemberOptions };

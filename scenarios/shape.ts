@@ -123,6 +123,18 @@ export const listOf =
     return undefined;
   };
 
+/** An object with at least one field, whose names are free. */
+export const namedOf =
+  (each: Shape): Shape =>
+  (value, place) => {
+    if (!isRecord(value) || Object.keys(value).length === 0) {
+      return { place, problem: "it names no function", remedy: "write { name: … }" };
+    }
+    return Object.entries(value)
+      .map(([key, part]) => name(key, `a name in ${place}`) ?? each(part, `${place}.${key}`))
+      .find((issue) => issue !== undefined);
+  };
+
 export type Fields = { readonly [field: string]: Shape };
 
 /** An object with exactly these fields: all of `needed`, any of `optional`. */

@@ -4,10 +4,12 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { Option } from "commander";
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
+import { type IsolationLevel, isolationLevels } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfOrigin, linesOfSteps, violationOf } from "../explain/explanation.ts";
 import { linesOfUntested, untoldOf } from "../explain/untested-text.ts";
@@ -33,6 +35,7 @@ Exit codes: 0 all checks hold, 1 violated or unknown, 2 wrong usage.
 Examples:
   faultline check reports/out/leader-killed-17
   faultline check store/latest/history.edn --json
+  faultline check list-append.edn --level snapshot-isolation --report page.html
   faultline check results/TestRobustnessExploratory/1715157774
   ssh control cat history.json.gz | faultline check -
 `;
@@ -41,6 +44,8 @@ interface Options {
   readonly format?: string;
   readonly workload?: string;
   readonly initialValue?: string;
+  readonly level?: IsolationLevel;
+  readonly allowNegativeBalances?: boolean;
   readonly budgetS?: number;
   readonly report?: string;
   readonly json?: boolean;
@@ -60,7 +65,17 @@ export function runCheck(argv: readonly string[]): Promise<number> {
       "--workload <WORKLOAD>",
       `of a Jepsen history: ${workloadNames.join(", ")} (default: recognized by its values)`,
     )
-    .option("--initial-value <EDN>", "of every register of a Jepsen history, for example 0 (default: nil)")
+    .option(
+      "--initial-value <EDN>",
+      "of every register or counter of a Jepsen history, or the total of its bank, for example 0",
+    )
+    .addOption(
+      new Option(
+        "--level <LEVEL>",
+        "the isolation of a Jepsen history's transactions (default: strict-serializable)",
+      ).choices(isolationLevels),
+    )
+    .option("--allow-negative-balances", "the bank of a Jepsen history may overdraw its accounts")
     .option(
       "--budget-s <SECONDS>",
       `stop an undecided check after this much work, ${stepsPerSecond} steps a second (default: ${runBudget.steps / stepsPerSecond}, the budget of every run; ${otherFormatsSteps / stepsPerSecond} for other formats)`,
@@ -80,7 +95,7 @@ async function check(path: string, options: Options, argv: readonly string[]): P
     workload: workloadOf(options.workload),
   });
   const steps = options.budgetS === undefined ? undefined : options.budgetS * stepsPerSecond;
-  const verdict = checkHistory(history, { steps, initialValue: options.initialValue });
+  const verdict = checkHistory(history, { ...options, steps });
   process.stdout.write(options.json === true ? `${JSON.stringify(verdict)}\n` : textOf(verdict, history));
   if (options.report !== undefined) await writePage(options.report, history, verdict, argv);
   return exitCodeOfVerdict(verdict.verdict);

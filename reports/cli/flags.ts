@@ -165,8 +165,8 @@ const targetForms = [
   },
   {
     name: "store",
-    pattern: /^(?:zookeeper|consul|redis|redis-sentinel)(?::\D.*)?$/,
-    help: "zookeeper, consul, redis, redis-sentinel (an installed store)",
+    pattern: /^(?:zookeeper|consul|redis|redis-sentinel|postgres)(?::\D.*)?$/,
+    help: "zookeeper, consul, redis, redis-sentinel, postgres (an installed store)",
     elsewhere: "Only faultline drill tests an installed store",
   },
   { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },

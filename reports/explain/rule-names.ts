@@ -22,6 +22,9 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
   "data appeared that no client wrote": "revision-without-author revision-beyond-writes set-unexpected unwritten-value",
   "a write took effect twice": "set-duplicate committed-twice",
+  "a counter misses or repeats adds": "counter-low counter-high",
+  "money appeared or vanished": "bank-total",
+  "an account was overdrawn": "bank-negative",
   "a later call saw an older store": "real-time",
   "a client got a wrong answer": `wrong-answer serializable-state no-order wrong-validation response-malformed
     stream-admitted-wrongly`,

@@ -7,6 +7,7 @@ import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
+import { cyclePicture } from "../diagram/cycle.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
@@ -77,7 +78,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     ...notesOf(run, extras),
     extras.file !== undefined && run.tested === undefined ? "" : testedNote([run]),
     commandBox(["repeat", repeatLine(pictured)]),
-    markupText(pictureOf(pictured)),
+    markupText([cyclePicture(firstViolationOf(pictured) ?? {}), pictureOf(pictured)]),
     goroutineSection(pictured),
     drillNote(run),
     issueNote(extras),

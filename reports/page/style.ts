@@ -3,6 +3,7 @@
  * the page's script reads too, so that they follow light and dark mode. They come from Okabe and Ito's palette for
  * colour-blind readers, and no meaning depends on a colour alone.
  */
+import { cycleStyle } from "../diagram/cycle.ts";
 
 const colours = `
 :root {
@@ -153,4 +154,4 @@ const otherScreens = `
 @media print { .tools, #picked, #replay { display: none; } }
 `;
 
-export const style = [colours, text, picture, replay, timeline, otherScreens].join("");
+export const style = [colours, text, picture, cycleStyle, replay, timeline, otherScreens].join("");

@@ -22,7 +22,7 @@ import { checkRights } from "./guarantees/rights.ts";
 import { checkSerializable } from "./guarantees/serializable.ts";
 import { checkWatches } from "./guarantees/watch.ts";
 import type { Check, CheckBudget, CheckResult } from "./verdict.ts";
-import { resultOf } from "./verdict.ts";
+import { resultOfJudgement } from "./verdict.ts";
 
 export type { CheckOptions } from "./context.ts";
 
@@ -82,15 +82,7 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
   },
   ...byStoreCheck((workload) => ({
     meaning: workload.texts.meaning,
-    run({ history }: CheckContext) {
-      const { anomalies, judged, detail } = workload.check(callsOf(history, workload));
-      return resultOf(
-        workload.name,
-        anomalies.map((anomaly) => ({ ...anomaly, watches: [] })),
-        judged,
-        detail,
-      );
-    },
+    run: ({ history }: CheckContext) => resultOfJudgement(workload.name, workload.check(callsOf(history, workload))),
   })),
 };
 

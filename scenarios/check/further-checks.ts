@@ -76,5 +76,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   "no-failed-request": { meaning: "No request of a client fails during the procedure.", addedBy: ["runbook"] },
   program: { meaning: "The program under test does not fail.", addedBy: ["program"] },
   set: { meaning: "A set of a Jepsen history has all known elements, and only added ones.", addedBy: ["check"] },
+  counter: { meaning: "A counter of a Jepsen history stays within the bounds of its adds.", addedBy: ["check"] },
+  bank: { meaning: "The accounts of a Jepsen history keep their total, and none is negative.", addedBy: ["check"] },
   files: { meaning: "The directory of the run is complete.", addedBy: ["report"] },
 };

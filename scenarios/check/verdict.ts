@@ -2,7 +2,9 @@
  * The result of a check: "holds", "violated" with the smallest evidence, or "unknown" if the search reached its limit
  * or the history contains too little. A run with an unknown check has not passed.
  */
+
 import type { HistoryEvent } from "../history/history.ts";
+import type { Anomaly, Judgement } from "../workload/workload.ts";
 
 /** Only "holds" passes. "unknown": a limit was reached, or the history shows too little. */
 export type VerdictWord = "holds" | "violated" | "unknown";
@@ -20,7 +22,7 @@ export interface BrokenRule {
 }
 
 /** A broken rule with its evidence, small enough to verify by hand. */
-export interface Violation extends BrokenRule {
+export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels"> {
   /** Ids of the calls and watches involved, in the order of the history. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];
@@ -205,6 +207,17 @@ export function resultOf(
     violations: firstOfEachRule(violations),
     judged,
   };
+}
+
+/** The result of a workload's check. */
+export function resultOfJudgement(name: string, { anomalies, judged, detail, isUndecided }: Judgement): CheckResult {
+  if (isUndecided && anomalies.length === 0) return unknownResult(name, judged, detail);
+  return resultOf(
+    name,
+    anomalies.map((anomaly) => ({ ...anomaly, watches: [] })),
+    judged,
+    detail,
+  );
 }
 
 /** The result of a check that looks into the members instead of the history, and ends at the first broken rule. */

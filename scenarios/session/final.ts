@@ -84,6 +84,8 @@ interface Step {
   readonly member: number;
   /** Absent: all keys. */
   readonly read?: Read;
+  /** "leader": it goes to the member that is taken for the leader. "file": only the store file answers it. */
+  readonly at?: "leader" | "file";
 }
 interface Attempt {
   readonly callId: number;
@@ -98,7 +100,9 @@ export class FinalSession {
   readonly #recorder: Recorder;
   readonly #user: string | undefined;
   readonly #wakeTimer = new WakeTimer();
-  readonly #steps: readonly Step[];
+  readonly #steps: Step[];
+  /** The store, until the calls that follow its final reads are among the steps. */
+  #unclosed: Offer | undefined;
   readonly #isAsked: (member: number) => boolean;
   readonly #missing: Violation[] = [];
   /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
@@ -109,9 +113,9 @@ export class FinalSession {
   readonly #givenUp = new Set<number>();
   /** By read and member: the acknowledged call that the last read lacked, after the time to catch up. */
   readonly #lacking = new Map<Read, Map<number, number | undefined>>();
-  /** The member that is taken for the leader; undefined: each member is read. */
-  #leader: number | undefined;
-  #catchUpEndsMs: number | undefined;
+  #leader = 0;
+  /** By its length: the end of the time in which answers may catch up. */
+  readonly #catchUpEndsMs = new Map<number, number>();
   #client: number;
   /** Array position of the current step. */
   #position = 0;
@@ -145,8 +149,7 @@ export class FinalSession {
     this.#client = options.recorder.freshClient();
     this.#isAsked = options.isAsked ?? (() => true);
     const members = [...options.members.keys()];
-    this.#leader = options.atLeader === true ? 0 : undefined;
-    const reads = (this.#leader === undefined ? members : [0]).map((member): Step => ({ kind: "read", member }));
+    const reads = members.map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
     const { keyByKey, withoutHashes, recorder } = options;
     this.#attemptMs = Math.max(attemptMs, callMsOf(options));
@@ -155,9 +158,12 @@ export class FinalSession {
     const ofStore =
       history &&
       workloadsOf(keyByKey).flatMap((it): readonly Read[] => it.finalReadsOf(callsOf(history, it), keyByKey));
-    this.#steps =
-      ofStore?.flatMap((read) => reads.map((step) => ({ ...step, read }))) ??
-      (withoutHashes === true ? reads : [...reads, ...hashes]);
+    const stepsOf = (read: Read): Step[] =>
+      options.atLeader && !read.isOfEachNode
+        ? [{ kind: "read", member: 0, read, at: "leader" }]
+        : reads.map((step) => ({ ...step, read }));
+    this.#unclosed = keyByKey;
+    this.#steps = ofStore?.flatMap(stepsOf) ?? (withoutHashes === true ? reads : [...reads, ...hashes]);
   }
 
   /** `stop` abandons all remaining steps. */
@@ -170,6 +176,7 @@ export class FinalSession {
       this.#handleOutcome(this.#attempt, outcomeOf(this.#attempt.operation, input, this.#recorder.keyValues), nowMs);
     }
     if (this.#attempt !== undefined && nowMs >= this.#attempt.deadlineMs) this.#giveUp(outputs, this.#attempt, nowMs);
+    if (input.type === "stop") this.#unclosed = undefined;
     if (input.type === "stop") while (this.#position < this.#steps.length) this.#skip("stopped");
     if (this.#attempt === undefined) this.#maybeStartAttempt(outputs, nowMs);
     if (this.#finished) return outputs;
@@ -180,6 +187,7 @@ export class FinalSession {
 
   #maybeStartAttempt(outputs: FinalOutput[], nowMs: number): void {
     while (this.#isStepSkipped()) this.#advance();
+    if (this.#step() === undefined) this.#addClosingSteps();
     const step = this.#step();
     if (step === undefined) {
       this.#finished = true;
@@ -198,18 +206,27 @@ export class FinalSession {
     outputs.push(callOutputOf({ callId, member: step.member, operation, credential: certificateOf(this.#user) }));
   }
 
+  #addClosingSteps(): void {
+    const closing = this.#unclosed ? workloadsOf(this.#unclosed).filter(({ closingOf }) => closingOf) : [];
+    this.#unclosed = undefined;
+    for (const workload of closing) {
+      const requests = workload.closingOf?.(callsOf(compileHistory(this.#recorder.history), workload)) ?? [];
+      for (const request of requests) this.#steps.push({ kind: "read", member: 0, read: { request }, at: "file" });
+    }
+  }
+
   #operationOf({ kind, read }: Step): Operation {
     return kind === "hash" ? { op: "hashKv", revision: this.#revision } : (read?.request ?? everyKey);
   }
 
   #step(): Step | undefined {
     const step = this.#steps[this.#position];
-    return step === undefined || this.#leader === undefined ? step : { ...step, member: this.#leader };
+    return step?.at === "leader" ? { ...step, member: this.#leader } : step;
   }
 
   #isStepSkipped(): boolean {
     const step = this.#step();
-    if (step !== undefined && this.#leader !== undefined) return this.#givenUp.size > 0;
+    if (step?.at !== undefined) return step.at === "leader" && this.#givenUp.size > 0;
     return step !== undefined && (!this.#isAsked(step.member) || this.#givenUp.has(step.member));
   }
 
@@ -240,22 +257,24 @@ export class FinalSession {
     } else if (nowMs >= (this.#stepEndsMs ?? nowMs) || this.#fallenBack.has(step.member)) this.#skip(outcome.error);
     else {
       this.#notBeforeMs = nowMs + pauseMs;
-      if (this.#leader !== undefined) this.#leader = (this.#leader + 1) % this.#members.length;
+      if (step.at === "leader") this.#leader = (this.#leader + 1) % this.#members.length;
     }
   }
 
   /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
   #handleValue(step: Step, read: Read, answer: OperationAnswer, nowMs: number): void {
-    const missed = read.awaited(answer);
+    const missed = read.awaited?.(answer);
     const lacking = (this.#lacking.get(read) ?? new Map()).set(step.member, undefined);
     this.#lacking.set(read, lacking);
     this.#advance();
     if (missed === undefined) return;
-    this.#catchUpEndsMs ??= nowMs + (read.isFresh ? Math.min(this.#boundMs, staleMsMax) : this.#boundMs);
-    if (nowMs < this.#catchUpEndsMs) {
-      this.#position -= this.#leader === undefined ? step.member + 1 : 1;
+    const waitMs = read.isFresh ? Math.min(this.#boundMs, staleMsMax) : this.#boundMs;
+    const endsMs = this.#catchUpEndsMs.get(waitMs) ?? nowMs + waitMs;
+    this.#catchUpEndsMs.set(waitMs, endsMs);
+    if (nowMs < endsMs) {
+      this.#position -= step.at === undefined ? step.member + 1 : 1;
       this.#notBeforeMs = nowMs + pauseMs;
-    } else if (!read.isFresh) lacking.set(step.member, missed.id);
+    } else if (!read.isFresh && missed !== "agreement") lacking.set(step.member, missed.id);
   }
 
   /** A write that all members lack is lost, which the check `durable` reports. */

@@ -11,7 +11,7 @@ import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../hi
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
-import { isStoreWrite } from "../workload/index.ts";
+import { isStoreWrite, storeWorkloads } from "../workload/index.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";
 
@@ -159,7 +159,10 @@ export class PhaseSchedule {
       if (event !== undefined) this.#checkForWrite(event);
     }
     const { progressBoundMs, settleMs } = this.#plan.phases;
-    if (this.#progressAfterMs === undefined && nowMs < this.#repairedAtMs + progressBoundMs) return;
+    const { checks } = this.#plan;
+    const cannotWrite =
+      !checks.includes("progress") && storeWorkloads.some((it) => it.onlyObserves && checks.includes(it.name));
+    if (this.#progressAfterMs === undefined && nowMs < this.#repairedAtMs + (cannotWrite ? 0 : progressBoundMs)) return;
     if (this.#core !== undefined) outputs.push({ type: "fault", fault: { fault: "healAll" } });
     outputs.push({ type: "stopClients" });
     this.#phase = "settling";

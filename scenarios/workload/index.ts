@@ -4,28 +4,46 @@
 
 import { assert } from "../../core/index.ts";
 import type { Fields } from "../shape.ts";
+import {
+  type ConditionAnswer,
+  type ConditionFile,
+  type ConditionRequest,
+  conditionFunctions,
+  conditions,
+} from "./conditions/conditions.ts";
 import type { ListAnswer, ListRequest } from "./lists/calls.ts";
-import { type ListFile, listResults, lists } from "./lists/lists.ts";
+import { type ListFile, listFunctions, lists } from "./lists/lists.ts";
+import { type ModelAnswer, type ModelFile, type ModelRequest, model, modelFunctions } from "./model/model.ts";
 import type { RegisterAnswer, RegisterRequest } from "./registers/calls.ts";
 import { isOfRegister } from "./registers/calls.ts";
-import { type RegisterFile, registerResults, registers } from "./registers/registers.ts";
-import type { Call, Offer, StoreWorkload, Tagged, Workload } from "./workload.ts";
+import { type RegisterFile, registerFunctions, registers } from "./registers/registers.ts";
+import type { TransactionAnswer, TransactionRequest } from "./transactions/calls.ts";
+import { type TransactionFile, transactionFunctions, transactions } from "./transactions/transactions.ts";
+import type { Call, Offer, StoreWorkload, Tagged, Workload, WorkloadFunction } from "./workload.ts";
 
-const rows = [lists] as const;
+const rows = [lists, transactions, model, conditions] as const;
 /** The calls that only store files have. */
-export type StoreRequest = ListRequest;
-export type StoreAnswer = ListAnswer;
+export type StoreRequest = ListRequest | TransactionRequest | ModelRequest | ConditionRequest;
+export type StoreAnswer = ListAnswer | TransactionAnswer | ModelAnswer | ConditionAnswer;
 /** The part of a store file that its workloads define. */
-export type WorkloadFile<Client> = RegisterFile<Client> & ListFile<Client>;
-/**
- * Validates the result of each of their functions, given the number of its client. It throws a TypeError for a mistake of
- * the file, and another error if the call has failed.
- */
-export const workloadResults = { ...registerResults, ...listResults };
+export interface WorkloadFile<Client, State, Node, Nodes>
+  extends RegisterFile<Client>,
+    ListFile<Client>,
+    TransactionFile<Client>,
+    ModelFile<Client, State>,
+    ConditionFile<Client, Node, Nodes> {}
+const functions = {
+  ...registerFunctions,
+  ...listFunctions,
+  ...transactionFunctions,
+  ...modelFunctions,
+  ...conditionFunctions,
+};
 
 export type StoreCheck = (typeof rows)[number]["name"];
-export type WorkloadMethod = keyof typeof workloadResults;
-export const workloadMethods = Object.keys(workloadResults) as WorkloadMethod[];
+export type WorkloadMethod = keyof typeof functions;
+export const workloadMethods = Object.keys(functions) as WorkloadMethod[];
+export const workloadFunctions: { readonly [Name in WorkloadMethod]: WorkloadFunction } = functions;
 export type WorkloadPromise = (typeof registers | (typeof rows)[number])["promises"][number];
 type WorkloadRequest = RegisterRequest | StoreRequest;
 export type AnyWorkload = Workload<WorkloadRequest, RegisterAnswer | StoreAnswer, WorkloadMethod>;

@@ -41,11 +41,36 @@ export interface Calls<Request, Answer> {
   readonly finalAt: number;
 }
 
+/** A transaction of a cycle, and why it must precede the next one. */
+export interface CycleStep {
+  readonly call: number;
+  readonly name: string;
+  /** What it did. */
+  readonly lines: readonly string[];
+  /** "ww", "wr", "rw" or "real time". */
+  readonly kind: string;
+  readonly reason: string;
+}
+
 /** A broken rule, and the ids of the calls that show it. */
 export interface Anomaly {
   readonly rule: string;
   readonly text: string;
   readonly calls: readonly number[];
+  /** The part of the store file that is broken. */
+  readonly place?: string;
+  readonly cycle?: readonly CycleStep[];
+  /** The levels of isolation that the whole history still meets, and the others. */
+  readonly levels?: { readonly meets: readonly string[]; readonly breaks: readonly string[] };
+}
+
+export interface Judgement {
+  readonly anomalies: readonly Anomaly[];
+  /** The number of answers that could have broken the check. */
+  readonly judged: number;
+  /** Without anomalies: what holds, or why that is undecided. */
+  readonly detail: string;
+  readonly isUndecided?: true;
 }
 
 /** What the final reads show of the acknowledged writes. */
@@ -61,15 +86,34 @@ export interface FinalWrites {
 export interface FinalRead<Request = Tagged, Answer = Tagged> {
   readonly request: Request;
   /** The store promises that the answer is not stale. */
-  readonly isFresh: boolean;
-  /** Returns an acknowledged write that the answer lacks. The read is then repeated: only a write that stays away is lost. */
-  awaited(answer: Answer): Call | undefined;
+  readonly isFresh?: boolean;
+  /** Returns what the answer lacks. All nodes are then read again: only a write that stays away is lost. */
+  awaited?(answer: Answer): Call | "agreement" | undefined;
+  /** Each node is asked, even if only the leader answers other reads. */
+  readonly isOfEachNode?: boolean;
 }
 
-/** A function of the file, with the arguments that follow its client. */
+/** How a world calls a function of the file. It gets a client, and then the arguments of an invocation. */
+export interface WorkloadFunction {
+  /**
+   * @param connection the number of the client
+   * @throws TypeError if the result is a mistake of the file; another error if the call has failed
+   */
+  checked(result: unknown, connection: number, args: readonly unknown[]): unknown;
+  /** "nodes": its node and all nodes follow the client. */
+  readonly takes?: "nodes" | "no client";
+}
+
+/** The call certainly had no effect. */
+export interface Refusal {
+  readonly refusal: string;
+}
+
 export interface Invocation<Method extends string = string> {
   readonly method: Method;
   readonly args: readonly unknown[];
+  /** For a probe: the result that counts as an error. */
+  readonly refusal?: string;
 }
 
 /** Calls that must all work before a run begins. No plan uses their key. */
@@ -92,27 +136,31 @@ export interface Workload<Request extends Tagged, Answer extends Tagged, Method 
   readonly promises: readonly string[];
   /** Its further fields of a store file. */
   readonly fields?: Fields;
+  /** Returns the functions and the data that replace its fields in a valid file. @throws an error for the user */
+  expand?(file: object): object;
   /** Returns what the file lacks, with the remedy. `isAlone`: it has no other workload. */
-  problemOf(store: Offer, isAlone: boolean): string | undefined;
+  problemOf?(store: Offer, isAlone: boolean): string | undefined;
   checksOf(store: Offer): readonly string[];
   /** `keyOf` returns the store's name for a key of the plan. `answerOf` takes the validated result. */
   invocationOf(
     request: Request,
     keyOf: (key: string) => string,
-  ): Invocation<Method> & { answerOf(value: unknown): Answer };
+  ): Invocation<Method> & { answerOf(value: unknown): Answer | Refusal };
   /** Those of missing functions are left out later. `mark` ends each written value, so that a repeated write is new. */
   probesOf(key: string, store: Offer, mark: string): Probes<Method>;
   finalReadsOf(history: Calls<Request, Answer>, store: Offer): readonly FinalRead<Request, Answer>[];
-  finalWritesOf(history: Calls<Request, Answer>): FinalWrites;
+  /** The calls that follow all final reads. They need no node. */
+  closingOf?(history: Calls<Request, Answer>): readonly Request[];
+  /** Absent: the promise "durable" does not apply to it. */
+  finalWritesOf?(history: Calls<Request, Answer>): FinalWrites;
   /** Returns a problem if a run without faults does not show the effect of each function. No check could then fail. */
-  missingEffectOf(history: Calls<Request, Answer>, store: Offer): string | undefined;
+  missingEffectOf?(history: Calls<Request, Answer>, store: Offer): string | undefined;
 }
 
 /** A call of a general load, in whose place a workload makes its own. */
 export interface Slot {
   readonly id: number;
   readonly isRead: boolean;
-  readonly random: Random;
 }
 
 /** A workload whose calls etcd's API lacks. Plans and histories record them as it says, and its check has its name. */
@@ -122,14 +170,17 @@ export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Me
   readonly requestShapes: Fields;
   readonly answerShapes: Fields;
   /** Returns the requests of one plan. It gets the slots in the order of their times. */
-  plannerOf(store: Offer): (slot: Slot) => Request;
+  plannerOf(store: Offer, random: Random): (slot: Slot) => Request;
   /** A request says what the store promises for it, so that a history needs no plan. */
-  promised(request: Request, store: Offer): Request;
+  promised?(request: Request, store: Offer): Request;
+  /** Returns a problem if the file lacks what a plan's request names. */
+  misfitOf?(request: Request, store: Offer): string | undefined;
+  /** It never writes, so it gets slots only if the store has no other workload. */
+  readonly onlyObserves?: true;
   writes(item: Request | Answer): boolean;
   requestText(request: Request): string;
   answerText(answer: Answer): string;
-  /** `judged` counts the calls that could have broken the check. `detail` says what holds. */
-  check(history: Calls<Request, Answer>): { anomalies: readonly Anomaly[]; judged: number; detail: string };
+  check(history: Calls<Request, Answer>): Judgement;
   readonly texts: {
     /** What holds if the check passes, and what a history lacks in which it could not have failed. */
     readonly meaning: string;

@@ -152,6 +152,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "report page": versusGoals("page.ts"),
   "programs in virtual time": programs,
   checking,
+  transactions: versusGoals("transactions.ts"),
   "history files": versusGoals("history-files.ts"),
 };
 

@@ -114,7 +114,7 @@ for (let round = 0; round < 3; round++) {
   const { ms } = time(() => {
     for (const text of logs) {
       const parsed = parseHistory(text, "jepsen");
-      if (parsed.type === "jepsen") checkJepsen(parsed, undefined, 10_000_000);
+      if (parsed.type === "jepsen") checkJepsen(parsed, {}, 10_000_000);
     }
   });
   console.log(`51 recorded logs of one register, total: ${ms.toFixed(1)} ms`);

@@ -10,8 +10,10 @@ import { checksOfPlan } from "../../scenarios/check/of-plan.ts";
 import type { Check } from "../../scenarios/check/verdict.ts";
 import { type CheckName, checkNames } from "../../scenarios/plan/checks.ts";
 import { storePromises } from "../../scenarios/server/store/facts.ts";
+import type { StoreCheck } from "../../scenarios/workload/index.ts";
 import { listPromisesOf, lists as listWorkload } from "../../scenarios/workload/lists/lists.ts";
 import { registers } from "../../scenarios/workload/registers/registers.ts";
+import { isolationLevels } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import * as cluster from "./damage/cluster-damages.ts";
 import { coreRuns } from "./damage/core-runs.ts";
 import * as keys from "./damage/key-damages.ts";
@@ -21,8 +23,9 @@ import * as store from "./damage/store-damages.ts";
 import { monotonicRun, storeRun } from "./damage/store-runs.ts";
 import { type Damage, type Subject, stalls } from "./damage/subject.ts";
 import { watch } from "./damage/watch-damages.ts";
+import * as own from "./damage/workload-runs.ts";
 
-const coreDamages: { readonly [Name in Exclude<CheckName, "lists">]: readonly Damage[] } = {
+const coreDamages: { readonly [Name in Exclude<CheckName, StoreCheck>]: readonly Damage[] } = {
   linearizable: keys.linearizable,
   watch,
   leases,
@@ -64,6 +67,13 @@ const listDamages: readonly StoreRow[] = [
   { check: "progress", damages: stalls },
 ];
 
+const ownDamages: readonly StoreRow[] = [
+  ...isolationLevels.map((promise): StoreRow => ({ promise, check: "transactions", damages: own.byLevel[promise] })),
+  { check: "durable", damages: own.durable },
+  { check: "model", damages: own.model },
+  { check: "conditions", damages: own.conditions },
+];
+
 /** A violation needs few steps. More would go into its explanation. */
 const budget = { steps: 5_000 };
 
@@ -86,7 +96,7 @@ function expectNoticed({ places }: Damage, histories: readonly Checked[]): void 
 
 test("every check and every promise of a store has a damage", () => {
   const damaged = Object.entries(coreDamages).filter(([, damages]) => damages.length > 0);
-  const rows = [...keyDamages, ...listDamages].filter(({ damages }) => damages.length > 0);
+  const rows = [...keyDamages, ...listDamages, ...ownDamages].filter(({ damages }) => damages.length > 0);
   expect(new Set([...damaged.map(([name]) => name), ...rows.map(({ check }) => check)])).toEqual(new Set(checkNames));
   expect(new Set(rows.flatMap(({ promise }) => promise ?? []))).toEqual(new Set(storePromises));
 });
@@ -115,10 +125,14 @@ const stores = [
       return { kind: "keys", promises, all: keyDamages, run };
     }),
   { kind: "keys", promises: ["monotonic-reads"], all: keyDamages.filter(({ promise }) => promise), run: monotonicRun },
-  ...subsetsOf(listWorkload.promises).map((own) => {
-    const promises: StorePromise[] = [...own, "durable"];
+  ...subsetsOf(listWorkload.promises).map((set) => {
+    const promises: StorePromise[] = [...set, "durable"];
     const run = (seed: number) => lists.listRun(seed, listPromisesOf({ promises }));
     return { kind: "lists", promises, all: listDamages, run };
+  }),
+  ...isolationLevels.map((level, rank) => {
+    const promises = isolationLevels.slice(0, rank + 1);
+    return { kind: "transactions", promises, all: ownDamages, run: () => own.workloadRun(level) };
   }),
 ];
 

@@ -143,8 +143,7 @@ describe("log lines", () => {
 
 describe("workloads that cannot be checked are named", () => {
   test.each([
-    ["{:type :invoke, :f :txn, :value [[:append 1 10] [:r 2 nil]], :process 0}", "Elle's list-append"],
-    ["{:type :invoke, :f :txn, :value [[:w 1 10] [:r 2 nil]], :process 0}", "Elle's rw-register"],
+    ["{:type :invoke, :f :txn, :value [[:cas 1 10]], :process 0}", "transactions without the steps"],
     ["{:type :invoke, :f :enqueue, :value 3, :process 0}", "a queue (:enqueue in line 1)"],
     ["0 :invoke :frob 3", "operations (:frob in line 1)"],
   ])("%s", (text, name) => {

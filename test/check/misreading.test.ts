@@ -85,8 +85,6 @@ describe("registers with versions", () => {
 });
 
 test.each([
-  ["{:process 0, :type :invoke, :value [[:append 1 10]]}", "Elle's list-append"],
-  [edn("write | [[:w 0 1]]", "read | [[:r 0 nil] [:r 1 nil]]"), "Elle's rw-register"],
   [edn("write | 1", "write | 2", "read | nil | #{1 2}"), "no plain register"],
   [edn("read | nil | {0 50, 1 50}", "read | nil | {0 45, 1 55}"), "no plain register"],
   [edn("write | 1 | :done"), "no plain register"],

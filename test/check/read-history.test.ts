@@ -84,8 +84,8 @@ describe("sets", () => {
     expect(missing.join("\n")).toMatch(/returns of 1 calls.*\na read after 1 acknowledged adds/);
   });
 
-  test("a counter is refused", () => {
-    expect(() => check(add("1") + read("1"))).toThrow("contains a counter");
+  test("a counter is not taken for a set", () => {
+    expect(check(add("1") + read("1"))).toMatchObject({ workload: "counter", verdict: "holds" });
   });
 });
 

@@ -108,10 +108,10 @@ test("##NaN and ##Inf are values", () => {
   expect(check(edn(["write", "1, :rate ##NaN, :limit ##-Inf"], ["read", "nil", "1"])).verdict).toBe("holds");
 });
 
-test("Elle's transactions are named, also without :f", () => {
+test("Elle's transactions are recognized, also without :f", () => {
   const history =
     "{:process 0, :type :invoke, :value [[:append :x 1]]}\n{:process 0, :type :ok, :value [[:append :x 1]]}\n";
-  expect(() => check(history)).toThrow(/Elle/);
+  expect(check(history)).toMatchObject({ workload: "list-append", verdict: "unknown" });
 });
 
 test.each([

@@ -17,8 +17,9 @@ import type { Untested } from "../../../scenarios/findings/untested.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { isTested, type Tested, testedOf } from "../../../scenarios/history/tested.ts";
 import { checkNames } from "../../../scenarios/plan/checks.ts";
-import { isRecord, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
+import { isRecord, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 import { storeWorkloads, workloadOf } from "../../../scenarios/workload/index.ts";
+import { type IsolationLevel, isolationLevels } from "../../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../../exit-code.ts";
 import { requireHeap } from "./heap.ts";
 import { type History, historyOfText } from "./read-history.ts";
@@ -31,6 +32,10 @@ export interface CheckOptions {
   readonly steps?: number | undefined;
   /** The value of every register of a Jepsen history before the first call, as EDN, for example "0". Default: nil. */
   readonly initialValue?: string | undefined;
+  /** The isolation that the transactions of a Jepsen history must have. Default: "strict-serializable". */
+  readonly level?: IsolationLevel | undefined;
+  /** For Jepsen's bank. */
+  readonly allowNegativeBalances?: boolean | undefined;
 }
 
 /** The result of `checkHistory`, and the object that `faultline check --json` prints. */
@@ -68,6 +73,7 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
   const { steps } = options;
   const startedMs = performance.now();
   if (steps !== undefined) requireShape(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }), steps, "steps");
+  if (options.level !== undefined) requireShape(oneOfTexts(isolationLevels), options.level, "level");
   const history = historyOfInput(input);
   const { contents } = history;
   requireHeap(history.name, heapBytesFor(contents));
@@ -121,7 +127,15 @@ function historyOfInput(input: unknown): History {
 
 function resultsOf({ name, contents, format, plan }: History, options: CheckOptions): readonly CheckResult[] {
   const budget = { steps: options.steps ?? (format === "faultline" ? runBudget.steps : otherFormatsSteps) };
-  if (contents.type === "jepsen") return [checkJepsen(contents, initialOf(contents, options), budget.steps)];
+  const workload = contents.type === "jepsen" ? contents.workload : undefined;
+  if (options.level !== undefined && workload !== "list-append" && workload !== "rw-register") {
+    throw new UsageError(`${name} has no transactions of Jepsen; leave out the level`);
+  }
+  if (options.allowNegativeBalances === true && workload !== "bank") {
+    throw new UsageError(`${name} is no history of a bank; leave out the option for negative balances`);
+  }
+  if (contents.type === "jepsen")
+    return [checkJepsen(contents, { ...options, initial: initialOf(contents, options) }, budget.steps)];
   if (options.initialValue !== undefined) {
     throw new UsageError(
       `${name} has the format ${format}, whose store is empty at the start; leave out the initial value`,

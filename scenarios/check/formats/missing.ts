@@ -16,13 +16,25 @@ export function missingIn(parsed: ParsedHistory, format: FormatName): string[] {
   return parsed.type === "events" ? missingInEvents(parsed.events, format) : missingInJepsen(parsed);
 }
 
+/** What the checks of these workloads cannot see. They have neither revisions nor watches. */
+const limits: { readonly [workload: string]: readonly string[] } = {
+  "list-append": [],
+  "rw-register": ["the order of the writes to a register: some anomalies stay undetected; list-append shows it"],
+  bank: ["the order of transfers: the loss of a whole transfer stays undetected"],
+  counter: [],
+  mutex: [],
+};
+
 function missingInJepsen({ calls, workload }: JepsenHistory): string[] {
+  const open = openCalls(calls.count((index) => calls.outcome(index) === "open"));
+  const own = limits[workload];
+  if (own) return [...open, ...when(calls.hasOnlyReturns, "the times of calls: real time is not checked"), ...own];
   const unread = workload === "set" || workload === "eventual-set" ? unreadAddsOf(calls) : 0;
   const isRead = readTestOf(calls);
   const lacks = (reads: boolean): boolean =>
     calls.find((index) => calls.outcome(index) === "ok" && isRead(index) === reads) === undefined;
   return [
-    ...openCalls(calls.count((index) => calls.outcome(index) === "open")),
+    ...open,
     ...when(unread > 0, `a read after ${unread} acknowledged adds: their loss would not be detected`),
     ...when(unread === 0 && lacks(true), "answered reads: the loss of a write may stay undetected"),
     ...when(lacks(false), "acknowledged writes: no read could be stale"),

@@ -17,7 +17,7 @@ import { readsGoingBack } from "./monotonic-reads.ts";
 export const checkDurableValues = (history: CompactHistory): CheckResult =>
   resultOfLostWrites(
     history,
-    workloads.map((workload) => workload.finalWritesOf(callsOf(history, workload))),
+    workloads.flatMap((workload) => workload.finalWritesOf?.(callsOf(history, workload)) ?? []),
   );
 
 /** A stale read must still return a value that a client has tried to write before, in a call that did not fail. */

@@ -2,10 +2,12 @@
  * The calls of a Jepsen history, whatever its workload is. It pairs each call with its return as the events arrive, and
  * keeps eleven integers for each call.
  */
+
 import { enlarged } from "../../history/integer-lists.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
+import { StepReader } from "./steps.ts";
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
 
@@ -60,6 +62,8 @@ export class JepsenCalls {
   readonly values: EdnValues = new EdnValues();
   readonly nemesis: NemesisEvent[] = [];
   length = 0;
+  /** The history has transactions without `:invoke`, as the examples of Elle do. */
+  hasOnlyReturns = false;
   readonly #nemesisNames: readonly EdnValue[] = [this.values.atom(":nemesis"), this.values.string("nemesis")];
   #rows = new Int32Array(64 * rowLength);
   /** For each process, its call without a return, or −1. */
@@ -74,6 +78,11 @@ export class JepsenCalls {
   add(event: JepsenEvent): void {
     const { line, process, type, f } = event;
     const position = this.#events++;
+    const isClient = process >= 0 && type !== "invoke";
+    if (this.length === 0 && isClient) this.hasOnlyReturns = new StepReader(this.values).isTransaction(event.value);
+    if (this.hasOnlyReturns && type === "invoke")
+      throw new FormatError(line, "no :invoke, because the first transaction has none");
+    if (this.hasOnlyReturns && isClient) this.#addCall(event, position);
     const open = this.#open.get(process) ?? -1;
     if (process < 0 && this.#isNemesis(event, open)) this.#addNemesis(event, position);
     else if (type === "invoke") {
@@ -175,7 +184,7 @@ export class JepsenCalls {
     return {
       id: this.id(index),
       process: values.text(this.#cell(index, column.process)),
-      f: this.name(index),
+      f: this.f(index) === nil ? "txn" : this.name(index),
       request: key === nil ? request : `[${values.text(key)} ${request}]`,
       answer: outcome === "ok" ? values.text(this.answer(index)) : undefined,
       outcome,

@@ -7,7 +7,6 @@ import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { type Fields, type JsonSink, withExactIntegers } from "../../history/text/json-records.ts";
 import { FormatError, type RecordReader, shorten, UnsupportedHistory } from "../../history/text/records.ts";
 import type { EventType, JepsenCalls } from "./calls.ts";
-import { refuseTransactions } from "./other-workloads.ts";
 
 export const eventExample = '{:process N, :type :invoke, :f :read, :value nil} or "N :invoke :read nil"';
 
@@ -33,7 +32,6 @@ export function jsonEvents(calls: JepsenCalls): JsonSink {
     const { process, time } = fields;
     const [type, value] = [eventTypes.get(fields["type"]), values.ofJson(fields["value"])];
     if (type === undefined || (typeof process !== "number" && typeof process !== "string")) {
-      refuseTransactions(values, value);
       throw new FormatError(line, `{"process": N, "type": "invoke", "f": "read", "value": null}, got ${shorten(text)}`);
     }
     const [f, key] = [keywordOf(fields["f"]), values.ofJson(fields["key"])];
@@ -131,7 +129,6 @@ export class EdnEvents implements RecordReader {
     }
     const type = eventTypes.get(typeName);
     if (type === undefined || process === nil) {
-      refuseTransactions(this.#calls.values, value);
       reader.at = at;
       const isNamed = type === undefined && typeName !== undefined;
       const expected = isNamed

@@ -1,15 +1,20 @@
 /*
  * A history of Jepsen with its workload, and its check.
  */
+
 import { unreachable } from "../../../core/index.ts";
 import { never } from "../../history/operations.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
+import type { IsolationLevel } from "../../workload/transactions/isolation/levels.ts";
 import { type CheckResult, noAnswerText, unknownResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
+import { checkMutex } from "./mutex.ts";
 import { checkRegisters } from "./registers.ts";
 import { checkSets } from "./sets.ts";
+import { checkBank, checkCounter, integerOf } from "./sums.ts";
+import { checkTransactions } from "./transactions.ts";
 import { checkVersionedRegisters } from "./versioned-registers.ts";
 import { readTestOf, type Workload } from "./workload.ts";
 
@@ -21,8 +26,40 @@ export interface JepsenHistory {
   readonly otherLines: number;
 }
 
-/** @param initial the value of every register or text before the first call, from {@link initialValueOf} */
-export function checkJepsen(history: JepsenHistory, initial: EdnValue | undefined, stepsMax: number): CheckResult {
+/** What only the user knows about a history. */
+export interface JepsenOptions {
+  /** From {@link initialValueOf}. */
+  readonly initial?: EdnValue | undefined;
+  readonly level?: IsolationLevel | undefined;
+  readonly allowNegativeBalances?: boolean | undefined;
+}
+
+export function checkJepsen(history: JepsenHistory, options: JepsenOptions, stepsMax: number): CheckResult {
+  const { calls, workload } = history;
+  const { initial, level, allowNegativeBalances = false } = options;
+  const amount = initial === undefined ? undefined : integerOf(calls, initial);
+  switch (workload) {
+    case "list-append":
+    case "rw-register":
+      return checkTransactions(calls, { workload, level, initial, stepsMax });
+    case "counter":
+      return checkCounter(calls, amount);
+    case "bank":
+      return checkBank(calls, { total: amount, allowsNegative: allowNegativeBalances });
+    case "mutex":
+      return checkMutex(calls, stepsMax);
+    default:
+      // Registers, texts and sets.
+      return checkValues({ calls, workload }, initial, stepsMax);
+  }
+}
+
+interface ValueHistory {
+  readonly calls: JepsenCalls;
+  readonly workload: "register" | "versioned-register" | "text" | "set" | "eventual-set";
+}
+
+function checkValues(history: ValueHistory, initial: EdnValue | undefined, stepsMax: number): CheckResult {
   const { calls, workload } = history;
   const name = workload === "set" || workload === "eventual-set" ? "set" : "linearizable";
   if (calls.find((index) => calls.outcome(index) === "ok") === undefined) {
@@ -52,7 +89,7 @@ export function checkJepsen(history: JepsenHistory, initial: EdnValue | undefine
     : unknownResult(name, 0, "no read follows an acknowledged write to its key, so no write could have been missed");
 }
 
-function checkWorkload({ calls, workload }: JepsenHistory, initial: EdnValue | undefined, stepsMax: number) {
+function checkWorkload({ calls, workload }: ValueHistory, initial: EdnValue | undefined, stepsMax: number) {
   switch (workload) {
     case "register":
     case "text":
@@ -69,15 +106,19 @@ function checkWorkload({ calls, workload }: JepsenHistory, initial: EdnValue | u
 
 /** Reads an initial value from EDN. Returns what is wrong with it instead, if the history cannot begin with it. */
 export function initialValueOf({ calls, workload }: JepsenHistory, text: string): EdnValue | string {
-  if (workload !== "register" && workload !== "text") return `a ${workload} is always empty at the start`;
+  const isSum = workload === "counter" || workload === "bank";
+  if (!isSum && !["register", "rw-register", "text"].includes(workload))
+    return `a ${workload} is always empty at the start`;
   const reader = new EdnReader(calls.values);
   reader.begin(text, 0, text.length);
   try {
     const value = reader.value(true);
-    const fits = workload === "register" || calls.values.kindOf(value) === "string";
+    const fits = isSum
+      ? integerOf(calls, value) !== undefined
+      : workload !== "text" || calls.values.kindOf(value) === "string";
     if (fits && reader.peek() === endOfText) return value;
   } catch (error) {
     if (!(error instanceof FormatError)) throw error;
   }
-  return `${shorten(text)} is not one ${workload === "text" ? "string" : "value"} in EDN; write for example 0, nil or '"a"'`;
+  return `${shorten(text)} is not one ${isSum ? "integer" : workload === "text" ? "string" : "value"} in EDN; write for example 0, nil or '"a"'`;
 }

@@ -7,15 +7,12 @@ import { shorten, UnsupportedHistory } from "../../history/text/records.ts";
 import type { JepsenCalls } from "./calls.ts";
 
 const supported =
-  "faultline checks registers (:read, :write, :cas), sets (:add, :read) and texts (:get, :put, :append)";
+  "faultline checks registers, texts, sets, counters, banks, locks, and transactions of lists or registers";
 
 const workloadNames = new Map(
   Object.entries({
     "a queue": ["enqueue", "dequeue", "drain"],
-    "a lock": ["acquire", "release"],
-    "bank accounts": ["transfer"],
     "unique ids": ["generate"],
-    "a counter": ["incr", "decr", "inc", "dec"],
     "a broadcast": ["broadcast"],
     "an echo": ["echo"],
     "a Kafka log": ["send", "poll", "assign", "subscribe"],
@@ -28,28 +25,9 @@ export function unknownOperation(calls: JepsenCalls, index: number): Unsupported
   const name = calls.name(index);
   if (calls.f(index) === nil)
     return new UnsupportedHistory(`an operation without :f (${calls.place(index)})`, supported);
-  const workload = name === "txn" ? "transactions" : (workloadNames.get(name) ?? "operations");
+  const workload =
+    name === "txn" ? "transactions without the steps :r, :w and :append" : (workloadNames.get(name) ?? "operations");
   return new UnsupportedHistory(`${workload} (:${name} in ${calls.place(index)})`, supported);
-}
-
-/** @throws UnsupportedHistory if the value is a list of steps such as `[:append key value]`, also as `[key steps]` */
-export function refuseTransactions(values: EdnValues, value: EdnValue): void {
-  const steps =
-    stepsOf(values, value) ?? (values.isTuple(value, 2) ? stepsOf(values, values.itemOf(value, 1)) : undefined);
-  if (steps === undefined) return;
-  throw new UnsupportedHistory(
-    `transactions of Elle's ${steps.includes("append") ? "list-append" : "rw-register"} workload`,
-    `${supported}; check this history with Elle`,
-  );
-}
-
-/** Returns the names of the steps, or undefined if the value is not a transaction. */
-function stepsOf(values: EdnValues, value: EdnValue): string[] | undefined {
-  if (values.kindOf(value) !== "sequence") return undefined;
-  const names = Array.from(values.itemsOf(value), (step) =>
-    values.isTuple(step, 3) ? values.text(values.itemOf(step, 0)).replace(/[:"]/g, "") : "",
-  );
-  return names.length > 0 && names.every((name) => /^(?:r|w|read|write|append)$/.test(name)) ? names : undefined;
 }
 
 /** @throws UnsupportedHistory if the calls have the names of a register's operations, but not their values */
@@ -98,7 +76,7 @@ export function refuseOtherSets(calls: JepsenCalls, isRead: (index: number) => b
   if (other === undefined) return;
   const what = `:read returns ${shorten(values.text(calls.answer(other)))} in ${calls.place(other)}`;
   throw new UnsupportedHistory(
-    `${kindAt(other) === "atom" ? "a counter" : "a workload that is no plain set"} (${what})`,
+    `a workload that is no plain set (${what})`,
     "a read of a set must return a set, vector or list",
   );
 }

@@ -2,19 +2,20 @@
  * Finds out which workload a Jepsen history has, from the names of its operations and the form of their values. Each
  * workload can have many keys: in `:key`, or as `[key value]` of jepsen.independent.
  */
+
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
 import type { JepsenCalls } from "./calls.ts";
-import {
-  refuseOtherRegisters,
-  refuseOtherSets,
-  refusePlaceholders,
-  refuseTransactions,
-  unknownOperation,
-} from "./other-workloads.ts";
+import { refuseOtherRegisters, refuseOtherSets, refusePlaceholders, unknownOperation } from "./other-workloads.ts";
+import { StepReader } from "./steps.ts";
+import { integerOf, requireSums } from "./sums.ts";
+import { transactionWorkloadOf } from "./transactions.ts";
 
 /** Only the user can tell "eventual-set" from "set". */
-export const workloadNames = ["register", "versioned-register", "text", "set", "eventual-set"] as const;
+export const workloadNames = [
+  ...(["register", "versioned-register", "text", "set", "eventual-set"] as const),
+  ...(["counter", "bank", "mutex", "list-append", "rw-register"] as const),
+];
 export type Workload = (typeof workloadNames)[number];
 
 const operationsOf: { readonly [Name in Workload]: readonly (readonly string[])[] } = {
@@ -26,6 +27,12 @@ const operationsOf: { readonly [Name in Workload]: readonly (readonly string[])[
   text: [["get", "put", "append"]],
   set: [["read", "add"]],
   "eventual-set": [["read", "add"]],
+  counter: [["read", "add", "incr", "decr", "inc", "dec"]],
+  bank: [["read", "transfer"]],
+  mutex: [["acquire", "release"]],
+  // Their values tell them, whatever their operation is called.
+  "list-append": [],
+  "rw-register": [],
 };
 
 /** Returns a test for the calls that only read. */
@@ -43,7 +50,18 @@ export function readTestOf(calls: JepsenCalls): (index: number) => boolean {
 export function workloadOf(calls: JepsenCalls, given: Workload | undefined): Workload {
   if (calls.length === 0) throw new FormatError(1, "at least one operation of a client");
   const firstCalls = firstCallsOf(calls);
-  if (given === undefined) for (const index of firstCalls) refuseTransactions(calls.values, calls.request(index));
+  const reader = new StepReader(calls.values);
+  const hasSteps = (index: number): boolean => reader.isTransaction(calls.request(index));
+  // The first transactions may be empty.
+  const isOfSteps =
+    firstCalls.some(hasSteps) || (["txn", "nil"].includes(calls.name(0)) && calls.find(hasSteps) !== undefined);
+  if (given === "list-append" || given === "rw-register" || (given === undefined && isOfSteps)) {
+    refusePlaceholders(calls);
+    const isStep = (index: number): boolean =>
+      reader.kindOf(calls.values.itemsOf(calls.request(index))[0] ?? nil) !== undefined;
+    if (calls.find(isStep) === undefined && hasKeysInValues(calls)) calls.splitKeys();
+    return transactionWorkloadOf(calls, given);
+  }
   const possible = workloadsWith(calls, firstCalls, given === undefined ? workloadNames : [given]);
   refusePlaceholders(calls);
   if (hasKeysInValues(calls)) calls.splitKeys();
@@ -51,6 +69,7 @@ export function workloadOf(calls: JepsenCalls, given: Workload | undefined): Wor
   const isRead = readTestOf(calls);
   if (workload === "set" || workload === "eventual-set") refuseOtherSets(calls, isRead);
   if (workload === "register" && given === undefined) refuseOtherRegisters(calls, isRead);
+  if (workload === "counter" || workload === "bank") requireSums(calls, workload);
   requireForms(calls, workload);
   return workload;
 }
@@ -95,14 +114,26 @@ function hasKeysInValues(calls: JepsenCalls): boolean {
 function byValues(calls: JepsenCalls, possible: readonly Workload[]): Workload {
   const { values } = calls;
   const isRead = readTestOf(calls);
+  const [only, other] = possible;
+  if (only !== undefined && other === undefined) return only;
+  if (!possible.includes("register") && possible.includes("counter") && isOfCounter(calls)) return "counter";
   // A client cannot know the version when it calls, so each call has nil in its place.
   const lacksVersion = (index: number): boolean =>
     !values.isTuple(calls.request(index), 2) || values.itemOf(calls.request(index), 0) !== nil;
   if (possible.includes("versioned-register") && calls.find(lacksVersion) === undefined) return "versioned-register";
-  if (possible.includes("text") && (possible.length === 1 || firstWithoutText(calls) === undefined)) return "text";
+  if (possible.includes("text") && firstWithoutText(calls) === undefined) return "text";
   // Both registers and sets have reads. If nothing else was called, the answers tell.
   const showsNoSet = (index: number): boolean => !isRead(index) || values.text(calls.answer(index)) !== "#{}";
   return possible.includes("register") && calls.find(showsNoSet) !== undefined ? "register" : "set";
+}
+
+/** Sets have the same operations. Without an answered read, only the adds tell: those of a set are all different. */
+function isOfCounter(calls: JepsenCalls): boolean {
+  const isRead = readTestOf(calls);
+  const read = calls.find((index) => isRead(index) && calls.answer(index) !== nil);
+  if (read !== undefined) return integerOf(calls, calls.answer(read)) !== undefined;
+  const adds = [...calls.byKey.values()][0]?.filter((index) => !isRead(index)).map(calls.request) ?? [];
+  return new Set(adds).size < adds.length && adds.every((amount) => integerOf(calls, amount) !== undefined);
 }
 
 function firstWithoutText(calls: JepsenCalls): number | undefined {

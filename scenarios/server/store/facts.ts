@@ -10,13 +10,21 @@ import {
   issueText,
   listOf,
   name,
+  namedOf,
   objectOf,
   oneOfTexts,
   type Shape,
   trueOrFalse,
   wholeNumber,
 } from "../../shape.ts";
-import { type WorkloadMethod, workloadFields, workloadMethods, workloads, workloadsOf } from "../../workload/index.ts";
+import {
+  type WorkloadMethod,
+  workloadFields,
+  workloadFunctions,
+  workloadMethods,
+  workloads,
+  workloadsOf,
+} from "../../workload/index.ts";
 import type { Offer, Probes } from "../../workload/workload.ts";
 import type { Settings } from "./settings.ts";
 import { type Store, storeFaults } from "./store.ts";
@@ -67,14 +75,9 @@ const goPackages: Shape = (value, place) => {
   );
 };
 const goPackage = /^(?:\.\.?|\.{0,2}\/.*|\w[^\s@]*@[^\s@]+)$/;
-const namedFunctions: Shape = (value, place) => {
-  if (!isRecord(value) || Object.keys(value).length === 0) {
-    return { place, problem: "it names no function", remedy: "write { snapshot: (client) => … }" };
-  }
-  return Object.entries(value)
-    .map(([key, each]) => name(key, `a name in ${place}`) ?? aFunction(each, `${place}.${key}`))
-    .find((issue) => issue !== undefined);
-};
+/** A function without a client is derived from other parts of the file. */
+const isOfFile = (method: string) =>
+  workloadMethods.every((it) => it !== method || workloadFunctions[it].takes !== "no client");
 const storeShape = objectOf(
   {
     nodes: wholeNumber({ min: 1, max: 9 }),
@@ -83,12 +86,11 @@ const storeShape = objectOf(
     connect: aFunction,
   },
   {
-    ...workloadFields,
     needsRestartAfterDiskError: trueOrFalse,
     readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(storeFaults)),
     survivesDamage: listOf(oneOfTexts(damageKinds)),
-    operations: namedFunctions,
+    operations: namedOf(aFunction),
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
     startMs: milliseconds,
     mayGrow: objectOf({}, { goroutines: growth, descriptors: growth, memoryMb: growth }),
@@ -97,7 +99,8 @@ const storeShape = objectOf(
     version: commandShape,
     install: name,
     go: goPackages,
-    ...Object.fromEntries(storeFunctions.map((each) => [each, aFunction])),
+    ...Object.fromEntries(storeFunctions.filter(isOfFile).map((each) => [each, aFunction])),
+    ...workloadFields,
   },
 );
 
@@ -111,10 +114,20 @@ export function validStore(exported: { readonly default?: Store }, settings: Set
   if (described === undefined) throw new Error("the file has no default export; write: export default store({ … })");
   const given = isRecord(described) && Object.entries(described).filter(([, value]) => value !== undefined);
   const issue = storeShape(given ? Object.fromEntries(given) : described, "store");
-  const problem = issue === undefined ? (settings.problem ?? problemOf(described)) : issueText(issue);
+  if (issue !== undefined) throw new Error(issueText(issue));
+  const expanded = expandedStore(described);
+  const problem = settings.problem ?? problemOf(expanded);
   if (problem !== undefined) throw new Error(problem);
-  return described;
+  return expanded;
 }
+
+/** Replaces the parts of a file that hold several functions, such as its model, by those that a world calls. */
+export const expandedStore = <Of extends Store>(described: Of): Of =>
+  Object.assign(
+    Object.create(Object.getPrototypeOf(described)),
+    described,
+    ...workloads.map((workload) => workload.expand?.(described)),
+  );
 
 function problemOf(described: Store): string | undefined {
   const { go, start, ports } = described;
@@ -137,22 +150,26 @@ function faultProblemOf({ nodes, promises, survivesDamage = [], exceptFaults = [
 
 function workloadProblemOf(store: StoreFacts): string | undefined {
   const offered = workloadsOf(store);
+  const lasting = offered.filter(({ finalWritesOf }) => finalWritesOf !== undefined);
+  if (offered.length > 0 && lasting.length === 0 && store.promises.includes("durable")) {
+    return `store.promises: "durable" does not apply to ${offered[0]?.needs}, whose own check shows a loss; remove it`;
+  }
   const problems = workloads.map((workload) => {
-    const own = workload.problemOf(store, offered.length === 1);
+    const own = workload.problemOf?.(store, lasting.length === 1);
     if (own !== undefined || offered.includes(workload)) return own;
     const remedy = `about ${workload.name}; add ${workload.needs}, or remove it`;
     const field = Object.entries(store).find(([key, value]) => value && workload.fields?.[key] !== undefined);
     const promise = store.promises.find((each) => workload.promises.includes(each));
     return field ? `store.${field[0]}: it is ${remedy}` : promise && `store.promises: "${promise}" is ${remedy}`;
   });
-  const choices = workloads.map(({ needs, name }) => `${needs} for ${name}`).join(", or ");
+  const choices = workloads.map(({ needs }) => needs).join("; or ");
   return offered.length === 0 ? `store: it cannot write; add ${choices}` : problems.find((it) => it !== undefined);
 }
 
 export function factsOf(described: Store): StoreFacts {
   const data = Object.entries(described).filter(([, value]) => typeof value !== "function");
   const { nodes, ports, promises, operations } = described;
-  const has = storeFunctions.filter((each) => described[each] !== undefined);
+  const has = storeFunctions.filter((each) => Reflect.get(described, each) !== undefined);
   return {
     ...Object.fromEntries(data),
     nodes,

@@ -41,16 +41,18 @@ export function loadOnStore(
   randomOf: RandomOf,
   pace: Pace,
 ): Pick<Plan, "clients" | "checks"> | { readonly problem: string } {
-  const problem = missingWorkloadOf(plan, store.has);
+  const requests = plan.clients.flatMap(({ calls }) => calls.map(({ operation }) => operation)).filter(isOfStore);
+  const misfit = requests.map((it) => storeWorkloadOf(it).misfitOf?.(it, store)).find((it) => it !== undefined);
+  const problem = missingWorkloadOf(plan, store.has) ?? (misfit && `the plan does not fit the store file: ${misfit}`);
   if (problem !== undefined) return { problem };
   const clients = clientsOf(plan, store, randomOf, pace);
   const replaced = storeRequestsOf({ ...plan, clients }, store, randomOf(`${plan.seed}/workloads`));
-  const checks = [
+  const promised = [
     ...workloadsOf(store).flatMap((it) => it.checksOf(store)),
-    ...(store.promises.includes("durable") ? ["durable"] : []),
+    ...store.promises.filter((it) => it === "durable"),
   ];
   return {
-    checks: checkNames.filter((name) => checks.includes(name)),
+    checks: [...checkNames.filter((name) => promised.includes(name)), ...(canWrite(store) ? ["progress"] : [])],
     clients: clients.map((client) => ({
       ...client,
       home: client.home % store.nodes,
@@ -67,31 +69,34 @@ export function loadOnStore(
 export function progressWritesOf(store: StoreFacts, random: Random): (callId: number) => PlannedOperation {
   const planner = isOffered(registers, store)
     ? undefined
-    : storeWorkloads.find((it) => isOffered(it, store))?.plannerOf(store);
+    : storeWorkloads.find((it) => isOffered(it, store))?.plannerOf(store, random);
   return (id) => {
     const put = { op: "put", key: `w${id}`, value: `v${id}` } as const;
     const ofKeys = store.has.includes("write") ? put : compareAndSet(put.key, "absent", put.value);
-    return planner?.({ id, isRead: false, random }) ?? ofKeys;
+    return planner?.({ id, isRead: false }) ?? ofKeys;
   };
 }
+
+const canWrite = (store: StoreFacts): boolean =>
+  isOffered(registers, store) || storeWorkloads.some((it) => isOffered(it, store) && !it.onlyObserves);
 
 /** A store that also has keys gives its other workloads one of this many calls. */
 const callsPerStoreCall = 4;
 
 /** The calls of other workloads take the place of calls of keys, so every load and every topic of a search tests them. */
 function storeRequestsOf({ clients, checks }: Plan, store: StoreFacts, random: Random): Map<PlannedCall, StoreRequest> {
-  const offered = storeWorkloads.filter((it) => isOffered(it, store));
-  const planners = offered.map((it) => it.plannerOf(store));
+  const offered = storeWorkloads.filter((it) => isOffered(it, store) && !(it.onlyObserves && canWrite(store)));
+  const planners = offered.map((it) => it.plannerOf(store, random));
   // A plan with such a check is already fitted.
   const isFitted = offered.some(({ name }) => checks.includes(name));
   const hasKeys = isOffered(registers, store);
   const requests = new Map<PlannedCall, StoreRequest>();
   for (const call of clients.flatMap(({ calls }) => calls).sort((a, b) => a.atMs - b.atMs)) {
     const { id, operation } = call;
-    if (isOfStore(operation)) requests.set(call, storeWorkloadOf(operation).promised(operation, store));
+    if (isOfStore(operation)) requests.set(call, storeWorkloadOf(operation).promised?.(operation, store) ?? operation);
     else if (!hasKeys || (!isFitted && id % callsPerStoreCall === 0)) {
       for (const planner of someOf(random, planners, 1))
-        requests.set(call, planner({ id, isRead: operation.op === "range", random }));
+        requests.set(call, planner({ id, isRead: operation.op === "range" }));
     }
   }
   return requests;

@@ -63,7 +63,7 @@ export class StoreCalls {
       settle(
         () => invoke({ store, node, nodes, client: connection?.client }, ...args),
         (returned) => {
-          const outcome = checkedOutcome(returned, (result) => checked(result, connection?.number ?? 0));
+          const outcome = checkedOutcome(returned, (result) => checked(result, connection?.number ?? 0, args));
           if (busy !== undefined) connections["value" in outcome ? "keep" : "closeFailed"](busy);
           busy = undefined;
           if ("thrown" in outcome) fail(errorOf(method, outcome.thrown, store));

@@ -6,6 +6,7 @@ import type { MemberClient, OperationResult } from "../../drive/member-client.ts
 import type { OperationAnswer } from "../../history/history.ts";
 import { isOfStore, workloadOf } from "../../workload/index.ts";
 import { isOfRegister } from "../../workload/registers/calls.ts";
+import type { Refusal } from "../../workload/workload.ts";
 import type { StoreCall, StoreResult } from "./store-calls.ts";
 
 /** @param keyOf returns the store's name for a key or a list of the plan */
@@ -15,7 +16,7 @@ export function storeClient(call: StoreCall, node: number, keyOf = (key: string)
       const workload = workloadOf(operation);
       if (workload === undefined || !(isOfStore(operation) || isOfRegister(operation))) return unsupported();
       const { method, args, answerOf } = workload.invocationOf(operation, keyOf);
-      return call(method, node, args, (result) => done(resultOf(result, answerOf)));
+      return call(method, node, args, (result) => done(resultOf(method, result, answerOf)));
     },
     call: unsupported,
     keepAlive: unsupported,
@@ -27,8 +28,17 @@ function unsupported(): never {
   throw new Error("a plan for a store has only the calls of its file");
 }
 
-function resultOf<Value>(result: StoreResult<Value>, answerOf: (value: Value) => OperationAnswer): OperationResult {
-  if ("value" in result) return { type: "answer", answer: answerOf(result.value) };
+function resultOf<Value>(
+  method: string,
+  result: StoreResult<Value>,
+  answerOf: (value: Value) => OperationAnswer | Refusal,
+): OperationResult {
+  if ("value" in result) {
+    const answer = answerOf(result.value);
+    return "op" in answer
+      ? { type: "answer", answer }
+      : { type: "status", code: method, text: answer.refusal, isNotDone: true };
+  }
   const { in: code, message: text, isNotDone } = result.error;
   return { type: "status", code, text, ...(isNotDone && { isNotDone }) };
 }

@@ -3,7 +3,7 @@
  */
 
 import { describeValue, requireShape } from "../../shape.ts";
-import { type WorkloadMethod, workloadMethods, workloadResults } from "../../workload/index.ts";
+import { type WorkloadMethod, workloadFunctions, workloadMethods } from "../../workload/index.ts";
 import { notFalse } from "../../workload/workload.ts";
 import { commandShape } from "./facts.ts";
 import type { Store, StoreNode, StoreNodes } from "./store.ts";
@@ -23,7 +23,7 @@ export interface StoreFunction<Args extends readonly unknown[], Value> {
    * @param connection the number of the client
    * @throws TypeError if the result is a mistake of the file; another error if the call has failed
    */
-  readonly checked: (result: unknown, connection: number) => Value;
+  readonly checked: (result: unknown, connection: number, args?: readonly unknown[]) => Value;
 }
 
 const withClient = <Args extends readonly unknown[], Value>(
@@ -36,11 +36,16 @@ const ignored = (): undefined => undefined;
 /** A workload says which arguments its functions get. */
 const ofWorkloads = Object.fromEntries(
   workloadMethods.map((method) => {
-    const invoke = ({ store, client }: Context, ...args: readonly unknown[]): unknown => {
-      const own = store[method];
-      return own && Reflect.apply(own, store, [client, ...args]);
+    const { checked, takes } = workloadFunctions[method];
+    const row: StoreFunction<readonly unknown[], unknown> = {
+      needsClient: takes !== "no client",
+      invoke({ store, client, node, nodes }, ...args) {
+        const first = takes === undefined ? [client] : takes === "nodes" ? [client, node, nodes] : [];
+        return Reflect.apply(Reflect.get(store, method), store, [...first, ...args]);
+      },
+      checked: (result, connection, args = []) => checked(result, connection, args),
     };
-    return [method, withClient<readonly unknown[], unknown>(invoke, workloadResults[method])];
+    return [method, row];
   }),
 ) as { readonly [Name in WorkloadMethod]: StoreFunction<readonly unknown[], unknown> };
 

@@ -4,7 +4,7 @@
 import type { GivenSettings } from "./settings.ts";
 
 /** The files of these names in `chaos/drill/targets/store/examples`. */
-export const builtInStores = ["zookeeper", "consul", "redis", "redis-sentinel", "nats"];
+export const builtInStores = ["zookeeper", "consul", "redis", "redis-sentinel", "nats", "postgres"];
 
 export interface StoreName {
   /** One of `builtInStores`, or the path of a file. */

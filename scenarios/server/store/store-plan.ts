@@ -62,7 +62,7 @@ export function planOnStore(
   if ("problem" in load) return load;
   const { format, version, scenario, seed, link, syncMs, phases, features, builds, schedule } = plan;
   const { safetyMs, awaitsRestarts } = phases;
-  const checks = [...load.checks, "progress"];
+  const { checks } = load;
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     ...(features && { features }),

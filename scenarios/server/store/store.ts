@@ -44,7 +44,8 @@ type Operation<Port extends string, Client> = {
 }["run"];
 
 /** A store, and how to call it. `Client` is whatever `connect` returns; each client has one call at a time. */
-export interface Store<Port extends string = string, Client = unknown> extends WorkloadFile<Client> {
+export interface Store<Port extends string = string, Client = unknown, State = unknown>
+  extends WorkloadFile<Client, State, StoreNode<Port>, StoreNodes<Port>> {
   /** The number of nodes in each run. */
   readonly nodes: number;
   /** A name for each port of a node. Clients use the first. */
@@ -115,5 +116,6 @@ export interface Store<Port extends string = string, Client = unknown> extends W
 }
 
 /** Gives the description of a store its types. Make it the default export of the file. */
-export const store = <const Port extends string, Client>(description: Store<Port, Client>): Store<Port, Client> =>
-  description;
+export const store = <const Port extends string, Client, State = unknown>(
+  description: Store<Port, Client, State>,
+): Store<Port, Client, State> => description;

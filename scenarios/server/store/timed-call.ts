@@ -20,13 +20,14 @@ export const ask = (
   { call, later }: CallingWorld,
   timeoutMs: number,
   node: number,
-  { method, args }: Invocation<StoreMethod>,
+  { method, args, refusal }: Invocation<StoreMethod>,
 ): Work<StoreResult & { readonly isLate?: true }> =>
   waitFor((done) => {
     let isOver = false;
     const cancel = call(method, node, args, (result) => {
       isOver = true;
-      done(result);
+      const isRefused = refusal !== undefined && "value" in result && result.value === refusal;
+      done(isRefused ? { error: plainError(method, `it returned "${refusal}"`) } : result);
     });
     later(timeoutMs, () => {
       if (isOver) return;

@@ -6,6 +6,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { checkRun } from "../../check/check-run.ts";
+import type { CheckResult } from "../../check/verdict.ts";
 import { generatePlan } from "../../generate/generate-plan.ts";
 import { compileHistory } from "../../history/compile-history.ts";
 import type { HistoryEvent } from "../../history/history.ts";
@@ -46,8 +47,8 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
     judge({ checks, history, plan }) {
       if (hasCrashed({ checks })) return { warning: `a node of ${name} crashes even without faults` };
       const violated = checks.filter(({ verdict }) => verdict === "violated");
-      const ofServer = violated.find((check) => checksOfServer.includes(check.name));
-      const [broken, ...others] = violated.filter((check) => !checksOfServer.includes(check.name));
+      const ofServer = violated.find(isOfServer);
+      const [broken, ...others] = violated.filter((check) => !isOfServer(check));
       // A sole node has no replica that could lag. There, an old value shows a lost write or a cache of the client.
       const isOfReads =
         store.nodes > 1 &&
@@ -62,7 +63,7 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
         return { problem: [problem, ...details].join("\n  ") };
       }
       const calls = compileHistory(history);
-      const [missing] = workloadsOf(store).flatMap((it) => it.missingEffectOf(callsOf(calls, it), store) ?? []);
+      const [missing] = workloadsOf(store).flatMap((it) => it.missingEffectOf?.(callsOf(calls, it), store) ?? []);
       if (missing !== undefined) return { problem: `${name}: ${missing}`, needsTime: true };
       if (promisesUnseenOrder(store)) {
         return {
@@ -84,6 +85,10 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
 const trialScenario = "store-trial";
 /** No mistake in a store file can break these. */
 const checksOfServer = ["assertions", "leaks", "member-logs", "shutdowns"];
+
+/** Anomalies of isolation need only concurrency. If a weaker level holds, the file's transactions work. */
+const isOfServer = ({ name, violations }: CheckResult): boolean =>
+  checksOfServer.includes(name) || violations.some(({ levels }) => levels !== undefined && levels.meets.length > 0);
 
 /** Whether this is the run of a trial, which has no faults. */
 export const isTrial = ({ scenario }: Pick<RunResult, "scenario">): boolean => scenario === trialScenario;

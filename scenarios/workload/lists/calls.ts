@@ -2,6 +2,7 @@
  * The appends and reads of a history, by list. No item is appended twice, so an item names its append. The final reads
  * and the checks use this.
  */
+import { describeValue } from "../../shape.ts";
 import { quoteBytes } from "../texts.ts";
 import type { Call, Calls } from "../workload.ts";
 
@@ -66,3 +67,13 @@ export function acknowledgedWithout(
 
 export const requestText = (request: ListRequest): string =>
   `${request.op === "append" ? `append ${quoteBytes(request.item)} to` : "read all of"} ${quoteBytes(request.list)}`;
+
+/** Returns a copy, because the file may change its array later. */
+export function itemsOf(result: unknown): string[] {
+  const remedy = "return an array of strings, which is empty for a missing list";
+  if (!Array.isArray(result)) throw new TypeError(`it returned ${describeValue(result)}; ${remedy}`);
+  return Array.from(result, (item: unknown) => {
+    if (typeof item === "string") return item;
+    throw new TypeError(`it returned the item ${describeValue(item)}; ${remedy}`);
+  });
+}

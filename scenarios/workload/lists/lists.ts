@@ -1,11 +1,13 @@
 /*
  * Lists: logs, queues and sets, to which clients append items that are all different.
  */
-import { describeValue, listOf, name, objectOf, oneOfTexts, text, trueOrFalse, wholeNumber } from "../../shape.ts";
+
+import { listOf, name, objectOf, oneOfTexts, text, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { itemsText } from "../texts.ts";
 import { type Awaitable, notFalse, type Offer, type StoreWorkload } from "../workload.ts";
 import {
   acknowledgedWithout,
+  itemsOf,
   type ListAnswer,
   type ListPromises,
   type ListRequest,
@@ -24,9 +26,9 @@ export interface ListFile<Client> {
   readonly atLeastOnce?: boolean;
 }
 
-export const listResults = {
-  append: (result: unknown, connection: number) => notFalse(result) ?? connection,
-  readAll: itemsOf,
+export const listFunctions = {
+  append: { checked: (result: unknown, connection: number) => notFalse(result) ?? connection },
+  readAll: { checked: itemsOf },
 };
 
 const listCount = 3;
@@ -125,7 +127,7 @@ export const lists = {
     "diverged-lists": "reads of a list disagree",
     "duplicate-item": "a write took effect twice",
   },
-} as const satisfies StoreWorkload<ListRequest, ListAnswer, keyof typeof listResults>;
+} as const satisfies StoreWorkload<ListRequest, ListAnswer, keyof typeof listFunctions>;
 
 /** A total order includes that of each client. */
 export function listPromisesOf({
@@ -141,13 +143,3 @@ export function listPromisesOf({
 }
 
 const readOf = (list: string, store: Offer): ListRequest => ({ op: "readAll", list, ...listPromisesOf(store) });
-
-/** Returns a copy, because the file may change its array later. */
-function itemsOf(result: unknown): string[] {
-  const remedy = "return an array of strings, which is empty for a missing list";
-  if (!Array.isArray(result)) throw new TypeError(`it returned ${describeValue(result)}; ${remedy}`);
-  return Array.from(result, (item: unknown) => {
-    if (typeof item === "string") return item;
-    throw new TypeError(`it returned the item ${describeValue(item)}; ${remedy}`);
-  });
-}

@@ -31,7 +31,11 @@ export interface RegisterFile<Client> {
   ): Awaitable<boolean | "stale">;
 }
 
-export const registerResults = { read: textOrMissing, write: notFalse, compareAndSet: wroteOrNot };
+export const registerFunctions = {
+  read: { checked: textOrMissing },
+  write: { checked: notFalse },
+  compareAndSet: { checked: wroteOrNot },
+};
 
 /** Stands for the empty value of a client that has seen none, which many stores would take for a missing key. */
 const neverWritten = "none";
@@ -99,7 +103,7 @@ export const registers = {
   },
   finalWritesOf: finalValuesOf,
   missingEffectOf,
-} as const satisfies Workload<RegisterRequest, RegisterAnswer, keyof typeof registerResults>;
+} as const satisfies Workload<RegisterRequest, RegisterAnswer, keyof typeof registerFunctions>;
 
 /** A read that may be stale is marked as serializable. */
 export function readOf(key: string, { promises }: Offer): RangeOperation {

@@ -11,3 +11,4 @@ const evaluation = globalThis as { readonly faultline?: Pick<Settings, "setting"
 
 export const setting: Setting = (...args: unknown[]) =>
   Reflect.apply((evaluation.faultline ?? new Settings([])).setting, undefined, args);
+export type { TransactionStep } from "../../../../scenarios/workload/transactions/calls.ts";

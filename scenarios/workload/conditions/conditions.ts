@@ -1,0 +1,125 @@
+/*
+ * Conditions of the user's own that must hold after the healing. Each is a function that all nodes must answer alike, and
+ * not with false. The final reads ask the nodes again until they do, or until their time is over.
+ */
+import { someOf } from "../../random-values.ts";
+import { aFunction, name, namedOf, objectOf } from "../../shape.ts";
+import { anyJson, jsonOf, jsonText, shownJson } from "../json.ts";
+import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
+
+/** It has the type of a method, so that a file with any client is also a file with an unknown one. */
+type Condition<Client, Node, Nodes> = { ask(client: Client, node: Node, nodes: Nodes): Awaitable<unknown> }["ask"];
+
+export interface ConditionFile<Client, Node, Nodes> {
+  /** After the healing, each of these must soon return the same JSON at all nodes, and not false. */
+  readonly afterHealing?: { readonly [name: string]: Condition<Client, Node, Nodes> };
+}
+
+type ConditionOffer = Offer & {
+  readonly conditions?: readonly string[];
+};
+
+export interface ConditionRequest {
+  readonly op: "observe";
+  readonly condition: string;
+}
+export interface ConditionAnswer {
+  readonly op: "observe";
+  readonly value: unknown;
+}
+
+export const conditionFunctions = { afterHealing: { checked: observedOf, takes: "nodes" } } as const;
+
+export const conditions = {
+  name: "conditions",
+  writers: ["afterHealing"],
+  onlyObserves: true,
+  needs: "afterHealing",
+  promises: [],
+  fields: { afterHealing: namedOf(aFunction) },
+  expand: ({ afterHealing: own }: ConditionFile<unknown, unknown, unknown>) =>
+    own === undefined
+      ? {}
+      : {
+          afterHealing: (client: unknown, node: unknown, nodes: unknown, condition: string) =>
+            own[condition]?.(client, node, nodes),
+          conditions: Object.keys(own),
+        },
+  checksOf: () => ["conditions"],
+
+  requestShapes: { observe: objectOf({ op: name, condition: name }) },
+  answerShapes: { observe: objectOf({ op: name, value: anyJson }) },
+  plannerOf: (store: ConditionOffer, random) => () => ({
+    op: "observe",
+    condition: someOf(random, store.conditions ?? [], 1)[0] ?? "",
+  }),
+  misfitOf: ({ condition }, store: ConditionOffer) =>
+    store.conditions?.includes(condition) ? undefined : `afterHealing has no condition "${condition}"`,
+  invocationOf: ({ condition }) => ({
+    method: "afterHealing",
+    args: [condition],
+    answerOf: (value) => ({ op: "observe", value }),
+  }),
+  probesOf: (_key, store: ConditionOffer) => ({
+    ...{ keys: [], writes: [], rewrites: [] },
+    reads: (store.conditions ?? []).map((condition) => ({ method: "afterHealing", args: [condition] })),
+  }),
+
+  finalReadsOf: (_history, store: ConditionOffer) =>
+    (store.conditions ?? []).map((condition) => {
+      /** The first answer of the current round. */
+      let expected: string | undefined;
+      const awaited = ({ value }: ConditionAnswer) => {
+        expected ??= jsonText(value);
+        if (value !== false && jsonText(value) === expected) return undefined;
+        expected = undefined;
+        return "agreement" as const;
+      };
+      return { request: { op: "observe", condition }, awaited, isOfEachNode: true };
+    }),
+  check: checkConditions,
+
+  writes: () => false,
+  requestText: ({ condition }) => `observe ${condition}`,
+  answerText: ({ value }) => shownJson(value),
+  texts: {
+    meaning: "Soon after the healing, all nodes answer each condition of a store alike, and not with false.",
+    lack: "no condition was answered with true, or by two nodes",
+    reads: "observations",
+    writes: "observations",
+  },
+  harms: { "condition-false": "a condition does not hold after healing", "nodes-disagree": "members disagree" },
+} as const satisfies StoreWorkload<ConditionRequest, ConditionAnswer, keyof typeof conditionFunctions>;
+
+function observedOf(result: unknown): unknown {
+  if (result === undefined)
+    throw new TypeError("it returned nothing; return what all nodes must agree on, or true or false");
+  return jsonOf(result);
+}
+
+/** Compares the last answers of the nodes. The final reads report a node that gives none. */
+function checkConditions({ calls, finalAt }: Calls<ConditionRequest, ConditionAnswer>): Judgement {
+  const lastAnswers = new Map<string, Map<string, { readonly call: Call; readonly value: unknown }>>();
+  for (const call of calls) {
+    const { request, answer, member } = call;
+    if (call.call < finalAt || answer === undefined) continue;
+    lastAnswers.set(
+      request.condition,
+      (lastAnswers.get(request.condition) ?? new Map()).set(member, { call, value: answer.value }),
+    );
+  }
+  let judged = 0;
+  const anomalies = [...lastAnswers].flatMap(([condition, byMember]): Anomaly[] => {
+    const answers = [...byMember.values()];
+    const [first] = answers;
+    const denied = answers.find(({ value }) => value === false);
+    const other = answers.find(({ value }) => jsonText(value) !== jsonText(first?.value));
+    if (denied !== undefined || answers.length > 1 || first?.value === true) judged++;
+    const shown = denied ? [denied] : first && other ? [first, other] : [];
+    const values = shown.map(({ call, value }) => `${shownJson(value)} at ${call.member}`).join(", but ");
+    const text = `at the end of the time limit after healing, "${condition}" is ${values}`;
+    const rule = denied ? "condition-false" : "nodes-disagree";
+    return shown.length === 0 ? [] : [{ rule, text, calls: shown.map(({ call }) => call.id), place: condition }];
+  });
+  return { anomalies, judged, detail: `${judged} conditions hold at all nodes after the healing` };
+}

@@ -1,0 +1,238 @@
+/*
+ * A model of the user's own: calls that a store file defines, with what each does to a state. The calls of each key must
+ * be linearizable.
+ *
+ * The model is code, which only the file's process has. So a run ends with one call of `checkModel` for each key. Its
+ * answer is part of the history, and the check then needs no file.
+ */
+import { someOf } from "../../random-values.ts";
+import { aFunction, byTag, listOf, name, namedOf, objectOf, text, trueOrFalse, wholeNumber } from "../../shape.ts";
+import { anyJson, jsonOf, shownJson } from "../json.ts";
+import { quoteBytes } from "../texts.ts";
+import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
+import { type ModelCall, type ModelVerdict, type Rule, searchOrder } from "./search.ts";
+
+interface CallOfModel<Client, State> extends Rule<State> {
+  /** Makes the call, and returns its output as JSON. Each key is an object of its own, which begins in the initial state. */
+  run(client: Client, key: string, input: unknown): Awaitable<unknown>;
+  /** Each call gets one of these. Absent: a number that no other call has. */
+  readonly inputs?: readonly unknown[];
+}
+
+export interface ModelFile<Client, State> {
+  /** Calls of your own, whose outputs must fit one order that respects real time. */
+  readonly model?: {
+    /** States are JSON. */
+    readonly initial: State;
+    readonly calls: { readonly [name: string]: CallOfModel<Client, NoInfer<State>> };
+    /** True: the store has only one such object, so the calls ignore their key. */
+    readonly single?: boolean;
+  };
+}
+
+/** The data of a model. */
+type ModelOffer = Offer & {
+  readonly modelCalls?: readonly {
+    readonly name: string;
+    readonly writes: boolean;
+    readonly inputs?: readonly unknown[];
+  }[];
+  readonly hasSingleModel?: boolean;
+};
+
+export type ModelRequest =
+  | {
+      readonly op: "invoke";
+      readonly name: string;
+      readonly key: string;
+      readonly input: unknown;
+      readonly writes: boolean;
+    }
+  | { readonly op: "checkModel"; readonly key: string; readonly calls: readonly ModelCall[] };
+export type ModelAnswer =
+  | { readonly op: "invoke"; readonly output: unknown; readonly writes: boolean }
+  | ({ readonly op: "checkModel" } & ModelVerdict);
+type ModelHistory = Calls<ModelRequest, ModelAnswer>;
+
+export const modelFunctions = {
+  model: { checked: jsonOf },
+  checkModel: { checked: (result: unknown) => result, takes: "no client" },
+} as const;
+
+/** Clients share two keys, which are replaced after this many calls. That bounds the unknown outcomes of one search. */
+const callsPerPair = 120;
+const count = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
+const op = name;
+
+export const model = {
+  name: "model",
+  writers: ["model"],
+  needs: "model",
+  promises: [],
+  fields: {
+    model: objectOf(
+      {
+        initial: anyJson,
+        calls: namedOf(objectOf({ run: aFunction }, { step: aFunction, allows: aFunction, inputs: listOf(anyJson) })),
+      },
+      { single: trueOrFalse },
+    ),
+  },
+  expand({ model: own }: ModelFile<unknown, unknown>) {
+    if (own === undefined) return {};
+    const calls = Object.entries(own.calls);
+    const empty = calls.find(([, { inputs }]) => inputs?.length === 0);
+    if (empty) throw new Error(`store.model.calls.${empty[0]}.inputs: it is empty; add an input, or remove it`);
+    if (calls.every(([, { step }]) => !step))
+      throw new Error("store.model.calls: no call changes the state; give one a step");
+    if (calls.every(([, { allows }]) => !allows))
+      throw new Error("store.model.calls: every output is right, so no check could fail; give one call allows");
+    return {
+      model: (client: unknown, call: string, key: string, input: unknown) =>
+        own.calls[call]?.run(client, key, jsonOf(input)),
+      checkModel: (all: readonly ModelCall[]) => searchOrder(own.initial, own.calls, all),
+      modelCalls: calls.map(([call, { step, inputs }]) => ({
+        name: call,
+        writes: step !== undefined,
+        ...(inputs && { inputs: inputs.map(jsonOf) }),
+      })),
+      hasSingleModel: own.single === true,
+    };
+  },
+  checksOf: () => ["model"],
+
+  requestShapes: {
+    invoke: objectOf({ op, name, key: name, input: anyJson, writes: trueOrFalse }),
+    checkModel: objectOf({
+      op,
+      key: name,
+      calls: listOf(objectOf({ id: count, name, input: anyJson, call: count }, { ret: count, output: anyJson })),
+    }),
+  },
+  answerShapes: {
+    invoke: objectOf({ op, output: anyJson, writes: trueOrFalse }),
+    checkModel: byTag("verdict", {
+      holds: objectOf({ op, verdict: name, judged: count }),
+      violated: objectOf({ op, verdict: name, last: listOf(count), state: text, rejected: count }),
+      unknown: objectOf({ op, verdict: name }),
+    }),
+  },
+  plannerOf({ modelCalls = [], hasSingleModel }: ModelOffer, random) {
+    let made = 0;
+    return ({ id, isRead }) => {
+      const fitting = modelCalls.filter(({ writes }) => writes !== isRead);
+      const [call] = someOf(random, fitting.length > 0 ? fitting : modelCalls, 1);
+      const [input = id] = someOf(random, call?.inputs ?? [], 1);
+      const key = `m${hasSingleModel ? 0 : 2 * Math.floor(made++ / callsPerPair) + random.below(2)}`;
+      return { op: "invoke", name: call?.name ?? "", key, input, writes: call?.writes === true };
+    };
+  },
+  misfitOf: (request, { modelCalls = [] }: ModelOffer) =>
+    request.op === "invoke" && modelCalls.every((call) => call.name !== request.name)
+      ? `the model has no call "${request.name}"`
+      : undefined,
+  invocationOf: (request, keyOf) =>
+    request.op === "invoke"
+      ? {
+          method: "model",
+          args: [request.name, keyOf(request.key), request.input],
+          answerOf: (output) => ({ op: "invoke", output, writes: request.writes }),
+        }
+      : {
+          method: "checkModel",
+          args: [request.calls],
+          answerOf: (verdict: ModelVerdict) => ({ op: "checkModel", ...verdict }),
+        },
+  probesOf(prefix, { modelCalls = [], hasSingleModel }: ModelOffer) {
+    const key = `${prefix}-model`;
+    const probes = (writes: boolean) =>
+      modelCalls
+        .filter((call) => call.writes === writes)
+        .map(({ name: call, inputs = [0] }) => ({ method: "model", args: [call, key, inputs[0]] }) as const);
+    // The history lacks the probes, so they must not change a single object.
+    const writes = hasSingleModel ? [] : probes(true);
+    return { keys: [key], reads: probes(false), writes, rewrites: writes };
+  },
+
+  finalReadsOf: (history, { modelCalls = [] }: ModelOffer) =>
+    [...byKey(history).keys()].flatMap((key) =>
+      modelCalls
+        .filter(({ writes }) => !writes)
+        .map(({ name: call, inputs = [0] }) => ({
+          request: { op: "invoke", name: call, key, input: inputs[0], writes: false } as const,
+        })),
+    ),
+  closingOf: (history) => [...byKey(history)].map(([key, calls]) => ({ op: "checkModel", key, calls })),
+  missingEffectOf(history, { modelCalls = [] }: ModelOffer) {
+    const answered = new Set(
+      history.calls.flatMap(({ request, answer }) => (answer && request.op === "invoke" ? request.name : [])),
+    );
+    const unanswered = modelCalls.find((call) => !answered.has(call.name));
+    if (unanswered) return `in the run without faults model.calls.${unanswered.name} never returned; correct its run`;
+    return checkModel(history).judged > 0
+      ? undefined
+      : "in the run without faults the model allowed each output in every state, so no check could fail; make allows depend on the state, and step change it";
+  },
+  check: checkModel,
+
+  writes: (item) => item.op === "invoke" && item.writes,
+  requestText: (request) =>
+    request.op === "invoke"
+      ? `${request.name}(${shownJson(request.input)}) on ${quoteBytes(request.key)}`
+      : `check the ${request.calls.length} calls of ${quoteBytes(request.key)}`,
+  answerText: (answer) => (answer.op === "invoke" ? shownJson(answer.output) : answer.verdict),
+  texts: {
+    meaning: "The outputs of a store's own calls fit one order that respects real time, and that its model allows.",
+    lack: "the model checked no output that it would reject in another state",
+    reads: "reads of the model",
+    writes: "writes of the model",
+  },
+  harms: { "model-rejects": "an output contradicts the model" },
+} as const satisfies StoreWorkload<ModelRequest, ModelAnswer, keyof typeof modelFunctions>;
+
+/** The calls that may have had an effect or have an output. */
+function byKey({ calls }: ModelHistory): Map<string, ModelCall[]> {
+  const keys = new Map<string, ModelCall[]>();
+  for (const { id, request, answer, outcome, call, ret } of calls) {
+    if (request.op !== "invoke" || outcome === "failed" || (outcome === "unknown" && !request.writes)) continue;
+    const ofKey = keys.get(request.key) ?? [];
+    keys.set(request.key, ofKey);
+    ofKey.push({
+      id,
+      name: request.name,
+      input: request.input,
+      call,
+      ...(answer?.op === "invoke" && { ret, output: answer.output }),
+    });
+  }
+  return keys;
+}
+
+function checkModel(history: ModelHistory): Judgement {
+  const byId = new Map(history.calls.map((call) => [call.id, call]));
+  const unchecked = new Set(byKey(history).keys());
+  const anomalies: Anomaly[] = [];
+  let judged = 0;
+  for (const { request, answer } of history.calls) {
+    if (answer?.op !== "checkModel" || answer.verdict === "unknown") continue;
+    unchecked.delete(request.key);
+    if (answer.verdict === "holds") judged += answer.judged;
+    else anomalies.push(anomalyOf(answer, byId));
+  }
+  const [open] = unchecked;
+  if (open === undefined)
+    return { anomalies, judged, detail: `${judged} outputs fit one order of the calls of each key` };
+  const detail = `the calls of ${quoteBytes(open)} are not checked: the run ended early, or their search reached its limit`;
+  return { anomalies, judged, detail, isUndecided: true };
+}
+
+function anomalyOf(
+  { last, state, rejected }: ModelVerdict & { verdict: "violated" },
+  byId: ReadonlyMap<number, Call<ModelRequest, ModelAnswer>>,
+): Anomaly {
+  const call = byId.get(rejected);
+  const output = call?.answer?.op === "invoke" ? shownJson(call.answer.output) : "";
+  const after = last.length === 0 ? "at the start" : `after ${byId.get(last.at(-1) ?? 0)?.text()}`;
+  const sentence = `${call?.text()} returns ${output}, which no order of the calls allows; the longest order has the state ${state} ${after}`;
+  return { rule: "model-rejects", text: sentence, calls: [...last, rejected] };
+}

@@ -1,0 +1,189 @@
+/*
+ * Searches for an order of calls that respects real time, and that a user's model allows.
+ *
+ * Source: Wing and Gong's search, with Lowe's memory of visited configurations ("Testing for linearizability", 2017).
+ */
+import { describeValue } from "../../shape.ts";
+import { jsonText, shownJson } from "../json.ts";
+
+/** What a call does in the model. The types of the methods let a file declare its own inputs and outputs. */
+export interface Rule<State = unknown> {
+  /** Returns the state after the call. It gets no output, because a call may take effect without one. Absent: a read. */
+  step?(state: State, input: unknown): State;
+  /** Whether the call may return this output in the state before it. Absent: every output is right. */
+  allows?(state: State, input: unknown, output: unknown): boolean;
+}
+
+export interface ModelCall {
+  readonly id: number;
+  readonly name: string;
+  readonly input: unknown;
+  /** Positions in the history. Without `ret` the outcome is unknown, and there is no output. */
+  readonly call: number;
+  readonly ret?: number;
+  readonly output?: unknown;
+}
+
+export type ModelVerdict =
+  /** `judged` counts the outputs that the model rejects in another state of the order. */
+  | { readonly verdict: "holds"; readonly judged: number }
+  /** The longest order ends with `last`, in that state. No order goes on to `rejected`. */
+  | {
+      readonly verdict: "violated";
+      readonly last: readonly number[];
+      readonly state: string;
+      readonly rejected: number;
+    }
+  | { readonly verdict: "unknown" };
+
+/** About a third of a second. A drill allows a file to block its process for three. */
+const stepsMax = 100_000;
+const lastShownMax = 3;
+
+interface Configuration {
+  readonly state: string;
+  /** A bit for each call that has its place. */
+  readonly placed: bigint;
+  /** The first answered call without a place, and the number of those with one. */
+  readonly first: number;
+  readonly length: number;
+  readonly by?: { readonly call: ModelCall; readonly parent: Configuration };
+}
+
+/**
+ * @param all in the order of their calls, without those that failed
+ * @throws TypeError if a function of the model throws, or returns a wrong type
+ */
+export function searchOrder(
+  initial: unknown,
+  rules: { readonly [name: string]: Rule },
+  all: readonly ModelCall[],
+): ModelVerdict {
+  const model = new Model(rules);
+  const answered = all.filter(({ ret }) => ret !== undefined);
+  // Answered calls are tried first, because an order rarely needs the others.
+  const calls = [...answered, ...all.filter(({ ret }) => ret === undefined)];
+  const bitOf = (at: number): bigint => 1n << BigInt(at);
+  const twins = twinsOf(calls);
+  let longest: Configuration = { state: jsonText(initial, "model.initial has"), placed: 0n, first: 0, length: 0 };
+  const open = [longest];
+  const seen = new Set<string>();
+  for (let now = open.pop(); now !== undefined; now = open.pop()) {
+    const { placed, state } = now;
+    if (now.length === answered.length) return { verdict: "holds", judged: judgedIn(now, model) };
+    if (now.length > longest.length) longest = now;
+    if (model.steps > stepsMax) return { verdict: "unknown" };
+    const isFree = (at: number): boolean => (placed & bitOf(at)) === 0n;
+    const { ready, deadline } = readyOf(answered, now.first, isFree);
+    for (let at = answered.length; at < calls.length; at++) {
+      const twin = twins[at];
+      if (isFree(at) && (calls[at]?.call ?? 0) < deadline && (twin === undefined || !isFree(twin))) ready.push(at);
+    }
+    const next: Configuration[] = [];
+    for (const at of ready) {
+      const call = calls[at];
+      const after = call && model.after(state, call);
+      if (call === undefined || after === undefined || (call.ret === undefined && after === state)) continue;
+      let { first } = now;
+      while (first < answered.length && (first === at || !isFree(first))) first++;
+      const length = now.length + (call.ret === undefined ? 0 : 1);
+      const configuration = { state: after, placed: placed | bitOf(at), first, length, by: { call, parent: now } };
+      // A read that fits now never needs a later place.
+      const isRead = model.isRead(call);
+      if (isRead) next.length = 0;
+      next.push(configuration);
+      if (isRead) break;
+    }
+    for (const each of next.reverse()) {
+      const name = `${each.placed.toString(32)} ${each.state}`;
+      if (!seen.has(name)) open.push(each);
+      seen.add(name);
+    }
+  }
+  const { deadline } = readyOf(answered, longest.first, (at) => (longest.placed & bitOf(at)) === 0n);
+  const last = orderOf(longest)
+    .slice(-lastShownMax)
+    .map(({ call }) => call.id);
+  const rejected = answered.find(({ ret }) => ret === deadline)?.id ?? 0;
+  return { verdict: "violated", last, state: shownJson(JSON.parse(longest.state)), rejected };
+}
+
+/** The answered calls that real time allows next: those that began before the earliest return without a place. */
+function readyOf(answered: readonly ModelCall[], first: number, isFree: (at: number) => boolean) {
+  const ready: number[] = [];
+  let deadline = Number.POSITIVE_INFINITY;
+  for (let at = first; at < answered.length && (answered[at]?.call ?? 0) < deadline; at++) {
+    if (!isFree(at)) continue;
+    ready.push(at);
+    deadline = Math.min(deadline, answered[at]?.ret ?? deadline);
+  }
+  return { ready, deadline };
+}
+
+/** For each unanswered call: the previous equal one. Equal calls are placed in their order, which loses no solution. */
+function twinsOf(calls: readonly ModelCall[]): (number | undefined)[] {
+  const latest = new Map<string, number>();
+  return calls.map(({ name, input, ret }, at) => {
+    if (ret !== undefined) return undefined;
+    const text = jsonText([name, input]);
+    const twin = latest.get(text);
+    latest.set(text, at);
+    return twin;
+  });
+}
+
+function orderOf(end: Configuration): { readonly call: ModelCall; readonly parent: Configuration }[] {
+  const order = [];
+  for (let { by } = end; by !== undefined; by = by.parent.by) order.push(by);
+  return order.reverse();
+}
+
+/** A model that allows an output in every state could not have failed. A few states of the order are tried. */
+function judgedIn(end: Configuration, model: Model): number {
+  const order = orderOf(end);
+  const states = [...new Set([...order.map(({ parent }) => parent.state), end.state])];
+  const tried = [...states.slice(0, 4), ...states.slice(4).slice(-4)];
+  return order.filter(({ call }) => tried.some((state) => !model.allows(state, call))).length;
+}
+
+/** States are texts. Each function gets its own copy, so it may change it. */
+class Model {
+  steps = 0;
+  readonly #rules: { readonly [name: string]: Rule };
+
+  constructor(rules: { readonly [name: string]: Rule }) {
+    this.#rules = rules;
+  }
+
+  isRead = ({ name }: ModelCall): boolean => this.#rules[name]?.step === undefined;
+
+  /** Returns undefined if the model rejects the output. */
+  after(state: string, call: ModelCall): string | undefined {
+    this.steps++;
+    if (!this.allows(state, call)) return undefined;
+    if (this.isRead(call)) return state;
+    const place = `model.calls.${call.name}.step`;
+    const next = blaming(place, () => this.#rules[call.name]?.step?.(JSON.parse(state), call.input));
+    if (next === undefined) throw new TypeError(`${place} returned nothing; return the next state`);
+    return jsonText(next, `${place} returned`);
+  }
+
+  allows(state: string, { name, input, output, ret }: ModelCall): boolean {
+    const rule = this.#rules[name];
+    if (ret === undefined || rule?.allows === undefined) return true;
+    const place = `model.calls.${name}.allows`;
+    const result: unknown = blaming(place, () => rule.allows?.(JSON.parse(state), input, output));
+    if (typeof result === "boolean") return result;
+    throw new TypeError(`${place} returned ${describeValue(result)}; return true or false`);
+  }
+}
+
+/** Each error of a model is a mistake of its file, and never a failed call. */
+function blaming<Result>(place: string, work: () => Result): Result {
+  try {
+    return work();
+  } catch (thrown) {
+    const { message = String(thrown), stack }: Partial<Error> = Object(thrown);
+    throw Object.assign(new TypeError(`${place} threw: ${message}; it must handle every state`), stack && { stack });
+  }
+}

@@ -1,0 +1,122 @@
+/*
+ * Gives an anomaly its name and its sentence, and a cycle the reason for each arrow.
+ */
+import type { Anomaly, CycleStep } from "../../workload.ts";
+import { type Dependency, kinds, noStep } from "./graph.ts";
+import type { IsolationRule } from "./levels.ts";
+import type { TransactionHistory } from "./table.ts";
+import type { Versions, WrongRead } from "./versions.ts";
+
+export type IsolationAnomaly = Anomaly & { readonly rule: IsolationRule };
+
+/** A sentence names only the beginning of a longer cycle. */
+const reasonsShownMax = 6;
+const leads: { readonly [Rule in IsolationRule]?: string } = {
+  "write-cycle": "transactions overwrite each other in a circle",
+  "circular-flow": "transactions depend on each other's writes in a circle",
+  "lost-update": "a transaction writes a key that another has changed since its read",
+  "read-skew": "a transaction misses a write that it depends on",
+  "long-fork": "transactions see independent writes in different orders",
+  "write-skew": "transactions miss each other's writes, so no serial order exists",
+  "real-time-cycle": "a transaction takes effect before one that had already returned",
+};
+const kindNames = ["ww", "wr", "rw", "real time"] as const;
+
+export function anomalyOfCycle(
+  history: TransactionHistory,
+  cycle: readonly Dependency[],
+  rule = ruleOf(history, cycle),
+): IsolationAnomaly {
+  const steps = cycle.map((dependency): CycleStep => {
+    const { from, kind } = dependency;
+    return {
+      ...{ call: history.idOf(from), name: history.nameOf(from), lines: history.stepTextsOf(from) },
+      ...{ kind: kindNames[kind] ?? "", reason: reasonOf(history, dependency) },
+    };
+  });
+  const reasons = steps.slice(0, reasonsShownMax).map(({ reason }) => reason);
+  const more = steps.length > reasons.length ? "; …" : "";
+  const text = `${leads[rule]}: ${reasons.join("; ")}${more}`;
+  return { rule, text, calls: steps.map(({ call }) => call).sort((a, b) => a - b), cycle: steps };
+}
+
+function ruleOf({ table }: TransactionHistory, cycle: readonly Dependency[]): IsolationRule {
+  const count = (kind: number): number => cycle.filter((dependency) => dependency.kind === kind).length;
+  if (count(kinds.realTime) > 0) return "real-time-cycle";
+  if (count(kinds.rw) === 0) return count(kinds.wr) === 0 ? "write-cycle" : "circular-flow";
+  if (count(kinds.rw) === 1) {
+    const keys = new Set(cycle.map(({ fromStep }) => table.keys[fromStep]));
+    return keys.size === 1 && count(kinds.wr) === 0 ? "lost-update" : "read-skew";
+  }
+  const isAdjacent = cycle.some(({ kind }, at) => kind === kinds.rw && cycle.at(at - 1)?.kind === kinds.rw);
+  return isAdjacent ? "write-skew" : "long-fork";
+}
+
+function reasonOf(history: TransactionHistory, { kind, from, to, fromStep, toStep }: Dependency): string {
+  const [first, second] = [history.nameOf(from), history.nameOf(to)];
+  if (kind === kinds.realTime) return `${first} returned before ${second} began`;
+  const { written, wrote, key, read } = wordsOf(history);
+  if (kind === kinds.ww) return `${first} ${wrote(fromStep)} before ${second} appended ${written(toStep)}`;
+  if (kind === kinds.wr) return `${first} ${wrote(fromStep)}, and ${second} read that`;
+  return "initial" in history.data
+    ? `${first} ${read(fromStep)} before ${second} wrote ${written(toStep)} to it`
+    : `${first} read ${key(fromStep)} without ${written(toStep)}, which ${second} appended`;
+}
+
+export function anomalyOfRead(history: TransactionHistory, versions: Versions, wrong: WrongRead): IsolationAnomaly {
+  const { rule, read, other } = wrong;
+  const { table } = history;
+  const [reader, second] = [table.ownerOf(read), table.ownerOf(other)];
+  if (rule === "lost-update") {
+    const missed = (fromStep: number, rival: number): Dependency => ({
+      ...{ kind: kinds.rw, from: table.ownerOf(fromStep), to: table.ownerOf(rival) },
+      ...{ fromStep, toStep: versions.ownAfter[rival] ?? noStep },
+    });
+    return anomalyOfCycle(history, [missed(other, read), missed(read, other)], rule);
+  }
+  const text = `${history.nameOf(reader)} ${wordsOf(history).read(read)}, ${contradictionOf(history, versions, wrong)}`;
+  const transactions = other === noStep || second === reader ? [reader] : [second, reader];
+  return { rule, text, calls: transactions.map((transaction) => history.idOf(transaction)) };
+}
+
+function contradictionOf(
+  history: TransactionHistory,
+  versions: Versions,
+  { rule, read, other, item }: WrongRead,
+): string {
+  const { written, wrote, ...words } = wordsOf(history);
+  if (other === noStep) return `but no transaction wrote ${history.writtenText(item)} there`;
+  const name = history.nameOf(history.table.ownerOf(other));
+  switch (rule) {
+    case "aborted-read":
+      return `but ${name}, which ${wrote(other)}, was aborted`;
+    case "intermediate-read":
+      return `but ${name} ${wrote(other)} and then ${written(versions.ownAfter[other] ?? noStep)}, in one transaction`;
+    case "repeated-item":
+      return `with ${written(other)} twice, but ${name} appended it only once`;
+    case "internal-read":
+      return other < read
+        ? `although it had just ${wrote(other).replace("wrote", "written")}`
+        : `before it ${wrote(other)} itself`;
+    case "non-repeatable-read":
+      return `although it had ${words.read(other)} before`;
+    default:
+      // An incompatible order contradicts either another read, or the order of two appends of one transaction.
+      return history.table.isWrite[other]
+        ? `but ${name} appended ${written(versions.ownBefore[other] ?? noStep)} before ${written(other)}`
+        : `but ${name} ${words.read(other)}, with another item in the place of ${history.writtenText(item)}`;
+  }
+}
+
+/** Each returns a part of a sentence about one step. */
+function wordsOf(history: TransactionHistory) {
+  const { table } = history;
+  const key = (step: number): string => history.keyText(table.keys[step] ?? 0);
+  const written = (step: number): string => history.writtenText(table.valueAt(step));
+  return {
+    key,
+    written,
+    wrote: (step: number) => `${"initial" in history.data ? "wrote" : "appended"} ${written(step)} to ${key(step)}`,
+    read: (step: number) => `read ${key(step)} as ${history.readText(table.valueAt(step))}`,
+  };
+}

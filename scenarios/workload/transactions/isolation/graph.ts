@@ -1,0 +1,90 @@
+/*
+ * The dependencies between transactions. An edge says that one must precede another in every serial order.
+ *
+ * Where many transactions precede many others, the edges pass through a hub, so that their number stays linear.
+ */
+import { firstIndex } from "../../../binary-search.ts";
+import type { TransactionTable } from "./table.ts";
+
+/**
+ * - ww: the second overwrites a write of the first.
+ * - wr: the second reads a write of the first.
+ * - rw: the first reads a version that a write of the second replaces.
+ * - realTime: the first returned before the second was called.
+ * - onward: leaves a hub, and continues the edge that has led there.
+ */
+export const kinds = { ww: 0, wr: 1, rw: 2, realTime: 3, onward: 4 } as const;
+
+/** A dependency between two transactions, with the steps that cause it. Real time has no steps. */
+export interface Dependency {
+  readonly kind: number;
+  readonly from: number;
+  readonly to: number;
+  readonly fromStep: number;
+  readonly toStep: number;
+}
+
+export const noStep = -1;
+
+export class Graph {
+  /** The nodes below this number are transactions, and the others are hubs. */
+  readonly transactions: number;
+  nodes: number;
+  /** By edge. */
+  readonly froms: number[] = [];
+  readonly tos: number[] = [];
+  readonly kinds: number[] = [];
+  readonly fromSteps: number[] = [];
+  readonly toSteps: number[] = [];
+  readonly #table: TransactionTable;
+
+  constructor(table: TransactionTable) {
+    this.#table = table;
+    this.transactions = table.outcomes.length;
+    this.nodes = this.transactions;
+  }
+
+  /** Adds an edge between the transactions of two steps, unless they are the same. */
+  link(kind: number, fromStep: number, toStep: number): void {
+    const [from, to] = [this.#table.ownerOf(fromStep), this.#table.ownerOf(toStep)];
+    if (from !== to) this.#add(kind, from, to, fromStep, toStep);
+  }
+
+  /** Each read precedes each write. No transaction may have both. */
+  linkAll(reads: readonly number[], writes: readonly number[]): void {
+    if (reads.length === 0 || writes.length === 0) return;
+    const hub = this.nodes++;
+    for (const read of reads) this.#add(kinds.rw, this.#table.ownerOf(read), hub, read, noStep);
+    for (const write of writes) this.#add(kinds.onward, hub, this.#table.ownerOf(write), noStep, write);
+  }
+
+  /** Each call gets a hub, which leads to its transaction and to the hub of the next call. */
+  linkByTime(): void {
+    const { calls, returns, outcomes } = this.#table;
+    const first = this.nodes;
+    this.nodes += this.transactions;
+    for (let at = 0; at < this.transactions; at++) {
+      this.#add(kinds.onward, first + at, at, noStep, noStep);
+      if (at > 0) this.#add(kinds.onward, first + at - 1, first + at, noStep, noStep);
+      const ret = returns[at] ?? 0;
+      const later = outcomes[at] === "ok" ? firstIndex(calls, (call) => call > ret) : this.transactions;
+      if (later < this.transactions) this.#add(kinds.realTime, at, first + later, noStep, noStep);
+    }
+  }
+
+  /** Joins the first and the last edge of a way through hubs. Without a hub, both are the same. */
+  dependencyOf(first: number, last: number): Dependency {
+    return {
+      ...{ kind: this.kinds[first] ?? 0, from: this.froms[first] ?? 0, to: this.tos[last] ?? 0 },
+      ...{ fromStep: this.fromSteps[first] ?? noStep, toStep: this.toSteps[last] ?? noStep },
+    };
+  }
+
+  #add(kind: number, from: number, to: number, fromStep: number, toStep: number): void {
+    this.kinds.push(kind);
+    this.froms.push(from);
+    this.tos.push(to);
+    this.fromSteps.push(fromStep);
+    this.toSteps.push(toStep);
+  }
+}

@@ -1,0 +1,215 @@
+/*
+ * Derives dependencies from the steps of one key at a time, and finds the anomalies that need no cycle. No value is
+ * written twice to a key, so a value names its write. A read of a list also shows the order of all its writes.
+ *
+ * A transaction with an unknown outcome has no reads. An edge leaves it only if a read shows one of its writes, which
+ * proves its commit. So it never closes a cycle unless it has committed.
+ *
+ * Source: Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations" (2020).
+ */
+import { Graph, kinds, noStep } from "./graph.ts";
+import type { IsolationRule } from "./levels.ts";
+import { groupsOf, type TransactionHistory, type TransactionTable } from "./table.ts";
+
+/** An anomaly without a cycle: a read, and the step that it contradicts. `item` is the part of the read that is wrong. */
+export interface WrongRead {
+  readonly rule: IsolationRule;
+  readonly read: number;
+  readonly other: number;
+  readonly item: number;
+}
+
+export class Versions {
+  readonly graph: Graph;
+  readonly wrongReads: WrongRead[] = [];
+  /** The number of reads that show a write of another transaction. */
+  judged = 0;
+  /** A write whose value was written to its key before. That key is left out. */
+  repeatedWrite: number | undefined;
+  /** By step: the previous and the next write of its transaction to its key. */
+  readonly ownBefore: Int32Array;
+  readonly ownAfter: Int32Array;
+  readonly #table: TransactionTable;
+  /** By value, for the current key. */
+  #writes = new Map<number, number>();
+
+  constructor({ table, data }: TransactionHistory) {
+    this.#table = table;
+    this.graph = new Graph(table);
+    this.ownBefore = new Int32Array(table.keys.length).fill(noStep);
+    this.ownAfter = new Int32Array(table.keys.length).fill(noStep);
+    const keyCount = table.keys.reduce((count, key) => Math.max(count, key + 1), 0);
+    const { starts, positions } = groupsOf(table.keys, keyCount);
+    for (let key = 0; key < keyCount; key++) {
+      const reads = this.#readsOf(positions.subarray(starts[key], starts[key + 1]));
+      if (reads === undefined) continue;
+      if ("initial" in data) this.#orderRegister(reads, data.initial);
+      else this.#orderList(reads.map((step) => ({ step, items: data.itemsOf(table.valueAt(step)) })));
+    }
+  }
+
+  /** Also notes the writes of the key. Returns undefined if a value does not name one write. */
+  #readsOf(steps: Int32Array): number[] | undefined {
+    const table = this.#table;
+    const reads: number[] = [];
+    this.#writes = new Map();
+    /** The first step of the current transaction that has no later write yet. */
+    let [waiting, lastWrite] = [0, noStep];
+    for (let at = 0; at < steps.length; at++) {
+      const step = steps[at] ?? 0;
+      if (table.ownerOf(step) !== table.ownerOf(steps[waiting] ?? 0)) [waiting, lastWrite] = [at, noStep];
+      this.ownBefore[step] = lastWrite;
+      if (!table.isWrite[step]) {
+        reads.push(step);
+        continue;
+      }
+      for (; waiting < at; waiting++) this.ownAfter[steps[waiting] ?? 0] = step;
+      lastWrite = step;
+      const earlier = this.#writes.get(table.valueAt(step));
+      // A client may try a value again after a refusal.
+      if (earlier === undefined || this.#hasFailed(earlier)) this.#writes.set(table.valueAt(step), step);
+      else if (!this.#hasFailed(step)) {
+        this.repeatedWrite ??= step;
+        return undefined;
+      }
+    }
+    return reads;
+  }
+
+  #orderList(reads: readonly ListRead[]): void {
+    const [first] = reads;
+    if (first === undefined) return;
+    const longest = reads.reduce((best, read) => (read.items.length > best.items.length ? read : best), first);
+    const writes = reads.every((read) => this.#endsWithOwnItems(read)) ? this.#writesIn(longest) : undefined;
+    if (writes === undefined || !reads.every((read) => this.#isPrefix(read, longest))) return;
+    for (let at = 1; at < writes.length; at++) this.graph.link(kinds.ww, writes[at - 1] ?? 0, writes[at] ?? 0);
+    const ofAll: number[] = [];
+    let previous: ListRead | undefined;
+    for (const read of reads) {
+      const { step, items } = read;
+      // The ww edges already place a read that follows a write of its own transaction.
+      if (this.ownBefore[step] !== noStep) continue;
+      if (previous !== undefined && previous.items.length !== items.length) this.#noteChange(previous.step, step);
+      previous = read;
+      if (items.length > 0) this.#linkRead(writes[items.length - 1] ?? 0, step);
+      if (items.length < writes.length) this.graph.link(kinds.rw, step, writes[items.length] ?? 0);
+      else ofAll.push(step);
+    }
+    // An append that no read shows follows all that some read shows.
+    const shown = new Set(writes);
+    const unseen = [...this.#writes.values()].filter((write) => !shown.has(write) && !this.#hasFailed(write));
+    const last = writes.at(-1);
+    if (last !== undefined) for (const write of unseen) this.graph.link(kinds.ww, last, write);
+    this.#precede(ofAll, unseen);
+  }
+
+  #endsWithOwnItems({ step, items }: ListRead): boolean {
+    let at = items.length;
+    for (let write = this.ownBefore[step] ?? noStep; write !== noStep; write = this.ownBefore[write] ?? noStep) {
+      if (items[--at] !== this.#table.valueAt(write)) return this.#note("internal-read", step, write);
+    }
+    return true;
+  }
+
+  /** The appends that a read shows, in its order. Undefined if one of its items is wrong. */
+  #writesIn({ step, items }: ListRead): number[] | undefined {
+    const writes = new Set<number>();
+    for (let at = 0; at < items.length; at++) {
+      const write = this.#writeOf(step, items[at] ?? 0);
+      if (write === undefined) return undefined;
+      const before = this.ownBefore[write] ?? noStep;
+      if (writes.has(write)) return void this.#note("repeated-item", step, write);
+      if (before !== noStep && !writes.has(before)) return void this.#note("incompatible-order", step, write);
+      writes.add(write);
+    }
+    return [...writes];
+  }
+
+  #isPrefix(read: ListRead, longest: ListRead): boolean {
+    const { step, items } = read;
+    for (let at = 0; at < items.length; at++) {
+      if (items[at] === longest.items[at]) continue;
+      return this.#writesIn(read) !== undefined && this.#note("incompatible-order", step, longest.step, items[at]);
+    }
+    return true;
+  }
+
+  /** A register shows only that its initial value is the first, and that an update follows the value that it has read. */
+  #orderRegister(reads: readonly number[], initial: number): void {
+    const table = this.#table;
+    const byValue = new Map<number, number[]>();
+    let previous = noStep;
+    for (const read of reads) {
+      const [value, own] = [table.valueAt(read), this.ownBefore[read] ?? noStep];
+      if (own !== noStep) {
+        if (value !== table.valueAt(own)) this.#note("internal-read", read, own);
+        continue;
+      }
+      if (previous !== noStep && table.valueAt(previous) !== value) this.#noteChange(previous, read);
+      previous = read;
+      const write = value === initial ? noStep : this.#writeOf(read, value);
+      if (write === undefined) continue;
+      if (write !== noStep) this.#linkRead(write, read);
+      if (byValue.get(value)?.push(read) === undefined) byValue.set(value, [read]);
+    }
+    for (const [value, ofValue] of byValue) {
+      const later =
+        value === initial ? [...this.#writes.values()] : ofValue.map((read) => this.ownAfter[read] ?? noStep);
+      this.#precede(
+        ofValue,
+        later.filter((write) => write !== noStep && !this.#hasFailed(write)),
+      );
+    }
+  }
+
+  /** The reads saw one version, and the writes follow it in an unknown order. Two readers that write have lost an update. */
+  #precede(reads: readonly number[], writes: readonly number[]): void {
+    const [update, ...others] = reads.filter((read) => this.ownAfter[read] !== noStep);
+    this.graph.linkAll(
+      reads.filter((read) => this.ownAfter[read] === noStep),
+      writes,
+    );
+    if (update === undefined) return;
+    for (const write of writes) this.graph.link(kinds.rw, update, write);
+    const rival = others.find((read) => !this.#isOfOne(read, update));
+    if (rival !== undefined) this.#note("lost-update", rival, update);
+  }
+
+  #linkRead(write: number, read: number): void {
+    if (this.#isOfOne(write, read)) this.#note("internal-read", read, write);
+    else if (this.ownAfter[write] !== noStep) this.#note("intermediate-read", read, write);
+    else {
+      this.graph.link(kinds.wr, write, read);
+      this.judged++;
+    }
+  }
+
+  /** Returns undefined if no transaction that may have committed has written the value. */
+  #writeOf(read: number, value: number): number | undefined {
+    const write = this.#writes.get(value);
+    if (write === undefined) return void this.#note("invented-value", read, noStep, value);
+    return this.#hasFailed(write) ? void this.#note("aborted-read", read, write) : write;
+  }
+
+  #noteChange(earlier: number, read: number): void {
+    if (this.#isOfOne(earlier, read)) this.#note("non-repeatable-read", read, earlier);
+  }
+
+  #note(rule: IsolationRule, read: number, other: number, item = this.#table.valueAt(other)): false {
+    this.wrongReads.push({ rule, read, other, item });
+    return false;
+  }
+
+  #isOfOne(step: number, other: number): boolean {
+    return this.#table.ownerOf(step) === this.#table.ownerOf(other);
+  }
+
+  #hasFailed(step: number): boolean {
+    return this.#table.outcomes[this.#table.ownerOf(step)] === "failed";
+  }
+}
+
+interface ListRead {
+  readonly step: number;
+  readonly items: ArrayLike<number>;
+}

@@ -1,0 +1,203 @@
+/*
+ * Transactions over several keys, each of which holds a list. A store promises a level of isolation for them.
+ */
+import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text } from "../../shape.ts";
+import { itemsOf } from "../lists/calls.ts";
+import { quoteBytes } from "../texts.ts";
+import { type Awaitable, type FinalWrites, notFalse, type Offer, type StoreWorkload } from "../workload.ts";
+import {
+  listText,
+  stepText,
+  type TransactionAnswer,
+  type TransactionCall,
+  type TransactionCalls,
+  type TransactionRequest,
+  type TransactionStep,
+  transactionHistoryOf,
+} from "./calls.ts";
+import { checkIsolation } from "./isolation/isolation.ts";
+import { anomalies, type IsolationLevel, isolationLevels, rankOf } from "./isolation/levels.ts";
+import { stepPlanner } from "./planner.ts";
+
+export interface TransactionFile<Client> {
+  /**
+   * Runs the steps in one transaction, and commits it. Returns the items of each read, in the order of the reads; a missing
+   * key has none. Returns "aborted" if the transaction certainly had no effect.
+   */
+  transact?(client: Client, steps: readonly TransactionStep[]): Awaitable<readonly (readonly string[])[] | "aborted">;
+}
+
+export const transactionFunctions = { transact: { checked: readsOf } };
+
+const keysPerFinalRead = 16;
+
+export const transactions = {
+  name: "transactions",
+  writers: ["transact"],
+  needs: "transact",
+  promises: isolationLevels,
+  problemOf: ({ has, promises }) =>
+    has.includes("transact") && !isolationLevels.some((level) => promises.includes(level))
+      ? `store.promises: transact needs a level; add one of ${isolationLevels.join(", ")}`
+      : undefined,
+  checksOf: () => ["transactions"],
+
+  requestShapes: {
+    transact: objectOf({
+      op: name,
+      level: oneOfTexts(isolationLevels),
+      steps: listOf(
+        byTag("op", { read: objectOf({ op: name, key: name }), append: objectOf({ op: name, key: name, item: name }) }),
+      ),
+    }),
+  },
+  answerShapes: {
+    transact: objectOf({
+      op: name,
+      results: listOf(either({ yes: () => undefined, no: listOf(text) }, (it) => it === null)),
+    }),
+  },
+  plannerOf(store, random) {
+    const stepsOf = stepPlanner(random);
+    return (slot) => requestOf(stepsOf(slot), store);
+  },
+  promised: ({ steps }, store) => requestOf(steps, store),
+  invocationOf: ({ steps }, keyOf) => ({
+    method: "transact",
+    args: [steps.map((step) => ({ ...step, key: keyOf(step.key) }))],
+    answerOf(reads: string[][] | "aborted") {
+      if (reads === "aborted") return { refusal: "aborted" };
+      let next = 0;
+      return { op: "transact", results: steps.map(({ op }) => (op === "read" ? (reads[next++] ?? []) : null)) };
+    },
+  }),
+  probesOf(prefix, _store, mark) {
+    const key = `${prefix}-txn`;
+    const read = { op: "read", key };
+    // A standby aborts each write, so the probe must go on to the next node.
+    const append = (item: string) =>
+      ({ method: "transact", args: [[{ op: "append", key, item: item + mark }, read]], refusal: "aborted" }) as const;
+    return {
+      keys: [key],
+      reads: [{ method: "transact", args: [[read]] }],
+      writes: ["1", "2"].map(append),
+      rewrites: [append("5")],
+    };
+  },
+
+  finalReadsOf(history, store) {
+    const byKey = appendsOf(history);
+    const keys = [...byKey.keys()];
+    const catchesUp = store.promises.includes("durable");
+    return Array.from({ length: Math.ceil(keys.length / keysPerFinalRead) }, (_, group) => {
+      const some = keys.slice(group * keysPerFinalRead, (group + 1) * keysPerFinalRead);
+      const missedIn = ({ results }: TransactionAnswer) =>
+        some.flatMap(
+          (key, at) =>
+            byKey.get(key)?.filter(({ item, call }) => call.outcome === "ok" && !results[at]?.includes(item)) ?? [],
+        );
+      return {
+        request: requestOf(
+          some.map((key) => ({ op: "read", key })),
+          store,
+        ),
+        isFresh: levelOf(store) === "strict-serializable",
+        awaited: (answer) => (catchesUp ? missedIn(answer)[0]?.call : undefined),
+      };
+    });
+  },
+  finalWritesOf,
+  missingEffectOf: ({ calls }) =>
+    calls.some(
+      ({ request, answer }) =>
+        request.steps.every(({ op }) => op === "read") && answer?.results.some((items) => items && items.length > 1),
+    )
+      ? undefined
+      : "in the run without faults no transaction that only reads saw two items that others had appended, so no check could fail; correct transact, or raise failoverMs if reads lag for seconds",
+  check(history) {
+    // Only a history that a user has put together can have several levels.
+    const rank = history.calls.reduce(
+      (least, { request }) => Math.min(least, rankOf(request.level)),
+      isolationLevels.length - 1,
+    );
+    return checkIsolation(transactionHistoryOf(history), isolationLevels[rank] ?? "read-committed");
+  },
+
+  writes: (item) => ("steps" in item ? item.steps.some(({ op }) => op === "append") : item.results.includes(null)),
+  requestText: ({ steps }) => steps.map(stepText).join("; "),
+  answerText: ({ results }) => results.flatMap((items) => (items ? listText(items) : [])).join("; ") || "committed",
+  texts: {
+    meaning: "Transactions show no anomaly that the promised level of isolation forbids.",
+    lack: "no transaction read a write of another one",
+    reads: "transactions that only read",
+    writes: "transactions that write",
+  },
+  harms: Object.fromEntries(Object.entries(anomalies).map(([rule, [, harm]]) => [rule, harm])),
+} as const satisfies StoreWorkload<TransactionRequest, TransactionAnswer, keyof typeof transactionFunctions>;
+
+const levelOf = ({ promises }: Offer): IsolationLevel =>
+  isolationLevels.findLast((level) => promises.includes(level)) ?? "read-committed";
+
+const requestOf = (steps: readonly TransactionStep[], store: Offer): TransactionRequest => ({
+  op: "transact",
+  level: levelOf(store),
+  steps,
+});
+
+function readsOf(result: unknown, _connection: number, [steps]: readonly unknown[]): string[][] | "aborted" {
+  if (result === "aborted") return result;
+  notFalse(result);
+  const count = Array.isArray(steps) ? steps.filter(({ op }) => op === "read").length : 0;
+  if (Array.isArray(result) && result.length === count) return Array.from(result, itemsOf);
+  const returned = Array.isArray(result) ? `${result.length} results for ${count} reads` : describeValue(result);
+  throw new TypeError(`it returned ${returned}; return an array with the items of each read, or "aborted"`);
+}
+
+/** By key: all appends, also those that failed. */
+function appendsOf({ calls }: TransactionCalls) {
+  const byKey = new Map<string, { readonly item: string; readonly call: TransactionCall }[]>();
+  for (const call of calls) {
+    for (const step of call.request.steps) {
+      if (step.op !== "append") continue;
+      const appends = byKey.get(step.key) ?? [];
+      byKey.set(step.key, appends);
+      appends.push({ item: step.item, call });
+    }
+  }
+  return byKey;
+}
+
+/** An item is lost if the last read of its key through each member lacks it. The final reads report a member that lags. */
+function finalWritesOf(history: TransactionCalls): FinalWrites {
+  const lastReads = new Map<
+    string,
+    Map<string, { readonly call: TransactionCall; readonly items: readonly string[] }>
+  >();
+  for (const call of history.calls.filter((it) => it.call > history.finalAt)) {
+    for (const [at, { key }] of call.request.steps.entries()) {
+      const items = call.answer?.results[at];
+      if (items) lastReads.set(key, (lastReads.get(key) ?? new Map()).set(call.member, { call, items }));
+    }
+  }
+  const judged = [...appendsOf(history)].flatMap(([key, appends]) => {
+    const reads = [...(lastReads.get(key)?.values() ?? [])];
+    const [read] = reads;
+    const acknowledged = appends.filter(({ call }) => call.outcome === "ok" && call.ret < history.finalAt);
+    return read === undefined
+      ? []
+      : acknowledged.map((it) => ({
+          ...it,
+          key,
+          read: read.call,
+          isKept: reads.some(({ items }) => items.includes(it.item)),
+        }));
+  });
+  const found = judged
+    .filter(({ isKept }) => !isKept)
+    .map(({ call: write, key, item, read }) => {
+      const text = `${write.text()} was acknowledged by ${write.member} and is lost: the final read of ${quoteBytes(key)} in call ${read.id} lacks ${quoteBytes(item)}`;
+      return { write, violation: { rule: "lost-item", text, calls: [write.id, read.id] } };
+    });
+  const kept = [...new Set(judged.filter(({ isKept }) => isKept).map(({ call }) => call))];
+  return { found, kept, judged: judged.length, text: `${judged.length} appends of committed transactions` };
+}

@@ -1,0 +1,234 @@
+/*
+ * The check of isolation: against a search over all orders, and on a planted anomaly of each kind.
+ */
+import { expect, test } from "vitest";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { pageOfHistory } from "../../reports/files/history/history-page.ts";
+import { historyOfText } from "../../reports/files/history/read-history.ts";
+import {
+  anomalies,
+  type IsolationLevel,
+  type IsolationRule,
+  isolationLevels,
+  rankOf,
+} from "../../scenarios/workload/transactions/isolation/levels.ts";
+import { HistoryRandom } from "../check/generate.ts";
+import { repetitions } from "../kit/repetitions.ts";
+import { someOrderMeets, type Transaction, transactionsOf } from "./all-orders.ts";
+import { type Database, type Event, eventsOf, type Step } from "./database.ts";
+
+const read = (text: string) => historyOfText("history", text);
+const resultOf = (text: string, level?: IsolationLevel) => checkHistory(read(text), { level }).checks[0];
+const jsonOf = (events: Iterable<Event>): string => Array.from(events, (event) => JSON.stringify(event)).join("\n");
+
+/** Changes a few reads and outcomes in ways that no database would. */
+function damaged(events: readonly Event[], random: HistoryRandom): Event[] {
+  const change = (step: Step): Step => {
+    if (step[0] === "append" || step[2] === null || !random.percent(15)) return step;
+    const items = step[2];
+    return [
+      "r",
+      step[1],
+      random.pick([items.toReversed(), items.slice(1), [...items, 1 + random.below(4)], [...items, items.length + 1]]),
+    ];
+  };
+  return events.map((event) =>
+    event.type === "ok" ? { ...event, type: random.percent(4) ? "fail" : "ok", value: event.value.map(change) } : event,
+  );
+}
+
+/** Snapshot isolation depends on the order of such appends, which no read shows. */
+function hasUnseenRivals(transactions: readonly Transaction[]): boolean {
+  const reads = transactions.flatMap(({ steps, outcome }) => (outcome === "ok" ? steps : []));
+  const isSeen = (key: number, item: number) =>
+    reads.some((step) => step[0] === "r" && step[1] === key && step[2]?.includes(item));
+  const keys = transactions.flatMap(({ steps, outcome }) => [
+    ...new Set(
+      steps.flatMap((step) => (outcome !== "fail" && step[0] === "append" && !isSeen(step[1], step[2]) ? step[1] : [])),
+    ),
+  ]);
+  return new Set(keys).size < keys.length;
+}
+
+test("the check agrees with a search over all orders, at each level", () => {
+  const weakestBroken = new Set<IsolationLevel | undefined>();
+  for (let seed = 1; seed <= repetitions({ short: 600, full: 60_000 }); seed++) {
+    const random = new HistoryRandom(seed);
+    const generated = [
+      ...eventsOf(seed, {
+        ...{
+          transactions: 3 + random.below(5),
+          clients: 2 + random.below(3),
+          keys: 2 + random.below(2),
+          appendsMax: 99,
+        },
+        ...{
+          stalePercent: random.pick([0, 10, 40]),
+          snapshotPercent: random.pick([0, 100]),
+          lostPercent: random.pick([0, 30]),
+        },
+      }),
+    ];
+    const events = seed % 4 === 0 ? damaged(generated, random) : generated;
+    const [transactions, history] = [
+      transactionsOf(events),
+      historyOfText("history", jsonOf(events), { workload: "list-append" }),
+    ];
+    const broken = isolationLevels.filter((level) => !someOrderMeets(level, transactions));
+    weakestBroken.add(broken[0]);
+    for (const level of isolationLevels) {
+      const [violation] = checkHistory(history, { level }).checks[0]?.violations ?? [];
+      const isExact = !hasUnseenRivals(transactions);
+      if (violation !== undefined || isExact || level !== "snapshot-isolation") {
+        expect(violation !== undefined, `seed ${seed}, ${level}: ${violation?.text}`).toBe(broken.includes(level));
+      }
+      if (violation !== undefined && isExact) expect(violation.levels?.breaks, `seed ${seed}`).toEqual(broken);
+    }
+  }
+  expect(weakestBroken).toEqual(new Set([undefined, ...isolationLevels]));
+});
+
+const large: Database = {
+  transactions: 2_000,
+  clients: 10,
+  keys: 4,
+  appendsMax: 16,
+  stalePercent: 0,
+  snapshotPercent: 0,
+  lostPercent: 30,
+};
+
+test.each([
+  ["strict-serializable", large],
+  ["snapshot-isolation", { ...large, snapshotPercent: 100 }],
+] as const)("unknown outcomes cause no false alarm at %s, also in registers", (level, database) => {
+  const events = [...eventsOf(1, database)];
+  expect(resultOf(jsonOf(events), level)?.verdict).toBe("holds");
+  const asRegister = (step: Step) =>
+    step[0] === "r" ? ["r", step[1], step[2]?.at(-1) ?? null] : ["w", step[1], step[2]];
+  const registers = events.map((event) => JSON.stringify({ ...event, value: event.value.map(asRegister) }));
+  expect(resultOf(registers.join("\n"), level)?.verdict).toBe("holds");
+});
+
+/** One transaction after the other. A prefix such as "fail " gives another outcome than ok. */
+const edn = (...transactions: readonly string[]): string =>
+  transactions
+    .flatMap((text, process) => {
+      const [, type = "ok", steps] = /^(?:(fail|info) )?(.*)$/.exec(text) ?? [];
+      return ["invoke", type].map((each) => `{:process ${process}, :type :${each}, :f :txn, :value [${steps}]}`);
+    })
+    .join("\n");
+
+const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: string, says: string])[] } = {
+  "invented-value": [
+    [edn("[:append :x 1]", "[:r :x [1 7]]"), "no transaction wrote 7"],
+    [edn("[:w :x 1]", "[:r :x 7]"), "no transaction wrote 7"],
+  ],
+  "repeated-item": [[edn("[:append :x 1]", "[:r :x [1 1]]"), "with 1 twice"]],
+  "incompatible-order": [
+    [edn("[:append :x 1]", "[:append :x 2]", "[:r :x [1 2]]", "[:r :x [2 1]]"), "line 5 read key :x as [1 2]"],
+    [edn("[:append :x 1] [:append :x 2]", "[:r :x [2 1]]"), "appended 1 before 2"],
+  ],
+  "internal-read": [
+    [edn("[:append :x 1] [:r :x []]"), "although it had just appended 1"],
+    [edn("[:r :x [1]] [:append :x 1]"), "before it appended 1 to key :x itself"],
+    [edn("[:w :x 1] [:r :x nil]"), "although it had just written 1"],
+  ],
+  "write-cycle": [
+    [
+      edn("[:append :x 1] [:append :y 1]", "[:append :x 2] [:append :y 2]", "[:r :x [1 2]] [:r :y [2 1]]"),
+      "before line 3 appended 2",
+    ],
+  ],
+  "aborted-read": [
+    [edn("fail [:append :x 1]", "[:r :x [1]]"), "was aborted"],
+    [edn("fail [:w :x 1]", "[:r :x 1]"), "was aborted"],
+  ],
+  "intermediate-read": [
+    [edn("info [:append :x 1] [:append :x 2]", "[:r :x [1]]"), "and then 2"],
+    [edn("[:w :x 1] [:w :x 2]", "[:r :x 1]"), "and then 2"],
+  ],
+  "circular-flow": [[edn("[:append :x 1] [:r :y [1]]", "[:append :y 1] [:r :x [1]]"), "and line 3 read that"]],
+  "lost-update": [
+    [edn("[:r :x []] [:append :x 1]", "[:r :x []] [:append :x 2]"), "without 2"],
+    [edn("[:r :x []] [:append :x 1]", "[:r :x []] [:append :x 2]", "[:r :x [1 2]]"), "without 1"],
+    [edn("[:w :x 1]", "[:r :x 1] [:w :x 2]", "[:r :x 1] [:w :x 3]"), "before line 5 wrote 3"],
+  ],
+  "non-repeatable-read": [
+    [edn("[:append :x 1]", "[:r :x []] [:r :x [1]]"), "although it had read key :x as [] before"],
+  ],
+  "read-skew": [
+    [
+      edn("[:append :x 1] [:append :y 1]", "[:r :x []] [:r :y [1]]"),
+      "line 3 read key :x without 1, which line 1 appended",
+    ],
+    [edn("info [:w :x 1] [:w :y 1]", "[:r :x nil] [:r :y 1]"), "before line 1 wrote 1"],
+  ],
+  "long-fork": [
+    [
+      edn("[:append :x 1]", "[:append :y 1]", "[:r :x [1]] [:r :y []]", "[:r :x []] [:r :y [1]]"),
+      "independent writes in different orders",
+    ],
+  ],
+  "write-skew": [
+    [edn("[:r :x []] [:append :y 1]", "[:r :y []] [:append :x 1]"), "still meets snapshot-isolation"],
+    [edn("[:r :x nil] [:w :y 1]", "[:r :y nil] [:w :x 1]"), "still meets snapshot-isolation"],
+  ],
+  "real-time-cycle": [[edn("[:append :x 1]", "[:r :y []]", "[:r :x []]"), "line 1 returned before line 5 began"]],
+};
+
+test.each(Object.entries(planted))("%s is named at each level that forbids it, and at no other", (rule, histories) => {
+  const weakest = new Map(Object.entries(anomalies)).get(rule)?.[0] ?? "read-committed";
+  for (const [text, says] of histories) {
+    for (const level of isolationLevels) {
+      const [first] = resultOf(text, level)?.violations ?? [];
+      if (rankOf(level) < rankOf(weakest)) expect(first).toBeUndefined();
+      else expect(first).toMatchObject({ rule, text: expect.stringContaining(says) });
+    }
+  }
+});
+
+test("a tangle of cycles is reported by a shortest one", () => {
+  const [violation] = resultOf(jsonOf(eventsOf(1, { ...large, stalePercent: 30 })))?.violations.slice(-1) ?? [];
+  expect(violation?.cycle).toHaveLength(2);
+});
+
+test("a stale read of a register breaks only strict serializability", () => {
+  const text = edn("[:w :x 1]", "[:w :x 2]", "[:r :x 2]", "[:r :x 1]");
+  expect([resultOf(text)?.verdict, resultOf(text, "serializable")?.verdict]).toEqual(["violated", "holds"]);
+});
+
+test.each([
+  ["no read shows a write", edn("[:append :x 1]", "[:r :y []]"), "no transaction read a write"],
+  [
+    "a value is written twice",
+    edn("[:append :x 1]", "[:append :x 1]", "[:r :x [1 1]]"),
+    "line 3 writes 1 to key :x a second time",
+  ],
+])("a history is unknown if %s", (_case, text, detail) => {
+  expect(resultOf(text)).toMatchObject({ verdict: "unknown", detail: expect.stringContaining(detail) });
+});
+
+test("transactions may lack their calls and :f, or have a key of jepsen.independent", () => {
+  const returns =
+    "{:process 0 :type :ok :value [[:append x 1]]} {:process 0 :type :ok :value [[:r x [1]]]} {:process 0 :type :ok :value [[:r x]]}";
+  expect([resultOf(returns)?.verdict, resultOf(returns, "strict-serializable")?.verdict]).toEqual(["holds", "unknown"]);
+  expect(resultOf(edn("1 [[:append :x 1]]", "2 [[:r :x []]]", "1 [[:r :x [1]]]"))?.verdict).toBe("holds");
+});
+
+test.each([
+  [edn("[:append :x 1]", "[:w :x 2]"), "line 3: expected a transaction of list-append"],
+  [edn("[:append :x 1]", "[:r :x 1]"), "got [:r :x 1]"],
+  [edn("[:w :x 1] [:cas :x [1 2]]"), "got [:cas :x [1 2]]"],
+])("a step that the workload lacks is refused", (text, message) => {
+  expect(() => read(text)).toThrow(message);
+});
+
+test("the page draws the cycle with its reasons, and the levels", () => {
+  const history = read(edn('[:r "<x>" []] [:append :y 1]', '[:r :y []] [:append "<x>" 1]'));
+  const page = pageOfHistory(history, checkHistory(history), []);
+  expect(page).toContain("write skew (G2-item)");
+  expect(page).toMatch(
+    /✓ snapshot-isolation.*✗ serializable.*>rw<\/b>line 1 read key &quot;&lt;x&gt;&quot; without 1/s,
+  );
+});
