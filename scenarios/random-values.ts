@@ -44,3 +44,6 @@ export function anyMagnitude(random: Random, { min, max }: Range): number {
   const low = oneOf(random, lows);
   return between(random, { min: low, max: Math.min(max, 2 * low) });
 }
+
+/** Returns an integer from 1 to `max`, of any magnitude. */
+export const upTo = (random: Random, max: number): number => anyMagnitude(random, { min: 1, max: Math.max(1, max) });

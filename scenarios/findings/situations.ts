@@ -60,12 +60,6 @@ function silentPauses(history: readonly HistoryEvent[]): number {
   return count;
 }
 
-/** Names each situation that a run met, with the order of magnitude of its count, as feedback for a search. */
-export const situationsMetIn = (counts: SituationCounts): string[] =>
-  Object.entries(counts).flatMap(([name, count]) =>
-    count > 0 ? [name, `${name} ${32 - Math.clz32(count)} bits`] : [],
-  );
-
 /** "unknown" if the run missed a required situation. One that the world cannot observe is not required. */
 export function checkSituations(required: readonly Situation[], met: SituationCounts): CheckResult {
   const observed = required.filter((name) => met[name] !== undefined);

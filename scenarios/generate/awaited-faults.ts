@@ -3,12 +3,13 @@
  * and its load must last as long. See `phases.faultsMs` of a plan.
  */
 import { type Fault, type FaultName, faultTable, isRepair, type PlannedFault } from "../plan/faults.ts";
+import type { GenerationContext } from "../plan/scenario.ts";
+import { electionMsOf } from "./sequence.ts";
 
 /** The fault phase lasts at most this many times its planned length. */
 const lengthFactorMax = 3;
-/** The faults that usually delay the next one. That of a restart is the time until the members serve. */
+/** The faults that usually delay the next one. */
 const usualMs: { readonly [Name in FaultName]?: number } = {
-  restart: 600,
   terminate: 1_200,
   shutDown: 1_500,
   transferLeader: 1_000,
@@ -24,7 +25,12 @@ const needsPeer = ({ fault }: Fault): boolean =>
  *
  * @param planned sorted by time, and before `plannedMs`
  */
-export function awaitedFaults(planned: readonly PlannedFault[], run: { plannedMs: number; members: number }) {
+export function awaitedFaults(
+  planned: readonly PlannedFault[],
+  run: Pick<GenerationContext, "config"> & { plannedMs: number; members: number },
+) {
+  // The members must serve again, which can take two elections.
+  const restartMs = Math.max(600, 2 * electionMsOf(run));
   const limitMs = lengthFactorMax * run.plannedMs;
   const faults: PlannedFault[] = [];
   let [faultsMs, lateMs] = [run.plannedMs, 0];
@@ -34,7 +40,7 @@ export function awaitedFaults(planned: readonly PlannedFault[], run: { plannedMs
       break;
     }
     faults.push(each);
-    lateMs += usualMs[each.fault.fault] ?? 0;
+    lateMs += each.fault.fault === "restart" ? restartMs : (usualMs[each.fault.fault] ?? 0);
   }
   return { faults, faultsMs, safetyMs: Math.min(limitMs, faultsMs + lateMs + reserveMs * faults.length) };
 }

@@ -5,17 +5,16 @@
 import { assert, type Random } from "../../core/index.ts";
 import { diskTraps } from "../drive/interrupts.ts";
 import type { Ability } from "../plan/abilities.ts";
-import { type FaultField, milliseconds } from "../plan/fault-fields.ts";
+import { type FaultField, milliseconds, type PromisedFault } from "../plan/fault-fields.ts";
 import { type Fault, type FaultName, faultNames, faultShape, faultTable, repairOf } from "../plan/faults.ts";
 import { type CriticalMoment, isDiskMoment, momentNames } from "../plan/moments.ts";
+import type { WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { anyMagnitude, oneOf, someOf, withProbability } from "../random-values.ts";
-import type { StoreFault } from "../server/store/store.ts";
-import { crashesAtCalls, oneWayDelays, stalls } from "./host-faults.ts";
+import { crashesAtCalls, oneWayDelays, singleStalls, stalls } from "./host-faults.ts";
 import { crashes, crashesAt, isolatedFollowers, laggingMembers, type Outage, repeatedCrashes } from "./outages.ts";
-import type { Feature } from "./recipe.ts";
-import type { Episode, FaultClass } from "./sequence.ts";
+import { type Episode, type FaultClass, withinAbilities } from "./sequence.ts";
 import * as swarm from "./swarm.ts";
 
 /** One class of faults, and the runs that can have it. */
@@ -23,7 +22,7 @@ export interface ClassRow {
   readonly faults: FaultClass;
   readonly needs: Ability;
   /** The promise of a store that covers it. Absent: stores do not get it. */
-  readonly kind?: StoreFault;
+  readonly kind?: PromisedFault;
   /** Its frequency among the other classes of a store. Absent: 1. */
   readonly weight?: number;
   /** Its fault, if that can make a member lag. */
@@ -55,7 +54,7 @@ const slowLinks: FaultClass = {
 /** A fault has a class of its own if arbitrary values would break an assumption of the checks. A text says why it has none. */
 const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = {
   pause: { kind: "pause", weight: 2, outage: "pause" },
-  stall: { kind: "pause", weight: 3, faults: stalls },
+  stall: { kind: "pause", weight: 2, faults: stalls },
   isolate: { kind: "partition", weight: 4, outage: "isolate" },
   partition: { kind: "partition", faults: swarm.partitions },
   cutOneWay: { kind: "partition", faults: swarm.oneWayCuts },
@@ -111,23 +110,16 @@ export const sequenceClasses: ClassRows = {
   powerLosses: { ...powerLoss, faults: crashes("powerLoss"), weight: 5, outage: "powerLoss" },
   repeatedPowerLosses: { ...powerLoss, faults: repeatedCrashes("powerLoss"), weight: 2 },
   isolatedFollowers: { kind: "partition", needs: "cut", faults: isolatedFollowers, weight: 4 },
+  singleStalls: { kind: "pause", needs: "goroutines", faults: singleStalls, weight: 3 },
   // A store has a topic with the outages that it survives.
   laggingMembers: { needs: "cut", faults: laggingMembers(["kill", "powerLoss", "pause", "isolate", "clogLinks"]) },
 };
 
-/** Each class as a feature, which adds it to the further faults of a run. */
-export const featuresOfClasses = (rows: ClassRows): { readonly [name: string]: Feature } =>
-  Object.fromEntries(
-    Object.entries(rows).map(([name, { faults, needs }]): [string, Feature] => [
-      name,
-      {
-        needs: [needs],
-        fits: ({ excludesFaults }) => excludesFaults !== true,
-        // An interrupt has hundreds of forms.
-        generate: () => ({ classes: Array.from({ length: name === "interrupt" ? 4 : 1 }, () => faults) }),
-      },
-    ]),
-  );
+/** The classes that the world can make, each as often as its weight says. */
+export const classesOf = (rows: readonly ClassRow[], { abilities }: WorldProfile): FaultClass[] =>
+  rows
+    .filter(({ needs }) => abilities.has(needs))
+    .flatMap(({ faults, weight = 1 }) => Array.from({ length: weight }, () => withinAbilities(faults, abilities)));
 
 function episodeOf(name: FaultName, episode: Episode, context: GenerationContext) {
   const { fields, repair, mayStop } = faultTable[name];

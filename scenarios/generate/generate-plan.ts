@@ -51,10 +51,13 @@ export function generatePlan(
   });
   const isPaced = scenario.awaitsRestarts === true && pace.awaitsRestarts;
   const planned = faultsOf(scenario, contextOf(root.fork("faults"), plannedMs));
+  const restsUntilMs = (planned.at(-1)?.atMs ?? 0) + (variant.restMs ?? plannedMs);
   const awaited =
-    isPaced && variant.awaitsFaults === true ? awaitedFaults(planned, { plannedMs, members: names.length }) : undefined;
-  const { faults, safetyMs } = awaited ?? { faults: planned, safetyMs: plannedMs };
-  const workload = scenario.workload(contextOf(root.fork("workload"), safetyMs));
+    isPaced && variant.awaitsFaults === true
+      ? awaitedFaults(planned, { plannedMs, members: names.length, config })
+      : undefined;
+  const { faults, safetyMs } = awaited ?? { faults: planned, safetyMs: Math.min(plannedMs, restsUntilMs) };
+  const workload = scenario.workload({ ...contextOf(root.fork("workload"), safetyMs), faults });
   const core = generateCore(scenario, root.fork("core"), { members, faults, config });
   const overrides = overridesOf(config);
   return {
@@ -86,6 +89,25 @@ export function generatePlan(
     ...scenario.asked,
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
     ...(scenario.meets === undefined || pace.hasManyRuns ? undefined : { meets: scenario.meets }),
+  };
+}
+
+/** The context in which further faults of a plan are generated. */
+export function contextOfPlan(
+  { members, link, phases }: Plan,
+  profile: WorldProfile,
+  random: Random,
+): GenerationContext {
+  return {
+    random,
+    world: profile.world,
+    pace: profile.pace,
+    members: members.filter(({ joins }) => joins !== true).map(({ name }) => name),
+    spares: members.filter(({ joins }) => joins === true).map(({ name }) => name),
+    config: { ...defaultMemberConfig, ...members[0]?.config },
+    link,
+    safetyMs: phases.safetyMs,
+    callsUntilMs: phases.safetyMs + phases.progressBoundMs,
   };
 }
 

@@ -7,7 +7,7 @@ import type { Interrupt, PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { anyMagnitude, between, oneOf, someOf, withProbability } from "../random-values.ts";
-import type { FaultClass } from "./sequence.ts";
+import { electionMsOf, type FaultClass } from "./sequence.ts";
 import { anyMember, anyTarget } from "./swarm.ts";
 
 /** One of so many equal parts of all sites. */
@@ -37,6 +37,21 @@ export const stalls: FaultClass = {
     if (withProbability(random, 50)) return [planned];
     const moment = { after: "goroutineStalled", count: anyMagnitude(random, { min: 1, max: 32 }) } as const;
     return [planned, { atMs: fromMs, fault: crashAt(random, { ...moment, delayMs: byMs >> 1 }) }];
+  },
+};
+
+/**
+ * A few functions each hold up the first goroutine that passes them, for up to some elections. A range of sites would hit
+ * all goroutines or none if the program starts them through one wrapper.
+ */
+export const singleStalls: FaultClass = {
+  name: "singleStalls",
+  generate: ({ fromMs, untilMs }, context) => {
+    const { random } = context;
+    const electionMs = electionMsOf(context);
+    const byMs = Math.min(60_000, anyMagnitude(random, { min: 1 + (electionMs >> 4), max: 4 * electionMs }));
+    const how = { byMs, restMs: 8 * byMs, percent: oneOf(random, [3, 6, 12]), forMs: untilMs - fromMs + electionMs };
+    return [at(fromMs).stall(withProbability(random, 50) ? "all" : anyTarget(context), how)];
   },
 };
 

@@ -2,13 +2,12 @@
  * Fault classes that hit several members, or let other classes overlap. They need nothing of the server, and take their
  * times from the election timeout.
  */
-import type { Random } from "../../core/index.ts";
 import type { Interrupt, PlannedFault } from "../plan/faults.ts";
 import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
-import { anyMagnitude, between, oneOf, someOf, withProbability } from "../random-values.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../random-values.ts";
 import { type Episode, electionMsOf, type FaultClass } from "./sequence.ts";
 import { anyMember, anyTarget } from "./swarm.ts";
 
@@ -16,9 +15,8 @@ type Crash = "kill" | "powerLoss";
 /** A way to take one member out of the cluster for a while. */
 export type Outage = Extract<Interrupt["by"], Crash | "terminate" | "pause" | "isolate" | "clogLinks">;
 
-const upTo = (random: Random, max: number): number => anyMagnitude(random, { min: 1, max: Math.max(1, max) });
-
-function outageOf(by: Outage, member: string, { fromMs, untilMs }: Episode): PlannedFault[] {
+/** The fault of one member for the length of an episode, and its repair. */
+export function outageOf(by: Outage, member: string, { fromMs, untilMs }: Episode): PlannedFault[] {
   const { fault, repair } = faultsOfInterrupt({ by, forMs: untilMs - fromMs }, member);
   return [{ atMs: fromMs, fault }, ...(repair === undefined ? [] : [{ atMs: untilMs, fault: repair }])];
 }

@@ -7,9 +7,11 @@
 import type { Random } from "../../core/index.ts";
 import type { Ability } from "../plan/abilities.ts";
 import type { PlannedFault } from "../plan/faults.ts";
+import type { PlannedClient } from "../plan/plan.ts";
 import type { Facility, Pace, WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Variant } from "../plan/scenario.ts";
 import { anyMagnitude, oneOf, withProbability } from "../random-values.ts";
+import type { ClassRow, ClassRows } from "./fault-classes.ts";
 import { longWaits, timersOf, totalOf, withWaits } from "./long-waits.ts";
 import { inSuccession, withinAbilities } from "./sequence.ts";
 import type { Topic, TopicOf } from "./topic.ts";
@@ -74,17 +76,36 @@ export interface Menu<Main> {
   /** @param streams `recipe` is for the choice itself; `variant` is the stream that `combine` gets */
   choose(streams: { readonly recipe: Random; readonly variant: Random }, profile: WorldProfile): Choice<Main>;
   combine(variant: Random, profile: WorldProfile, recipe: Recipe<Main>): Variant;
+  /** Returns undefined if the checks of the recipe assume that no other faults occur. */
+  branchingOf(variant: Random, profile: WorldProfile, recipe: Recipe<Main>): Branching | undefined;
+}
+
+/** What a branch may add to a plan. */
+export interface Branching {
+  readonly rows: readonly ClassRow[];
+  /** Those of a store file. */
+  readonly operations?: readonly string[] | undefined;
+  /**
+   * Returns further clients for the faults of the context, and for the time after the healing. Absent: the plan keeps its
+   * calls, its later faults and its length, because they depend on each other.
+   */
+  readonly load?: (past: readonly PlannedClient[], context: GenerationContext) => readonly PlannedClient[];
 }
 
 /** A scenario among whose seeds `PlanSearch` can choose. */
 export interface GuidedScenario extends Scenario {
   /** @param variant the stream that the scenario's `variant` gets */
   readonly outlineOf: (variant: Random, profile: WorldProfile) => Outline;
+  readonly branchingOf: (variant: Random, profile: WorldProfile) => Branching | undefined;
+  /** The number of runs that a search spends on new seeds alone, and the share of branches after them. */
+  readonly branches: { readonly afterRuns: number; readonly percent: number };
 }
 
 /** The functions of the scenario whose seeds select recipes from this menu. */
 export const fromMenu = <Main extends MainTopic>(menu: Menu<Main>) => ({
   variant: (variant: Random, profile: WorldProfile) => menu.combine(variant, profile, recipeOf(menu, variant, profile)),
+  branchingOf: (variant: Random, profile: WorldProfile) =>
+    menu.branchingOf(variant, profile, recipeOf(menu, variant, profile)),
   outlineOf(variant: Random, profile: WorldProfile): Outline {
     const recipe = recipeOf(menu, variant, profile);
     return { names: namesOf(recipe), turn: recipe.turn, isTuned: recipe.isTuned === true };
@@ -125,6 +146,20 @@ export function featuresFor(main: Topic, recipe: Recipe, random: Random, pace: P
   const added = [...features].map(([name, { generate }]) => generate(random.fork(name), pace));
   return { added, names: namesOf({ ...recipe, features }) };
 }
+
+/** Each class as a feature, which adds it to the further faults of a run. */
+export const featuresOfClasses = (rows: ClassRows): { readonly [name: string]: Feature } =>
+  Object.fromEntries(
+    Object.entries(rows).map(([name, { faults, needs }]): [string, Feature] => [
+      name,
+      {
+        needs: [needs],
+        fits: ({ excludesFaults }) => excludesFaults !== true,
+        // An interrupt has hundreds of forms.
+        generate: () => ({ classes: Array.from({ length: name === "interrupt" ? 4 : 1 }, () => faults) }),
+      },
+    ]),
+  );
 
 /** The kind of feature that lets faults outlast the timers of a run. */
 export const waits: { readonly longWaits: Feature } = { longWaits: { generate: () => ({ hasLongWaits: true }) } };

@@ -32,16 +32,21 @@ export function swarmOf(
   });
 }
 
+/** A context without an aim takes no random value for it, so its seeds keep their faults. */
+const aimOf = ({ aim, random }: GenerationContext): string | undefined =>
+  aim !== undefined && withProbability(random, 70) ? aim : undefined;
+
 export const anyMember = (context: GenerationContext): string =>
-  context.members[context.random.below(context.members.length)] ?? "";
+  aimOf(context) ?? context.members[context.random.below(context.members.length)] ?? "";
 
 /** Usually the leader, because its failure has the greatest effect. */
 export const anyTarget = (context: GenerationContext): string =>
-  withProbability(context.random, 60)
+  aimOf(context) ??
+  (withProbability(context.random, 60)
     ? "leader"
     : withProbability(context.random, 50)
       ? "follower"
-      : anyMember(context);
+      : anyMember(context));
 
 export const isolation: FaultClass = {
   name: "isolation",

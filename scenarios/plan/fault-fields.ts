@@ -71,6 +71,19 @@ export const interruptKinds = [
   "defragment",
 ] as const;
 
+/** The kinds of faults that a store can promise to survive. */
+export const promisedFaults = [
+  "kill",
+  "powerLoss",
+  "pause",
+  "partition",
+  "slowLinks",
+  "slowDisk",
+  "failingDisk",
+  "clockJump",
+] as const;
+export type PromisedFault = (typeof promisedFaults)[number];
+
 /** What can happen to the files of a store. */
 export const damageKinds = ["flippedBit", "cutFile", "emptyDisk"] as const;
 export type DamageKind = (typeof damageKinds)[number];

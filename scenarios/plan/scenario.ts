@@ -31,6 +31,10 @@ export interface GenerationContext {
   readonly callsUntilMs: number;
   /** True in a {@link ShortRun}. */
   readonly isShort?: boolean;
+  /** The member that most faults hit. Absent: all are alike. */
+  readonly aim?: string | undefined;
+  /** For a workload: the faults of the plan, in the order of their times. */
+  readonly faults?: readonly PlannedFault[];
 }
 
 /**
@@ -129,6 +133,8 @@ export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" |
   Pick<Plan, "features" | "exercises"> & {
     /** With `awaitsRestarts`: the load of a drill goes on until its faults are made. See `phases.faultsMs` of a plan. */
     readonly awaitsFaults?: true;
+    /** The fault phase ends at the latest this long after its last fault or repair. Absent: it has its full length. */
+    readonly restMs?: number;
   };
 
 /** Short runs of this length in 19 of 20 seeds. */

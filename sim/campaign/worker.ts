@@ -13,6 +13,7 @@ import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import type { Landmark } from "../../scenarios/search/landmarks.ts";
 import { planOf } from "../cluster/runner.ts";
 import { BuildError } from "../guest/compile/build-error.ts";
 import { guestScope, runOnGuests } from "../guest/scope.ts";
@@ -38,6 +39,8 @@ export interface RunTask extends ScenarioRecipe {
   readonly isExplained?: true;
   /** With `guest`: see {@link RunMode}. */
   readonly untilMs?: number | undefined;
+  /** With `guest`: the feedback has the landmarks of the run. */
+  readonly notesLandmarks?: true;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
@@ -52,10 +55,9 @@ export interface Batch {
 export interface TaskOutcome {
   readonly result: RunResult<AnyPlan | undefined>;
   readonly reached: ReachedPoints;
-  /** Instead of points, for a run on a Go server: the features of its plan, and the names of what it has reached. */
+  /** Instead of points, for a run on a Go server. */
   readonly feedback?: {
-    readonly features: readonly string[];
-    readonly situations: readonly string[];
+    readonly landmarks: readonly Landmark[];
     /** The assertions Sometimes and Reachable that it has met. */
     readonly points: readonly string[];
   };
@@ -102,8 +104,11 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
   const plan = task.plan ?? generate();
   const reached = { points: [], moments: [] };
   if (task.isExplained) return { result: await guestScope.explain(plan), reached };
-  const { result, reached: met } = await runOnGuests(plan, { ...mode, untilMs: task.untilMs });
-  const feedback = { features: plan.features ?? [], ...met };
+  const { result, reached: feedback } = await runOnGuests(
+    plan,
+    { ...mode, untilMs: task.untilMs },
+    task.notesLandmarks,
+  );
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
 

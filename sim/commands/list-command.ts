@@ -9,7 +9,7 @@ import { newCommand, runVerb } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { scenarios } from "../../scenarios/catalog/index.ts";
-import { searchScenarios, storeFaults } from "../../scenarios/catalog/search/index.ts";
+import { searchScenarios } from "../../scenarios/catalog/search/index.ts";
 import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { furtherChecks } from "../../scenarios/check/further-checks.ts";
@@ -20,6 +20,7 @@ import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
 import { appliesToStores } from "../../scenarios/server/store/store-plan.ts";
+import { storeFaults } from "../../scenarios/server/store/store-scenario.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
 import { etcdProfile } from "../guest/world/profile.ts";
 

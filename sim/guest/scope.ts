@@ -7,7 +7,6 @@ import { sizeOf } from "../../scenarios/findings/shrink-plan.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
-import { reachedIn } from "../../scenarios/search/reached.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
 import type { GuestProcess } from "./machine/process.ts";
 import { subjectOf } from "./subject-of.ts";
@@ -28,14 +27,14 @@ export const guestScope = {
   focus: focusedOn,
 } satisfies PlanScope<Plan>;
 
-/** @returns also the situations and the places in the server's code that the run has reached */
-export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = defaultMode) {
+/** @returns also the assertions that the run has met, and with `notesLandmarks` all that it has reached */
+export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = defaultMode, notesLandmarks = false) {
   const [first, second] = [new Effects(), new Effects()];
   const { result, seen: reached } = await checkedRunOf(
     plan,
-    { untilMs, ...(verify && { onEffect: first.add }) },
+    { untilMs, notesLandmarks, ...(verify && { onEffect: first.add }) },
     (world) => ({
-      situations: [...reachedIn(world.run.recorder.history), ...world.reached, ...world.logs.assertions.met],
+      landmarks: world.server.nodes.flatMap(({ landmarks }) => landmarks?.all ?? []).sort((a, b) => a.atMs - b.atMs),
       points: world.logs.assertions.met,
     }),
   );

@@ -143,6 +143,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "simulator on two cores": versusGoals("cost/campaign.ts"),
   "etcd in the simulator": versusGoals("simulated-etcd.ts"),
   "Go server": versusGoals("go-server.ts"),
+  "search of a Go server": versusGoals("go-search.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),
   "cost of a request": only(/: total/, versusGoals("cost/request.ts")),

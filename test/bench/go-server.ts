@@ -5,7 +5,7 @@
  *     npm run build && node --import tsx test/bench/go-server.ts [--search-s 240]
  */
 import { spawnSync } from "node:child_process";
-import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { appendFileSync, cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -17,6 +17,7 @@ import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../sim/guest/scope.ts";
 import { subjectOf } from "../../sim/guest/subject-of.ts";
 import { raftKvFolder } from "../real-bugs/raft-kv-mistakes.ts";
+import { cpuS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
 
 const { values } = parseArgs({ options: { "search-s": { type: "string", default: "240" } } });
@@ -57,12 +58,6 @@ function drilledFaultsPerMinute(): number {
   if (status !== 0 && status !== 1) throw new Error(`the search ended with ${status}:\n${stderr}${stdout}`);
   const { faults, seconds }: SearchSummary = JSON.parse(stdout);
   return (faults * 60) / seconds;
-}
-
-/** Of this process and of the children that have ended. Linux counts in hundredths of a second. */
-function cpuS(): number {
-  const fields = readFileSync("/proc/self/stat", "utf8").replace(/.*\) /s, "").split(" ");
-  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
 }
 
 async function cpuSAfterEdit(): Promise<number> {

@@ -10,7 +10,16 @@ import { buildMsMax, whyNoGo } from "../sim/guest/go.ts";
 import { type Mistake, plantMistake, raftKvFolder } from "./raft-kv-mistakes.ts";
 
 function search(file: string, runs: number) {
-  const flags = ["--search-runs", String(runs), "--no-shrink", "--drills", "0", "--out", temporaryFolder()];
+  const flags = [
+    "--search-runs",
+    String(runs),
+    "--no-keep-going",
+    "--no-shrink",
+    "--drills",
+    "0",
+    "--out",
+    temporaryFolder(),
+  ];
   return printedBy(() => run(["sim", "--target", file, ...flags]));
 }
 
@@ -18,8 +27,8 @@ const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test("holds, and reaches the server's own points", async () => {
-    const { code, stderr } = await search(join(raftKvFolder, "kv.ts"), 6);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^points +2 of 2.*^holds +6 runs, 0 failed/ms)]);
+    const { code, stderr } = await search(join(raftKvFolder, "kv.ts"), 30);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^points +2 of 2.*^holds +30 runs, 0 failed/ms)]);
   });
 
   test.for<[Mistake, RegExp]>([
@@ -28,7 +37,7 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     ["no-barrier", /^found +stale read/m],
     ["live-snapshot", /^found +a write took effect twice/m],
   ])("finds the mistake %s", async ([mistake, finding]) => {
-    const { code, stderr } = await search(plantMistake(mistake, temporaryFolder()), 4);
+    const { code, stderr } = await search(plantMistake(mistake, temporaryFolder()), 30);
     expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);
   });
 });

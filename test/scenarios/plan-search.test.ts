@@ -30,13 +30,9 @@ const idle: WorldProfile = {
 };
 const randomOf = (seed: number) => new SimRandom(seed);
 
-function searched(runs: number, { firstSeed = 1, profile = frugal, reach = (_plan: Plan): string[] => [] } = {}) {
+function searched(runs: number, { firstSeed = 1, profile = frugal } = {}) {
   const search = new PlanSearch({ scenario: combined, profile, firstSeed, seedStep: 1, randomOf });
-  return Array.from({ length: runs }, () => {
-    const plan = search.next();
-    search.learn(plan, new Set(reach(plan)));
-    return plan;
-  });
+  return Array.from({ length: runs }, () => search.next());
 }
 const has = (feature: string) => (plan: Plan) => plan.features?.includes(feature) === true;
 
@@ -144,13 +140,4 @@ test("a world gets no feature that needs an ability which it lacks", () => {
   expect(plans.filter((plan) => plan.exercises !== undefined || plan.contenders !== undefined)).toEqual([]);
   expect(plans.flatMap(({ features }) => features)).not.toContain("fault/isolate");
   expect(plans.flatMap(({ features }) => features)).toContain("fault/pause");
-});
-
-test("a topic whose runs reach rare situations gets more runs", () => {
-  const isFavoured = has("load-of/watch-edges");
-  const reach = (plan: Plan): string[] => (isFavoured(plan) ? [`rare ${plan.seed}`] : ["common"]);
-  const [guided = 0, unguided = 0] = [searched(120, { reach, profile: idle }), searched(120, { profile: idle })].map(
-    (all) => all.filter(isFavoured).length,
-  );
-  expect(guided).toBeGreaterThan(1.5 * unguided);
 });

@@ -45,6 +45,8 @@ function plansOf(count: number, changes: Partial<StoreFacts> = {}, profile = wit
 
 const faultsOf = (plans: readonly Plan[]) =>
   plans.flatMap(({ faults }) => faults.map(({ fault }) => fault)).filter((fault) => !isRepair(fault));
+const callsOf = ({ clients, phases }: Plan) =>
+  clients.flatMap(({ calls }) => calls).filter(({ atMs }) => atMs < phases.safetyMs);
 const namesOf = (plans: readonly Plan[]): string[] =>
   [
     ...new Set(
@@ -75,12 +77,54 @@ describe("the plans of a store", () => {
     expect(namesOf(simulated)).toEqual(expect.arrayContaining(["stall", "interrupt", "delayLink", "clockDrift"]));
   });
 
-  test("have faults in each run, and about as many calls as the simulator affords", () => {
-    expect(simulated.filter((plan) => faultsOf([plan]).length === 0)).toEqual([]);
-    for (const { clients, phases } of plansOf(5, { failoverMs: 5_000 }, guestProfile)) {
-      const calls = clients.flatMap(({ calls }) => calls).filter(({ atMs }) => atMs < phases.safetyMs);
-      expect(calls.length / guestProfile.pace.callsMax).toBeCloseTo(1, 0);
-    }
+  test("have faults in each run", () => {
+    expect(simulated.filter((plan) => faultsOf([plan]).length === 0).map(({ seed }) => seed)).toEqual([]);
+  });
+
+  test("have few calls in most runs, and hundreds at once in some", () => {
+    const light = simulated.filter(({ features = [] }) => features.includes("load-of/light"));
+    expect(light.length).toBeGreaterThan(0.6 * simulated.length);
+    expect(light.flatMap(callsOf).length / light.length).toBeLessThan(60);
+    const heavy = simulated.find(({ features = [] }) => features.includes("load-of/heavy")) ?? expect.unreachable();
+    const starts = heavy.clients.map(({ calls }) => calls[0]?.atMs);
+    expect(Math.max(...starts.map((ms) => starts.filter((other) => other === ms).length))).toBeGreaterThan(100);
+  });
+
+  test("have a steady load for the default seed, so that a single run gives each check its evidence", () => {
+    expect(simulated[1]?.features).toContain("load-of/steady");
+  });
+
+  test("limit their calls in a world without limits, however long its runs are", () => {
+    for (const { clients } of plansOf(2, { failoverMs: 60_000 }, profiles.real))
+      expect(clients.flatMap(({ calls }) => calls).length).toBeLessThan(3_000);
+  });
+
+  test("let a drill wait for their faults", () => {
+    for (const { phases } of plansOf(5, {}, withFewCalls(profiles.real)))
+      expect(phases.safetyMs).toBeGreaterThan(phases.faultsMs ?? Number.POSITIVE_INFINITY);
+  });
+
+  test("repeat operations beside writes, at a node that a fault has just hit, and crash it afterwards", () => {
+    const episodes = plansOf(120, {
+      operations: ["snapshot"],
+      exceptFaults: ["slowLinks", "slowDisk", "failingDisk", "clockJump"],
+    }).flatMap((plan) =>
+      plan.faults.flatMap(({ atMs, fault }) => {
+        if (fault.fault !== "operation") return [];
+        const near = plan.faults.filter(
+          (it) => "target" in it.fault && it.fault.target === fault.target && Math.abs(it.atMs - atMs) < 1_000,
+        );
+        const writes = callsOf(plan).filter((it) => it.operation.op === "put" && Math.abs(it.atMs - atMs) < 8);
+        return {
+          meetsWrites: writes.length > 0,
+          isRepeated: near.some((it) => it.atMs !== atMs && it.fault.fault === "operation"),
+          followsFault: near.some((it) => it.atMs < atMs && it.fault.fault !== "operation"),
+          precedesCrash: near.some((it) => it.atMs > atMs && it.fault.fault === "kill"),
+        };
+      }),
+    );
+    for (const kind of ["meetsWrites", "isRepeated", "followsFault", "precedesCrash"] as const)
+      expect([kind, episodes.filter((it) => it[kind]).length > episodes.length / 5]).toEqual([kind, true]);
   });
 
   test("have no fault of exceptFaults, not even at a moment", () => {
@@ -114,7 +158,7 @@ test("a search tries each topic early, and a seed alone repeats its plan", () =>
   const plans = Array.from({ length: 20 }, () => search.next());
   const topicsOf = (all: readonly Plan[]) => new Set(all.map(({ features = [] }) => features[1]));
   expect(topicsOf(plans)).toEqual(topicsOf(simulated));
-  expect(plans[0]?.features).toContain("faults-of/any-faults");
+  expect(plans[0]?.features).toContain("load-of/steady");
   for (const plan of plans) {
     expect(generatePlan(scenario, { seed: plan.seed, random: randomOf(plan.seed), world: profile })).toEqual(plan);
   }

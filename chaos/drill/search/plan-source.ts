@@ -4,12 +4,9 @@
 import type { Shard } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
-import { situationsMetIn } from "../../../scenarios/findings/situations.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
 import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
-import { reachedIn } from "../../../scenarios/search/reached.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { seededRandom } from "../../member/random.ts";
 import { type DrillOptions, generateDrill } from "../record/drill-plans.ts";
@@ -18,8 +15,6 @@ import { type ChosenScenarios, profileOf } from "./choose-scenarios.ts";
 /** Where a search gets its plans. */
 export interface PlanSource {
   next(): Plan;
-  /** Lets the result of a run guide the next plans. */
-  learn(run: RunResult): void;
 }
 
 /** More than a search has scenarios. */
@@ -28,7 +23,7 @@ const unfitPlansMax = 100;
 /**
  * Takes the scenarios in turn, and leaves out the plans that do not fit the target.
  *
- * @param chosen.searched the scenario whose seeds the earlier runs choose
+ * @param chosen.searched the scenario among whose seeds the search chooses
  */
 export function planSourceOf(
   chosen: ChosenScenarios & {
@@ -65,7 +60,5 @@ export function planSourceOf(
         if (attempt === unfitPlansMax) throw new UsageError(fitted.problem);
       }
     },
-    learn: ({ plan, history, situations = {} }) =>
-      guided.learn(plan, new Set([...reachedIn(history), ...situationsMetIn(situations)])),
   };
 }

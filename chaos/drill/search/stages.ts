@@ -79,7 +79,6 @@ export const searchedDrills = (search: DrillSearch, options: DrillOptions): Stag
         await finished.keep(run);
         throw failure;
       }
-      search.source.learn(run);
       search.load.add(run.history);
       const isRepeat = onFinalReads === undefined;
       await sink.add({ ...finished, run: { ...run, repeat: search.repeatOf(plan) }, isRepeat });

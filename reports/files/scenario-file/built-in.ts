@@ -2,9 +2,10 @@
  * Finds the built-in scenario that a command line names.
  */
 import { scenarioNamed, scenarios } from "../../../scenarios/catalog/index.ts";
-import { searchScenarios, storeFaults } from "../../../scenarios/catalog/search/index.ts";
+import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
 import { mainTopics } from "../../../scenarios/catalog/search/topics.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
+import { storeFaults } from "../../../scenarios/server/store/store-scenario.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
 import { UsageError } from "../../exit-code.ts";
 

@@ -3,9 +3,9 @@
  * Each is a small topic. A new row takes part in the search without further code.
  */
 import type { MemberConfig, Random } from "../../../core/index.ts";
-import { featuresOfClasses, sequenceClasses, singleClasses } from "../../generate/fault-classes.ts";
+import { sequenceClasses, singleClasses } from "../../generate/fault-classes.ts";
 import { crashesAtCalls, lastingStalls, stalls } from "../../generate/host-faults.ts";
-import { type Feature, type FeatureKinds, waits } from "../../generate/recipe.ts";
+import { type Feature, type FeatureKinds, featuresOfClasses, waits } from "../../generate/recipe.ts";
 import { mayCheckpoint } from "../../generate/short/topics.ts";
 import type { Topic } from "../../generate/topic.ts";
 import { anyRequests } from "../../generate/workload/any-request.ts";

@@ -10,10 +10,3 @@ export const searchScenarios: readonly Scenario[] = [
   combined,
   ...mainTopics.filter(({ isOnlyCombined }) => isOnlyCombined !== true).map(searchScenario),
 ];
-
-/** The scenario that searches another store. Its load and faults follow from the file of that store. */
-export const storeFaults = {
-  name: "store-faults",
-  why: "A store keeps its promises under each fault that it claims to survive.",
-  worlds: ["sim", "real"],
-} as const satisfies Partial<Scenario>;

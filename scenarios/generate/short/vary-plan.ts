@@ -3,7 +3,7 @@
  * faults change. The new ones keep the assumptions under which the checks hold, so the result can be varied again.
  */
 
-import { assert, defaultMemberConfig, type Random } from "../../../core/index.ts";
+import { assert, type Random } from "../../../core/index.ts";
 import { type Fault, type FaultName, isRepair, mayStopMember, type PlannedFault } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { profiles } from "../../plan/profile.ts";
@@ -11,6 +11,7 @@ import type { GenerationContext, Scenario } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { oneOf } from "../../random-values.ts";
 import { needsOperator } from "../../session/operator.ts";
+import { contextOfPlan } from "../generate-plan.ts";
 import { electionMsOf } from "../sequence.ts";
 import { isolation, powerLosses } from "../swarm.ts";
 import { denseFaults } from "./dense-faults.ts";
@@ -28,7 +29,7 @@ export function varyPlan(
 ): Plan {
   assert(scenario.name === "mixed-everything", "only plans of mixed-everything can be varied");
   const { random } = variation;
-  const context = contextOf(plan, random.fork(`variation/${random.nextUint32()}`));
+  const context = contextOfPlan(plan, profiles.sim, random.fork(`variation/${random.nextUint32()}`));
   const lastMs = context.safetyMs - 1;
   const atMs = variation.atMs < lastMs ? Math.floor(variation.atMs) : Math.max(0, lastMs - 2 * electionMsOf(context));
   const kept = keptFaults(plan.faults, atMs);
@@ -42,20 +43,6 @@ export function varyPlan(
   // An operator acts from the start of a run, so the new plan needs one exactly if the old plan does.
   if (needsOperator(plan) && !needsOperator({ ...plan, faults })) faults.push(at(lastMs).disarmAlarms());
   return { ...plan, faults };
-}
-
-function contextOf({ members, link, phases }: Plan, random: Random): GenerationContext {
-  return {
-    random,
-    world: "sim",
-    pace: profiles.sim.pace,
-    members: members.filter(({ joins }) => joins !== true).map(({ name }) => name),
-    spares: members.filter(({ joins }) => joins === true).map(({ name }) => name),
-    config: { ...defaultMemberConfig, ...members[0]?.config },
-    link,
-    safetyMs: phases.safetyMs,
-    callsUntilMs: phases.safetyMs + phases.progressBoundMs,
-  };
 }
 
 /** A variation adds none of these, so the planned ones stay. A wiped or restored disk would need a quiet time before. */

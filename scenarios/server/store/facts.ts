@@ -2,7 +2,7 @@
  * Validates the default export of a store file, and derives the plain data that plans and checks need of it.
  */
 
-import { damageKinds } from "../../plan/fault-fields.ts";
+import { damageKinds, promisedFaults } from "../../plan/fault-fields.ts";
 import {
   aFunction,
   describeValue,
@@ -27,7 +27,7 @@ import {
 } from "../../workload/index.ts";
 import type { Offer, Probes } from "../../workload/workload.ts";
 import type { Settings } from "./settings.ts";
-import { type Store, storeFaults } from "./store.ts";
+import type { Store } from "./store.ts";
 
 const storeFunctions = [
   ...([
@@ -88,7 +88,7 @@ const storeShape = objectOf(
   {
     needsRestartAfterDiskError: trueOrFalse,
     readsAt: oneOfTexts(["each", "leader"]),
-    exceptFaults: listOf(oneOfTexts(storeFaults)),
+    exceptFaults: listOf(oneOfTexts(promisedFaults)),
     survivesDamage: listOf(oneOfTexts(damageKinds)),
     operations: namedOf(aFunction),
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),

@@ -1,5 +1,5 @@
 /*
- * The loads that a store gets. Each has every kind of call, because each check needs its evidence in every run.
+ * The loads that a store gets. Each has every kind of call, so that each check can get its evidence.
  */
 import { grouped } from "../../generate/workload/groups.ts";
 import { gets } from "../../generate/workload/register.ts";
@@ -17,7 +17,8 @@ export function compareAndSet(key: string, expected: "absent" | "last-seen", val
   return { op: "txn", compares: [compare], success: [{ op: "put", key, value }], failure: [] };
 }
 
-const writes = (weight: number): OperationSource => ({
+/** Puts of the shared keys. */
+export const writes = (weight: number): OperationSource => ({
   name: "writes",
   weight,
   begin:
@@ -25,8 +26,19 @@ const writes = (weight: number): OperationSource => ({
     (call) => ({ op: "put", key: oneOf(call.random, keys), value: uniqueValue(call) }),
 });
 
+/** Puts of a hundred further keys, with values of that size. */
+export const largeWrites = (weight: number, valueBytes: number): OperationSource => ({
+  name: "largeWrites",
+  weight,
+  begin: () => (call) => ({
+    op: "put",
+    key: `big${call.random.below(100)}`,
+    value: `v${call.callId}`.padEnd(valueBytes, "."),
+  }),
+});
+
 /** No later write hides the loss of such a key. */
-const newKeys = (weight: number): OperationSource => ({
+export const newKeys = (weight: number): OperationSource => ({
   name: "newKeys",
   weight,
   begin: () => (call) => ({ op: "put", key: `w${call.callId}`, value: uniqueValue(call) }),
@@ -56,13 +68,18 @@ export interface LoadShape {
 
 const mixed: LoadShape = { keys: 3, sources: [gets(1), writes(2), newKeys(2), updates(8)], burstEveryMs: 50 };
 
-export const loadShapes: { readonly [name: string]: LoadShape } = {
+/** Mixed, in bursts, mostly writes, one key, and mostly reads. */
+export const loadShapes: readonly [LoadShape, ...LoadShape[]] = [
   mixed,
-  bursts: { ...mixed, burstEveryMs: 500 },
-  writes: { keys: 5, sources: [writes(6), newKeys(3), updates(4)], burstEveryMs: 1 },
-  "one-key": { keys: 1, sources: [writes(3), newKeys(1), updates(8)], burstEveryMs: 200 },
-  reads: { keys: 2, sources: [gets(4), writes(4), newKeys(1), updates(3)], burstEveryMs: 1 },
-};
+  { ...mixed, burstEveryMs: 500 },
+  { keys: 5, sources: [writes(6), newKeys(3), updates(4)], burstEveryMs: 1 },
+  { keys: 1, sources: [writes(3), newKeys(1), updates(8)], burstEveryMs: 200 },
+  { keys: 2, sources: [gets(4), writes(4), newKeys(1), updates(3)], burstEveryMs: 1 },
+];
+
+/** Limits for the calls during the faults and after them, however long a run is and however fast its world. */
+const callsMax = 2_000;
+const probesMax = 200;
 
 /**
  * Two clients stay at each node, so that they see what it answers while it is cut off. One of them only reads, because a
@@ -74,8 +91,12 @@ export const storeLoad =
     const moving = { clients: 3, callsPerSecond: callsPerSecond / 3, sources, burstEveryMs, timeoutMs: 2_000 };
     const staying = { ...moving, clients: context.members.length, stays: true };
     const load = grouped({ keys, groups: [staying, { ...staying, sources: [gets(1)] }, moving], isWatched: false });
-    const probesPerSecond = Math.min(10, context.pace.probesPerSecond);
-    const { clients, watches } = load({ ...context, pace: { ...context.pace, probesPerSecond } });
+    const { pace, safetyMs, callsUntilMs } = context;
+    const limits = {
+      probesPerSecond: Math.min(10, pace.probesPerSecond, (1_000 * probesMax) / Math.max(1, callsUntilMs - safetyMs)),
+      callsMax: Math.min(pace.callsMax, callsMax),
+    };
+    const { clients, watches } = load({ ...context, pace: { ...pace, ...limits } });
     return { clients: [...clients, firstWriter(clients, keyNames(keys))], watches };
   };
 

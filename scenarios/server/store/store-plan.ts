@@ -61,7 +61,7 @@ export function planOnStore(
   const load = loadOnStore(plan, store, randomOf, pace);
   if ("problem" in load) return load;
   const { format, version, scenario, seed, link, syncMs, phases, features, builds, schedule } = plan;
-  const { safetyMs, awaitsRestarts } = phases;
+  const { safetyMs, awaitsRestarts, faultsMs } = phases;
   const { checks } = load;
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
@@ -75,6 +75,7 @@ export function planOnStore(
       progressBoundMs: progressMsOf(store),
       settleMs: 100,
       ...(awaitsRestarts && { awaitsRestarts }),
+      ...(faultsMs !== undefined && { faultsMs }),
     },
     checks,
     requires: checks,

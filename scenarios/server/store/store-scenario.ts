@@ -1,19 +1,56 @@
 /*
- * The scenario of a store's search. Its times grow with `failoverMs`.
+ * The scenario of a store's search: its loads, and how they meet the topics of faults. Its times grow with `failoverMs`.
  */
-import { storeFaults } from "../../catalog/search/index.ts";
-import { times } from "../../catalog/search/search-scenario.ts";
-import { faultsOfTopic, featuresFor, fromMenu, type GuidedScenario, type MainTopic } from "../../generate/recipe.ts";
+import type { Random } from "../../../core/index.ts";
+import {
+  faultsOfTopic,
+  featuresFor,
+  fromMenu,
+  type GuidedScenario,
+  type MainTopic,
+  type Menu,
+} from "../../generate/recipe.ts";
 import { joinTopics } from "../../generate/topic.ts";
-import type { Workload } from "../../plan/scenario.ts";
+import type { PlannedClient } from "../../plan/plan.ts";
+import type { Scenario, Workload } from "../../plan/scenario.ts";
 import { oneOf, someOf } from "../../random-values.ts";
+import { type AimedLoad, floods, nearFaults, nearOperations, opening } from "./aimed-load.ts";
 import type { StoreFacts } from "./facts.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
-import { storeFeatures, storeTopics } from "./store-topics.ts";
+import { classRowsOf, storeFeatures, storeTopics } from "./store-topics.ts";
+
+/** What lists and commands know of the scenario without a store file. */
+export const storeFaults = {
+  name: "store-faults",
+  why: "A store keeps its promises under each fault that it claims to survive.",
+  worlds: ["sim", "real"],
+} as const satisfies Partial<Scenario>;
 
 export const failoverMsOf = ({ failoverMs = 1_000 }: StoreFacts): number => failoverMs;
 /** Time limit for progress after healing, and for each node's final reads. */
 export const recoveryMsOf = (store: StoreFacts): number => Math.max(20_000, 15 * failoverMsOf(store));
+
+/** The pace is made for etcd, whose search has no cheaper runs. */
+const steadily: AimedLoad = (_, { pace, ...context }, shape) => [
+  ...storeLoad(callsPerSecond, shape)({ ...context, pace: { ...pace, callsMax: pace.callsMax / 2 } }).clients,
+];
+
+/** The parts of each load. */
+const loads = {
+  light: [opening, nearFaults],
+  steady: [steadily, nearOperations],
+  heavy: [opening, nearFaults, floods],
+} as const;
+
+/**
+ * Light runs count for the topic of their faults, and the others for their load. A search begins with the largest share,
+ * so its first run has all kinds of faults, and enough calls to give each check its evidence.
+ */
+const turns = {
+  broad: { name: "broad", share: 2.1 },
+  steady: { name: "steady", share: 1 },
+  heavy: { name: "heavy", share: 0.5 },
+} as const;
 
 const electionTicks = 10;
 /** About the election timeout of a searched etcd, for which the rhythm of further faults is made. */
@@ -21,49 +58,76 @@ const unitMs = 400;
 
 /** @param Refusal is thrown for a world in which the store can have no fault */
 export function storeScenario(store: StoreFacts, Refusal: new (problem: string) => Error = Error): GuidedScenario {
-  const failoverMs = failoverMsOf(store);
-  const workloadOf =
-    (shape?: LoadShape): Workload =>
-    (context) =>
-      storeLoad(callsPerSecond, shape)({ ...context, callsUntilMs: context.safetyMs + recoveryMsOf(store) });
-  const loads = Object.entries(loadShapes).map(([name, shape]) => ({
-    name,
-    generate: () => ({ workload: workloadOf(shape) }),
-  }));
+  const tickMs = Math.ceil(failoverMsOf(store) / electionTicks);
   return {
     ...storeFaults,
     // No node gets these settings. Fault classes take their times from the election timeout.
-    cluster: {
-      voters: store.nodes,
-      swarm: false,
-      config: { tickMs: Math.ceil(failoverMs / electionTicks), electionTicks },
-    },
-    workload: workloadOf(),
+    cluster: { voters: store.nodes, swarm: false, config: { tickMs, electionTicks } },
+    workload: workloadOf([steadily], loadShapes[0], store),
     faults: [],
-    ...fromMenu<MainTopic>({
-      kinds: storeFeatures(store),
-      choose({ recipe: random }, profile) {
-        const turns = storeTopics(store, profile).flatMap((topic) => times(topic.share, () => topic));
-        const [[faults], [load]] = [someOf(random, turns, 1), someOf(random, loads, 1)];
-        if (faults !== undefined && load !== undefined) return { load, faults, turn: faults };
-        throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
-      },
-      combine(random, profile, recipe) {
-        const { pace } = profile;
-        const main = joinTopics([
-          recipe.load.generate(random.fork("load"), pace),
-          recipe.faults.generate(random.fork("faults"), pace),
-          { timeFactor: failoverMs / unitMs, timersMs: [failoverMs] },
-        ]);
-        const { added, names } = featuresFor(main, recipe, random, pace);
-        const { faults, waitsMs } = faultsOfTopic(joinTopics([...added, main]), random, profile);
-        const ms = waitsMs + Math.round((6_000 + 8 * failoverMs) * oneOf(random.fork("length"), pace.lengthFactors));
-        return { workload: main.workload ?? workloadOf(), faults, durationMs: { sim: ms, real: ms }, features: names };
-      },
-    }),
+    ...fromMenu(menuOf(store, Refusal)),
+    // Each topic has had a run by then.
+    branches: { afterRuns: 24, percent: 50 },
     durationMs: { sim: 0, real: 0 },
     healAllAtOnce: true,
     awaitsRestarts: true,
     checks: [],
   };
 }
+
+function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Menu<MainTopic> {
+  const failoverMs = failoverMsOf(store);
+  const shapeOf = (random: Random): LoadShape => oneOf(random, loadShapes);
+  const loadOf = (name: keyof typeof loads): MainTopic => ({
+    name,
+    generate: (random) => ({ workload: workloadOf(loads[name], shapeOf(random), store) }),
+  });
+  return {
+    kinds: storeFeatures(store),
+    choose({ recipe: random }, profile) {
+      const percent = random.below(100);
+      const topics = storeTopics(store, profile).flatMap((topic) => Array.from({ length: topic.share }, () => topic));
+      const [[anyFaults], [faults]] = [topics, someOf(random, topics, 1)];
+      if (anyFaults === undefined || faults === undefined)
+        throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
+      if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };
+      if (percent < 16) return { load: loadOf("steady"), faults: anyFaults, turn: turns.broad };
+      // In real time, calls cost little, and faults come too late for calls that are aimed at them.
+      if (profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
+      if (percent < 24) return { load: loadOf("steady"), faults, turn: turns.steady, isTuned: true };
+      return { load: loadOf("light"), faults, turn: faults, isTuned: true };
+    },
+    combine(random, profile, recipe) {
+      const { pace } = profile;
+      const main = joinTopics([
+        recipe.load.generate(random.fork("load"), pace),
+        recipe.faults.generate(random.fork("faults"), pace),
+        { timeFactor: failoverMs / unitMs, timersMs: [failoverMs] },
+      ]);
+      const { added, names: features } = featuresFor(main, recipe, random, pace);
+      const { faults, waitsMs } = faultsOfTopic(joinTopics([...added, main]), random, profile);
+      const lengthMs =
+        pace.awaitsRestarts || recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + 5 * failoverMs;
+      const ms = waitsMs + Math.round(lengthMs * oneOf(random.fork("length"), pace.lengthFactors));
+      return {
+        ...(main.workload && { workload: main.workload }),
+        ...{ faults, features, durationMs: { sim: ms, real: ms }, awaitsFaults: true },
+        ...(!pace.awaitsRestarts && { restMs: 2 * failoverMs }),
+      };
+    },
+    branchingOf: (random) => ({
+      rows: Object.values(classRowsOf(store)),
+      operations: store.operations,
+      load: (past, context) => nearFaults(past, context, shapeOf(random.fork("load"))),
+    }),
+  };
+}
+
+const workloadOf =
+  (parts: readonly AimedLoad[], shape: LoadShape, store: StoreFacts): Workload =>
+  (given) => {
+    const context = { ...given, callsUntilMs: given.safetyMs + recoveryMsOf(store) };
+    const clients: PlannedClient[] = [];
+    for (const part of parts) clients.push(...part(clients, context, shape));
+    return { clients, watches: [] };
+  };

@@ -2,17 +2,16 @@
  * The topics and the features of a store's search. They have only the faults that the store promises to survive.
  */
 import type { Random } from "../../../core/index.ts";
-import { times } from "../../catalog/search/search-scenario.ts";
 import {
   type ClassRow,
   type ClassRows,
-  featuresOfClasses,
+  classesOf,
   sequenceClasses,
   singleClasses,
 } from "../../generate/fault-classes.ts";
 import { lastingStalls, rareStalls } from "../../generate/host-faults.ts";
-import { crashes, laggingMembers, overlapping } from "../../generate/outages.ts";
-import { type Feature, type FeatureKinds, type MainTopic, waits } from "../../generate/recipe.ts";
+import { laggingMembers, type Outage, outageOf, overlapping } from "../../generate/outages.ts";
+import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../generate/recipe.ts";
 import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import type { Ability } from "../../plan/abilities.ts";
@@ -21,7 +20,7 @@ import type { PlannedFault } from "../../plan/faults.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
-import { anyMagnitude, oneOf, someOf, withProbability } from "../../random-values.ts";
+import { anyMagnitude, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import type { StoreFacts } from "./facts.ts";
 import type { StoreFault } from "./store.ts";
 
@@ -34,13 +33,19 @@ export const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
   survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
 
 /** The rows of the common table that apply, and those for the damage and the operations that the file names. */
-function classRowsOf(store: StoreFacts): ClassRows {
+export function classRowsOf(store: StoreFacts): ClassRows {
   const { survivesDamage = [], operations = [] } = store;
-  const common = Object.entries({ ...singleClasses, ...sequenceClasses });
+  const common = Object.entries({ ...singleClasses, ...sequenceClasses }).filter(
+    ([, { kind }]) => kind !== undefined && canHave(store, kind),
+  );
+  const outages = common.flatMap(([, { outage }]) => outage ?? []);
   return Object.fromEntries([
-    ...common.filter(([, { kind }]) => kind !== undefined && canHave(store, kind)),
+    ...common,
     ...survivesDamage.map((how) => [how, { needs: "diskDamage", faults: damages(how), weight: 2 }]),
-    ...operations.map((name) => [`operation/${name}`, { needs: "operations", faults: operationsOf(name), weight: 3 }]),
+    ...operations.map((name) => [
+      `operation/${name}`,
+      { needs: "operations", faults: operationsOf(name, outages), weight: 4 },
+    ]),
   ]);
 }
 
@@ -56,30 +61,32 @@ const relatives: { readonly [name: string]: readonly (StoreFault | Ability)[] } 
   operations: ["operations"],
 };
 
-/** The topics of faults, with their runs in each round of a search. Empty if no fault applies. */
-export function storeTopics(store: StoreFacts, { abilities }: WorldProfile): (MainTopic & { share: number })[] {
-  const rows = Object.values(classRowsOf(store)).filter(({ needs }) => abilities.has(needs));
-  const classesOf = (some: readonly ClassRow[]) =>
-    some.flatMap(({ faults, weight = 1 }) => times(weight, () => faults));
+/** The topics of faults, with their runs in each round of a search. The first has all classes. Empty if none applies. */
+export function storeTopics(store: StoreFacts, profile: WorldProfile): (MainTopic & { share: number })[] {
+  const rows = Object.values(classRowsOf(store)).filter(({ needs }) => profile.abilities.has(needs));
   const topic = (name: string, share: number, choose: (random: Random) => readonly FaultClass[]) => ({
     name,
     share,
-    generate: (random: Random) => ({ faults: episodesOf(choose(random).map((it) => withinAbilities(it, abilities))) }),
+    generate: (random: Random) => ({
+      faults: episodesOf(choose(random).map((it) => withinAbilities(it, profile.abilities))),
+    }),
   });
   const pairOf = (random: Random): FaultClass[] => {
-    const [one, ...other] = someOf(random, classesOf(rows), 2);
+    const [one, ...other] = someOf(random, classesOf(rows, profile), 2);
     return one === undefined ? [] : [overlapping([one, ...other])];
   };
   const [outage, ...outages] = rows.flatMap((row) => row.outage ?? []);
   if (rows.length === 0) return [];
   return [
-    // A search begins with the largest share. So a drill, which has few runs, first gets all kinds of faults.
-    topic("any-faults", 4, () => classesOf(rows)),
-    topic("pairs", 3, pairOf),
+    topic("any-faults", 2, () => classesOf(rows, profile)),
+    topic("pairs", 2, pairOf),
     ...(outage && store.nodes > 1 ? [topic("lagging-node", 2, () => [laggingMembers([outage, ...outages])])] : []),
     ...Object.entries(relatives).flatMap(([name, kinds]) => {
-      const classes = classesOf(rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)));
-      return classes.length === 0 ? [] : topic(name, classes.length > 5 ? 2 : 1, () => classes);
+      const classes = classesOf(
+        rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)),
+        profile,
+      );
+      return classes.length === 0 ? [] : topic(name, classes.length > 3 ? 2 : 1, () => classes);
     }),
   ];
 }
@@ -90,13 +97,19 @@ const episodesOf =
   (context: GenerationContext): PlannedFault[] => {
     if (first === undefined) return [];
     const [{ random }, electionMs] = [context, electionMsOf(context)];
-    const quietMsMin = Math.ceil(oneOf(random, [0.4, 1]) * electionMs);
-    const quietMs = 500 + anyMagnitude(random, { min: quietMsMin, max: 4 * quietMsMin });
     const lengthMs = oneOf(random, [
       { min: electionMs, max: 3 * electionMs },
       { min: electionMs >> 2, max: 2 * electionMs },
     ]);
-    return inSuccession([first, ...others], { quietMs: { min: quietMs >> 1, max: quietMs }, lengthMs })(context);
+    const quietMsMax = 300 + Math.ceil(oneOf(random, [0.5, 1, 2, 3]) * electionMs);
+    const quietMs = { min: 200, max: Math.min(quietMsMax, context.safetyMs >> 1) };
+    // One node meets several faults in a row. The last episode begins early enough that the nodes can react to its end.
+    const aim = withProbability(random, 40) && { aim: anyMember(context) };
+    const safetyMs = Math.max(context.safetyMs - 3 * electionMs, 1 + quietMs.max);
+    const generate = () => inSuccession([first, ...others], { quietMs, lengthMs })({ ...context, ...aim, safetyMs });
+    // An episode can be empty, such as a partition with all nodes on one side, and a short run may have no other.
+    const planned = generate();
+    return planned.length > 0 ? planned : generate();
   };
 
 /** What a run can add to its topic. */
@@ -114,7 +127,7 @@ export function storeFeatures(store: StoreFacts): FeatureKinds {
       features: Object.fromEntries(lasting.map(([name, row]) => [name, featureOf(name, row)])),
       percents: [0, 30, 60],
     },
-    wait: { features: waits, percents: [15] },
+    wait: { features: waits, percents: [8] },
   };
 }
 
@@ -129,16 +142,30 @@ const damages = (how: DamageKind): FaultClass => ({
   },
 });
 
-/** In half of the episodes a crash follows at once, because an operation has intermediate states. */
-const operationsOf = (name: string): FaultClass => ({
+/**
+ * An operation comes up to three times at one node, mostly just before or after an outage of that node begins or ends. In
+ * half of the episodes a crash follows, because an operation has intermediate states, and may have lost writes.
+ */
+const operationsOf = (name: string, outages: readonly Outage[]): FaultClass => ({
   name: `operations/${name}`,
   generate: (episode, context) => {
     const { random } = context;
-    const operation = at(episode.fromMs).operation(anyMember(context), name);
-    const fromMs = episode.fromMs + anyMagnitude(random, { min: 1, max: 200 });
-    const crash = crashes(oneOf(random, ["kill", "powerLoss"]));
-    const after = withProbability(random, 50) ? crash.generate({ fromMs, untilMs: fromMs + 500 }, context) : [];
-    return [operation, ...after];
+    const electionMs = electionMsOf(context);
+    const member = anyMember(context);
+    const hit = someOf(random, outages, withProbability(random, 60) ? 1 : 0).flatMap((by) =>
+      outageOf(by, withProbability(random, 70) ? member : anyMember(context), episode),
+    );
+    const timesMs = Array.from({ length: oneOf(random, [1, 2, 3]) }, () => {
+      const stepMs = hit.length > 0 && withProbability(random, 60) ? episode.untilMs : episode.fromMs;
+      return Math.max(1, stepMs + (withProbability(random, 25) ? -upTo(random, 32) : upTo(random, electionMs)));
+    });
+    const fromMs = Math.max(...timesMs) + upTo(random, electionMs >> 1);
+    const crashes = outages.filter((by) => by === "kill" || by === "powerLoss");
+    const crash = someOf(random, crashes, random.below(2)).flatMap((by) =>
+      outageOf(by, member, { fromMs, untilMs: fromMs + upTo(random, electionMs) }),
+    );
+    const target = withProbability(random, 80) ? member : "leader";
+    return [...hit, ...timesMs.map((ms) => at(ms).operation(target, name)), ...crash];
   },
 });
 

@@ -3,7 +3,7 @@
  * (chaos/drill/targets/store/README.md).
  */
 
-import type { DamageKind } from "../../plan/fault-fields.ts";
+import type { DamageKind, PromisedFault } from "../../plan/fault-fields.ts";
 import type { WorkloadFile, WorkloadPromise } from "../../workload/index.ts";
 import type { Awaitable } from "../../workload/workload.ts";
 
@@ -23,17 +23,7 @@ export interface StoreNode<Port extends string = string> {
 /** All nodes of a run, in the order of their ids. */
 export type StoreNodes<Port extends string = string> = readonly [StoreNode<Port>, ...StoreNode<Port>[]];
 
-export const storeFaults = [
-  "kill",
-  "powerLoss",
-  "pause",
-  "partition",
-  "slowLinks",
-  "slowDisk",
-  "failingDisk",
-  "clockJump",
-] as const;
-export type StoreFault = (typeof storeFaults)[number];
+export type StoreFault = PromisedFault;
 
 /** A program and its arguments. No shell reads them. */
 export type StoreCommand = readonly (string | number)[];

@@ -6,7 +6,6 @@
 import type { Random } from "../../../core/index.ts";
 import { simulatedScenarios } from "../../../scenarios/catalog/index.ts";
 import { combined } from "../../../scenarios/catalog/search/combined.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { profiles } from "../../../scenarios/plan/profile.ts";
 import type { ScopeName } from "../../../scenarios/plan/step-plan.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
@@ -58,8 +57,6 @@ export class GuidedSearch {
   readonly #states: readonly ScopeState[];
   readonly #turns: ScopeTurns;
   readonly #combined: PlanSearch;
-  /** By seed: the combined runs without a result. */
-  readonly #features = new Map<number, Pick<Plan, "features">>();
   #otherScenarios = 0;
 
   constructor(options: SearchOptions) {
@@ -96,9 +93,6 @@ export class GuidedSearch {
   /** @param events the inputs that core has handled in the run */
   learn({ scope, scenario, seed, variations }: ScenarioRecipe, reached: ReachedPoints, events: number): void {
     this.#turns.learn(scope, events, this.#options.isGuided ? reached.points : []);
-    if (scenario === combined.name && this.#options.isGuided)
-      this.#combined.learn(this.#features.get(seed) ?? {}, new Set(reached.points.map(String)));
-    if (scenario === combined.name) this.#features.delete(seed);
     if (scenario !== scopes[scope].variedScenario) return;
     this.#states.find((state) => state.scope === scope)?.corpus.add({ scope, seed, variations }, reached);
   }
@@ -119,9 +113,7 @@ export class GuidedSearch {
   #newSeed(state: ScopeState): ScenarioRecipe {
     const { scope, random } = state;
     if (!scopes[scope].isSmall && withProbability(random, clusterPercents.combined)) {
-      const { seed, features = [] } = this.#combined.next();
-      this.#features.set(seed, { features });
-      return { scope, scenario: combined.name, seed, variations: [] };
+      return { scope, scenario: combined.name, seed: this.#combined.next().seed, variations: [] };
     }
     const seed = this.#options.firstSeed + state.newSeeds++ * this.#options.seedStep;
     const isOther = !scopes[scope].isSmall && withProbability(random, clusterPercents.named);

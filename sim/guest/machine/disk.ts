@@ -71,6 +71,8 @@ export class Disk {
   /** The kind of guest that runs on the machine sets this. */
   mappings: MappedFiles | undefined;
   underlay: Underlay | undefined;
+  /** Receives each change when it begins. */
+  onChange: ((change: Change) => void) | undefined;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
   #inodes = 0;
@@ -152,6 +154,7 @@ export class Disk {
 
   begin(change: Change): DiskCall {
     const pending: DiskCall = { result: undefined, expectedEndNs: 0 };
+    this.onChange?.(change);
     this.#carryOut(change, pending);
     return pending;
   }

@@ -21,6 +21,8 @@ export interface GuestSubject {
   scenarios(): readonly Scenario[];
   /** The plan that a seed generates. @throws BuildError */
   planOf(scenario: Scenario, seed: number): Plan;
+  /** Does to a plan that was generated for `profile` what `planOf` does. @throws BuildError */
+  complete(generated: Plan): Plan;
   /** Returns the plan of another target for this one. @throws BuildError */
   adopt(plan: Plan): Plan;
   /** Runs the plan, and calls `look` before the nodes are ended. */

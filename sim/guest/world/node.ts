@@ -10,6 +10,7 @@ import { type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { formOfPath, type Landmark, Landmarks } from "../../../scenarios/search/landmarks.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -41,6 +42,8 @@ export abstract class GuestNode {
   process: GuestProcess | undefined;
   /** Undefined while it is down, or has told no role. */
   belief: Belief | undefined;
+  /** Undefined until `noteLandmarks`. */
+  landmarks: Landmarks | undefined;
   protected readonly stage: Stage;
   protected readonly planned: PlannedMember;
   #lines: string[] = [];
@@ -98,6 +101,18 @@ export abstract class GuestNode {
     return this.process?.isRunning === false ? goroutinesIn(this.process.stacks?.() ?? []) : [];
   }
 
+  /** Notes what the node reaches from now on, as feedback for a search. */
+  noteLandmarks(): void {
+    const { stalls, disk } = this.machine;
+    this.landmarks = new Landmarks();
+    stalls.onFirstPass = (site) => this.reach({ kind: "site", name: String(site), site });
+    disk.onChange = ({ call, path }) => this.reach({ kind: "file", name: `${call} ${formOfPath(path)}` });
+  }
+
+  reach(reached: Omit<Landmark, "member" | "atMs">): void {
+    this.landmarks?.note({ ...reached, member: this.name, atMs: this.stage.nowMs() });
+  }
+
   /** Lets all timers of that time expire at once. */
   skipTime(byMs: number): void {
     this.machine.clock.skip(byMs);
@@ -128,7 +143,10 @@ export abstract class GuestNode {
         this.read(line);
       },
       onEffect: () => stage.notice(name, "hostCalled"),
-      onAssertion: (assertion) => stage.logs.assertions.note(name, assertion, circumstances()),
+      onAssertion: (assertion) => {
+        if (assertion !== undefined) this.reach({ kind: "line", name: `${assertion.message}: ${assertion.condition}` });
+        stage.logs.assertions.note(name, assertion, circumstances());
+      },
       onExit: (code) => {
         const wasAsked = this.#afterEnd !== undefined;
         this.#ended({

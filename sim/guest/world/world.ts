@@ -34,6 +34,8 @@ export interface WorldOptions {
   readonly isRecorded?: boolean;
   /** The world goes on after the plan, for the check `leaks`. */
   readonly findsLeaks?: boolean;
+  /** The nodes note their landmarks while the history lasts. */
+  readonly notesLandmarks?: boolean | undefined;
   /** The time of the history at which the world stops. */
   readonly untilMs?: number | undefined;
   /** Receives all that enters the digest, with the time of the history. */
@@ -61,8 +63,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly server: Described;
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
-  /** The places in the server's code that have logged a line, as feedback for the search. */
-  readonly reached = new Set<string>();
   readonly logs = new NodeLogs();
   /** The goroutines of each node before the first call. */
   readonly calm = new Map<GuestNode, readonly Goroutine[]>();
@@ -74,6 +74,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   isStopped = false;
   readonly #untilMs: number | undefined;
   readonly #findsLeaks: boolean;
+  readonly #notesLandmarks: boolean;
   readonly #stage: Stage;
   #machines: GuestMachines | undefined;
   /** Set while and after it looks for leaks. That time is in no trace and in no digest. */
@@ -90,6 +91,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     this.plan = plan;
     this.#untilMs = untilMs;
     this.#findsLeaks = findsLeaks;
+    this.#notesLandmarks = options.notesLandmarks === true;
     const historyLength = (): number => this.run.recorder.history.length;
     this.trace = isRecorded ? new TraceRecorder(() => ({ atMs: nowMs(), historyLength: historyLength() })) : undefined;
     const random = new SimRandom(plan.seed).fork(kind.name);
@@ -198,6 +200,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     );
     for (const { name: member, belief } of initial)
       if (belief) run.record({ type: "role", atMs: 0, member, ...belief });
+    if (this.#notesLandmarks) for (const node of server.nodes) node.noteLandmarks();
     server.begin();
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
     // The count before the procedures changes the schedule, so a trace of the same plan needs it too.
@@ -226,7 +229,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   readonly #log = (lane: string, { text, place, describe }: LogLine): void => {
     if (this.#ending !== undefined) return;
-    if (place !== undefined) this.reached.add(place);
+    if (place !== undefined) this.server.nodes.find(({ name }) => name === lane)?.reach({ kind: "line", name: place });
     if (this.trace === undefined) return;
     const { label, isNotable } = describe();
     this.trace.note({

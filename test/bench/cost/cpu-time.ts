@@ -21,3 +21,9 @@ export function startCpuTimer(pid: number): () => CpuTime {
     return { processUs: now.processUs - before.processUs, mainThreadUs: now.mainThreadUs - before.mainThreadUs };
   };
 }
+
+/** Of this process and of the children that have ended. Linux counts in hundredths of a second. */
+export function cpuS(): number {
+  const fields = readFileSync("/proc/self/stat", "utf8").replace(/.*\) /s, "").split(" ");
+  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
+}

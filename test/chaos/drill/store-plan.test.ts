@@ -6,12 +6,12 @@ import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
 import { localTargets, targetFlag } from "../../../reports/cli/flags.ts";
 import { scenarios } from "../../../scenarios/catalog/index.ts";
+import { promisedFaults } from "../../../scenarios/plan/fault-fields.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
-import { storeFaults } from "../../../scenarios/server/store/store.ts";
 import { builtInStores } from "../../../scenarios/server/store/store-name.ts";
 import { planOnStore } from "../../../scenarios/server/store/store-plan.ts";
 import { storeScenario } from "../../../scenarios/server/store/store-scenario.ts";
@@ -73,7 +73,7 @@ describe("a plan for a store", () => {
   });
 
   test("is refused in a search if no fault is left", () => {
-    const scenario = storeScenario({ ...facts, exceptFaults: storeFaults });
+    const scenario = storeScenario({ ...facts, exceptFaults: promisedFaults });
     expect(() => generateDrill(scenario, 1)).toThrow("leaves no fault");
   });
 });

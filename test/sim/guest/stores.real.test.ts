@@ -40,7 +40,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("the correct server holds", async () => {
     const { code, stderr } = await faultline(["sim", "--seeds", "6", "--jobs", "1", "--target", file]);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds +6 runs, 0 failed, in/m)]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds +6 runs, 0 failed,/m)]);
   });
 
   test("a server that never syncs loses writes, and its shrunk plan replays with its goroutines", async () => {

@@ -12,11 +12,14 @@ import type { Build } from "../../world/target.ts";
 import { programOf } from "./etcd-program.ts";
 
 /** The plan that a seed generates for these builds. */
-export function etcdPlanOf(scenario: Scenario, seed: number, builds: readonly Build[]): Plan {
-  const plan = generatePlan(scenario, { seed, random: new SimRandom(seed), world: etcdProfile });
+export const etcdPlanOf = (scenario: Scenario, seed: number, builds: readonly Build[]): Plan =>
+  completedPlan(generatePlan(scenario, { seed, random: new SimRandom(seed), world: etcdProfile }), builds);
+
+/** Gives a generated plan its builds, and its assertions. */
+export function completedPlan(plan: Plan, builds: readonly Build[]): Plan {
   // "assert" locks and compares the backend after each apply. That costs a fifth of a run, and narrows some races.
   // "all" also prints a stack for each lock of the backend. etcd 3.5 ignores "assert".
-  const percent = new SimRandom(seed).fork("etcdVerify").below(100);
+  const percent = new SimRandom(plan.seed).fork("etcdVerify").below(100);
   if (percent >= 40) return withBuilds(plan, builds);
   const etcdVerify = percent < 5 ? "all" : "assert";
   return withBuilds({ ...plan, members: plan.members.map((member) => ({ ...member, etcdVerify })) }, builds);

@@ -9,7 +9,7 @@ import type { Build } from "../../world/target.ts";
 import { advance } from "../../world/watchdog.ts";
 import { GuestWorld } from "../../world/world.ts";
 import type { GuestSubject } from "../subject.ts";
-import { etcdPlanOf, targetNameOf, withBuilds } from "./builds.ts";
+import { completedPlan, etcdPlanOf, targetNameOf, withBuilds } from "./builds.ts";
 import { etcd } from "./server.ts";
 
 export const etcdSubject = (builds: readonly Build[]): GuestSubject => ({
@@ -18,6 +18,7 @@ export const etcdSubject = (builds: readonly Build[]): GuestSubject => ({
   searched: combined,
   scenarios: () => scenarios.filter(runsCompletely),
   planOf: (scenario, seed) => etcdPlanOf(scenario, seed, builds),
+  complete: (plan) => completedPlan(plan, builds),
   adopt: (plan) => withBuilds(plan, builds),
   run(plan, options, look) {
     const world = new GuestWorld(plan, etcd, options);

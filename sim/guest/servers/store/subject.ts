@@ -43,6 +43,7 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Gue
       return { plans: [withTarget(plans[0]), withTarget(plans[1])], judge };
     },
     planOf: (given, seed) => adopt(generatePlan(given, { seed, random: new SimRandom(seed), world: profile })),
+    complete: adopt,
     adopt,
     run: (plan, options, look) => new StoreRun({ stored, script }, plan).run(options, look),
   };

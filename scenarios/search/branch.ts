@@ -1,0 +1,184 @@
+/*
+ * A branch of a plan repeats its run exactly up to a landmark, and then does something else to the node that has reached
+ * it. Nothing that a branch adds or removes lies before that moment.
+ */
+import type { Random } from "../../core/index.ts";
+import { type ClassRow, classesOf } from "../generate/fault-classes.ts";
+import { contextOfPlan } from "../generate/generate-plan.ts";
+import { singleStalls } from "../generate/host-faults.ts";
+import { outageOf } from "../generate/outages.ts";
+import type { Branching } from "../generate/recipe.ts";
+import { type Episode, electionMsOf } from "../generate/sequence.ts";
+import { anyMember } from "../generate/swarm.ts";
+import { isRepair, type PlannedFault } from "../plan/faults.ts";
+import type { Plan, PlannedClient } from "../plan/plan.ts";
+import type { WorldProfile } from "../plan/profile.ts";
+import type { GenerationContext } from "../plan/scenario.ts";
+import { at } from "../plan/timeline.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../random-values.ts";
+import type { Landmark } from "./landmarks.ts";
+
+/** Where a plan branches, and the seed of what follows. */
+export interface Branch extends Pick<Landmark, "kind" | "member"> {
+  /** The whole millisecond in which the node reaches the landmark. */
+  readonly atMs: number;
+  /** As in the landmark. */
+  readonly site?: number | undefined;
+  readonly seed: number;
+}
+
+/** What a step of a branch knows. Its context aims at the node of the landmark. */
+interface Scene extends Branch {
+  readonly context: GenerationContext;
+  readonly profile: WorldProfile;
+  readonly branching: Branching;
+  readonly syncMsMax: number;
+  /** The faults of the plan that stay. */
+  readonly kept: readonly PlannedFault[];
+}
+
+/** @param how.random the stream of `branch.seed` */
+export function branchOf(
+  plan: Plan,
+  branch: Branch,
+  how: { readonly branching: Branching; readonly profile: WorldProfile; readonly random: Random },
+): Plan {
+  const { branching, profile, random } = how;
+  const context = { ...contextOfPlan(plan, profile, random), aim: branch.member };
+  const { load } = branching;
+  const kept = load === undefined ? plan.faults : pastOf(plan.faults, branch.atMs, 3 * electionMsOf(context));
+  const scene = { ...branch, context, profile, branching, kept, syncMsMax: plan.syncMs.max };
+  const step = oneOf(random, steps[branch.kind])(scene);
+  const added = step.length > 0 ? step : anyEpisode(scene);
+  const lastMs = Math.max(branch.atMs, ...added.map(({ atMs }) => atMs));
+  // What the first step has left behind may show only after another fault.
+  const next = withProbability(random, 40) ? episodeAt(lastMs + upTo(random, 2 * electionMsOf(context)), scene) : [];
+  const future = [...added, ...next].filter(({ atMs }) => atMs >= branch.atMs);
+  const faults = [...kept, ...future].sort((a, b) => a.atMs - b.atMs);
+  if (load === undefined) return { ...plan, faults: faults.filter(({ atMs }) => atMs < plan.phases.safetyMs) };
+  const safetyMs = Math.max(lastMs, faults.at(-1)?.atMs ?? 0) + 2 * electionMsOf(context);
+  const cut = { ...plan, faults, phases: { ...plan.phases, safetyMs } };
+  return { ...cut, clients: clientsOf(cut, load, scene) };
+}
+
+/** The faults up to that time, and the first repair of each kind soon after it, which ends what is broken then. */
+function pastOf(faults: readonly PlannedFault[], untilMs: number, soonMs: number): readonly PlannedFault[] {
+  const repaired = new Set<string>();
+  return faults.filter(({ atMs, fault }) => {
+    if (atMs <= untilMs) return true;
+    const text = JSON.stringify(fault);
+    const isFirst = !repaired.has(text);
+    repaired.add(text);
+    return isFirst && isRepair(fault) && atMs <= untilMs + soonMs;
+  });
+}
+
+/** Returns the first faults of a branch, or none if the plan allows no such step. */
+type Step = (scene: Scene) => readonly PlannedFault[];
+
+/** The steps that suit each kind of landmark, each as often as it is chosen. */
+const steps: { readonly [Kind in Branch["kind"]]: readonly [Step, ...Step[]] } = {
+  file: [crash, crash, crash, crash, crash, crash, diskError, anyEpisode],
+  site: [stall, stall, stall, stall, stall, crash, anyEpisode],
+  line: [crash, crash, outage, outage, operation, operation, repetition, repetition, healing, anyEpisode],
+};
+
+/** The landmark lies within its millisecond. So this is just before it, just after it, or in the work that follows. */
+function soonMs({ atMs, context: { random }, syncMsMax }: Scene): number {
+  return atMs + oneOf(random, [0, 1, 1 + random.below(syncMsMax + 1), 1 + random.below(4 * syncMsMax + 1)]);
+}
+
+/** An episode of one of the classes, which mostly hits the node of the landmark. */
+function episodeAt(fromMs: number, { context, branching, profile }: Scene, fits = (_: ClassRow) => true) {
+  const classes = classesOf(branching.rows.filter(fits), profile);
+  return someOf(context.random, classes, 1).flatMap((faults) => faults.generate(episodeFrom(fromMs, context), context));
+}
+
+function episodeFrom(fromMs: number, context: GenerationContext): Episode {
+  const [{ random }, electionMs] = [context, electionMsOf(context)];
+  const lengthMs = oneOf(random, [upTo(random, electionMs), between(random, { min: electionMs, max: 3 * electionMs })]);
+  return { fromMs, untilMs: fromMs + lengthMs };
+}
+
+function anyEpisode(scene: Scene): readonly PlannedFault[] {
+  return episodeAt(soonMs(scene), scene);
+}
+
+/** The node crashes, sometimes together with others, which could hide what it loses. */
+function crash(scene: Scene): readonly PlannedFault[] {
+  const { member, context, branching } = scene;
+  const { random, members } = context;
+  const rows = branching.rows.filter(({ outage }) => outage === "kill" || outage === "powerLoss");
+  const episode = episodeFrom(soonMs(scene), context);
+  const others = withProbability(random, 30) ? members.filter((name) => name !== member) : [];
+  return someOf(random, rows, 1).flatMap(({ outage = "kill" }) =>
+    [member, ...others].flatMap((name) => outageOf(outage, name, episode)),
+  );
+}
+
+/** Takes the node out of the cluster, or else one with which it may be working. */
+function outage(scene: Scene): readonly PlannedFault[] {
+  const { context, branching } = scene;
+  const outages = branching.rows.flatMap((row) => row.outage ?? []);
+  const target = oneOf(context.random, [scene.member, anyMember({ ...context, aim: undefined })]);
+  return someOf(context.random, outages, 1).flatMap((by) => outageOf(by, target, episodeFrom(soonMs(scene), context)));
+}
+
+function diskError(scene: Scene): readonly PlannedFault[] {
+  return episodeAt(scene.atMs, scene, ({ kind }) => kind === "failingDisk");
+}
+
+function operation(scene: Scene): readonly PlannedFault[] {
+  const { member, context, branching } = scene;
+  const names = someOf(context.random, branching.operations ?? [], 1);
+  return names.map((name) => at(soonMs(scene)).operation(member, name));
+}
+
+/** Only the goroutine that has reached the landmark sleeps there, while the others go on. Mostly a fault comes meanwhile. */
+function stall(scene: Scene): readonly PlannedFault[] {
+  const { atMs, member, site, context, branching } = scene;
+  const { random } = context;
+  if (site === undefined || !branching.rows.some(({ faults }) => faults === singleStalls)) return [];
+  const electionMs = electionMsOf(context);
+  const byMs = Math.min(
+    60_000,
+    oneOf(random, [upTo(random, electionMs), between(random, { min: electionMs, max: 5 * electionMs })]),
+  );
+  const how = { firstSite: site, lastSite: site, byMs, restMs: oneOf(random, [0, 4 * byMs]), forMs: byMs };
+  const meanwhile = { ...scene, atMs: atMs + upTo(random, byMs >> 2) };
+  const further = oneOf<Step>(random, [outage, outage, operation, anyEpisode, () => []])(meanwhile);
+  return [at(atMs).stall(member, how), ...further];
+}
+
+/** The last faults before the landmark come again, so that the node reaches it with what the first time has left. */
+function repetition(scene: Scene): readonly PlannedFault[] {
+  const { kept, context, branching } = scene;
+  const causes = kept.filter(({ atMs, fault }) => atMs > 0 && atMs <= scene.atMs && !isRepair(fault));
+  const first = causes.at(-oneOf(context.random, [1, 1, 2, 3])) ?? causes[0];
+  if (first === undefined || branching.load === undefined) return [];
+  const fromMs = scene.atMs + upTo(context.random, 2 * electionMsOf(context));
+  const again = kept.filter(({ atMs }) => atMs >= first.atMs);
+  return again.map(({ atMs, fault }) => ({ atMs: atMs - first.atMs + fromMs, fault }));
+}
+
+/** The repairs that are still due come at once. */
+function healing(scene: Scene): readonly PlannedFault[] {
+  const atMs = soonMs(scene);
+  const due = scene.branching.load === undefined ? [] : scene.kept.filter((planned) => planned.atMs > atMs);
+  return due.map(({ fault }) => ({ atMs, fault }));
+}
+
+/** The calls of the past, and new clients for the rest of the run. */
+function clientsOf(plan: Plan, load: NonNullable<Branching["load"]>, scene: Scene): PlannedClient[] {
+  const { safetyMs, progressBoundMs } = plan.phases;
+  const clients = plan.clients
+    .map((client) => ({ ...client, calls: client.calls.filter(({ atMs }) => atMs <= scene.atMs) }))
+    .filter(({ calls }) => calls.length > 0);
+  const faults = plan.faults.filter(({ atMs }) => atMs >= scene.atMs);
+  const context = { ...scene.context, safetyMs, callsUntilMs: safetyMs + progressBoundMs, faults };
+  const added = load(clients, context).map((client) => ({
+    ...client,
+    calls: client.calls.map((call) => ({ ...call, atMs: Math.max(call.atMs, scene.atMs + 1) })),
+  }));
+  return [...clients, ...added];
+}

@@ -1,0 +1,150 @@
+/*
+ * The search of a world whose runs repeat exactly. It keeps the runs that have reached a landmark, and spends a part of its
+ * runs on branches at the rarest ones. A branch that reaches further is kept too. The other runs are new seeds.
+ * Source: the preference of libFuzzer for rare features (Böhme et al., "Boosting fuzzer efficiency", 2020).
+ */
+import type { Random } from "../../core/index.ts";
+import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
+import type { Plan } from "../plan/plan.ts";
+import { someOf, withProbability } from "../random-values.ts";
+import { type Branch, branchOf } from "./branch.ts";
+import type { Landmark } from "./landmarks.ts";
+import { PlanSearch, type PlanSearchOptions } from "./plan-search.ts";
+
+/** Generates a plan: that of a seed, changed by each branch in turn. */
+export interface Descent {
+  readonly seed: number;
+  readonly branches: readonly Branch[];
+}
+
+/** A run that the search asks for. */
+export interface SearchedRun extends Descent {
+  readonly plan: Plan;
+}
+
+/** A run that has reached a landmark. */
+interface Visit {
+  readonly descent: Descent;
+  readonly landmark: Landmark;
+  /** Of a branch there, in about the CPU time of a call. */
+  readonly cost: number;
+}
+
+interface Known {
+  /** The runs that have reached the landmark, and the branches that have begun there. */
+  runs: number;
+  branches: number;
+  /** A sample of those runs. */
+  readonly visits: Visit[];
+}
+
+const visitsMax = 6;
+/** Each branch makes a run longer. */
+const branchesMax = 4;
+/** Earlier landmarks belong to the calm cluster. */
+const firstMs = 100;
+const inheritedPercent = 30;
+const savedMax = 100;
+
+export class BranchingSearch {
+  readonly #options: PlanSearchOptions;
+  readonly #seeds: PlanSearch;
+  readonly #random: Random;
+  readonly #inherited: Descent[];
+  /** By the name of the landmark. */
+  readonly #known = new Map<string, Known>();
+  #runs = 0;
+
+  /** @param inherited what other searches have saved. It runs again, because the server may have changed */
+  constructor(options: PlanSearchOptions, inherited: readonly Descent[] = []) {
+    this.#options = options;
+    this.#seeds = new PlanSearch(options);
+    this.#random = options.randomOf(options.firstSeed).fork("branches");
+    this.#inherited = [...inherited];
+  }
+
+  /** The runs that have reached the rarest landmarks, the rarest first. */
+  get learned(): readonly Descent[] {
+    const rarest = [...this.#known.values()].sort((a, b) => a.runs - b.runs);
+    return [...new Set(rarest.flatMap(({ visits: [first] }) => first?.descent ?? []))].slice(0, savedMax);
+  }
+
+  /** It depends only on the options and on the calls of `learn` so far. */
+  next(): SearchedRun {
+    const { afterRuns, percent } = this.#options.scenario.branches;
+    const random = this.#random;
+    this.#runs += 1;
+    const inherits = withProbability(random, inheritedPercent);
+    const branches = withProbability(random, percent) && this.#runs > afterRuns;
+    const descent = (inherits ? this.#inherited.shift() : undefined) ?? (branches ? this.#branch() : undefined);
+    if (descent !== undefined) return { ...descent, plan: this.#planOf(descent) };
+    const plan = this.#seeds.next();
+    return { seed: plan.seed, branches: [], plan };
+  }
+
+  /** @param isViolated the branches of such a run would mostly find its bug again */
+  learn({ plan, ...descent }: SearchedRun, landmarks: readonly Landmark[], isViolated: boolean): void {
+    const isKept = !isViolated && descent.branches.length < branchesMax && this.#branchingOf(descent) !== undefined;
+    // Until then a branch is the run that it comes from.
+    const sharedUntilMs = descent.branches.at(-1)?.atMs ?? -1;
+    const callsMs = plan.clients.flatMap(({ calls }) => calls.map(({ atMs }) => atMs));
+    const counted = new Set<string>();
+    for (const landmark of landmarks) {
+      const { name, atMs } = landmark;
+      if (atMs <= sharedUntilMs || atMs >= plan.phases.safetyMs || counted.has(name)) continue;
+      counted.add(name);
+      const known = this.#known.get(name) ?? { runs: 0, branches: 0, visits: [] };
+      this.#known.set(name, known);
+      known.runs += 1;
+      if (!isKept || atMs < firstMs) continue;
+      const cost = 100 + atMs / 200 + callsMs.filter((ms) => ms <= atMs).length;
+      const position = known.visits.length < visitsMax ? known.visits.length : this.#random.below(visitsMax);
+      known.visits[position] = { descent, landmark, cost };
+    }
+  }
+
+  /**
+   * Each kind gets a third of the branches, because a server has far more lines than steps of files. A landmark is chosen
+   * the more often, the fewer runs have reached it, the fewer branches have begun there, and the sooner a run gets there.
+   */
+  #branch(): Descent | undefined {
+    const random = this.#random;
+    const all = [...this.#known.values()].flatMap((known) =>
+      someOf(random, known.visits, 1).map((visit) => {
+        return { known, visit, weight: 1 / (Math.sqrt(known.runs) * (1 + known.branches) * visit.cost) };
+      }),
+    );
+    const [kind] = someOf(random, [...new Set(all.map(({ visit }) => visit.landmark.kind))], 1);
+    const offers = all.filter(({ visit }) => visit.landmark.kind === kind);
+    let rest = (offers.reduce((sum, { weight }) => sum + weight, 0) * random.nextUint32()) / 2 ** 32;
+    for (const { known, visit, weight } of offers) {
+      rest -= weight;
+      if (rest >= 0) continue;
+      const { descent, landmark } = visit;
+      const { member, site } = landmark;
+      known.branches += 1;
+      const branch = { atMs: Math.floor(landmark.atMs), member, kind: landmark.kind, site, seed: random.nextUint32() };
+      return { seed: descent.seed, branches: [...descent.branches, branch] };
+    }
+    return undefined;
+  }
+
+  #branchingOf({ seed }: Descent) {
+    const { scenario, profile, randomOf } = this.#options;
+    return scenario.branchingOf(variantStreamOf(scenario, randomOf(seed)), profile);
+  }
+
+  /** An inherited branch is left out if the seed has another plan now, in which it has no place. */
+  #planOf(descent: Descent): Plan {
+    const { scenario, profile, randomOf } = this.#options;
+    const { seed, branches } = descent;
+    const branching = this.#branchingOf(descent);
+    return branches.reduce(
+      (plan, branch) =>
+        branching !== undefined && plan.members.some(({ name }) => name === branch.member)
+          ? branchOf(plan, branch, { branching, profile, random: randomOf(branch.seed) })
+          : plan,
+      generatePlan(scenario, { seed, random: randomOf(seed), world: profile }),
+    );
+  }
+}

@@ -1,0 +1,163 @@
+/*
+ * Calls that lie close to the faults of a run. Calls are most of the cost of a simulated run, and few of those in a steady
+ * load meet a fault. So each fault gets a few clients of its own, which make some calls and end. A call that hangs then
+ * delays no other.
+ */
+import { electionMsOf } from "../../generate/sequence.ts";
+import { positionOf } from "../../generate/workload/mix.ts";
+import { gets } from "../../generate/workload/register.ts";
+import { keyNames, type OperationSource } from "../../generate/workload/source.ts";
+import { isRepair, type PlannedFault } from "../../plan/faults.ts";
+import type { PlannedClient } from "../../plan/plan.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { type LoadShape, largeWrites, newKeys, writes } from "./store-load.ts";
+
+/** The calls of one client. */
+interface Volley {
+  readonly fromMs: number;
+  /** The calls are spread evenly until then. Absent: each follows the answer to the last. */
+  readonly untilMs?: number;
+  readonly calls: number;
+  readonly sources: readonly OperationSource[];
+  /** The position of the node at which the client stays. Absent: it begins anywhere, and moves on after an error. */
+  readonly staysAt?: number;
+}
+
+/** Chooses the volleys for the faults of one moment, and for the time until the next one. */
+type Aim = (moment: Moment, context: GenerationContext, shape: LoadShape) => readonly Volley[];
+
+interface Moment {
+  readonly atMs: number;
+  readonly nextMs: number;
+  readonly faults: readonly PlannedFault[];
+}
+
+const several = <Item>(count: number, make: () => Item): Item[] => Array.from({ length: count }, make);
+
+/** Calls that are in flight together when the fault comes, or soon after it. */
+const around: Aim = ({ atMs }, context, { sources }) => {
+  const { random } = context;
+  const fromMs = atMs + oneOf(random, [-upTo(random, 8), upTo(random, 32), upTo(random, electionMsOf(context))]);
+  return several(oneOf(random, [1, 1, 3]), () => ({ fromMs, calls: oneOf(random, [1, 2]), sources }));
+};
+
+/** An operation takes a few milliseconds. No later write hides the loss of a new key. */
+const duringOperations: Aim = ({ atMs, faults }, { random }) =>
+  faults.some(({ fault }) => fault.fault === "operation")
+    ? several(3, () => ({ fromMs: atMs + upTo(random, 8) - 2, calls: 2, sources: [newKeys(1), writes(1)] }))
+    : [];
+
+/** Writes that a node misses. Some runs have enough of them that the others cut their logs. */
+const missed: Aim = ({ atMs, nextMs, faults }, context, { sources }) => {
+  const { random } = context;
+  if (nextMs - atMs < electionMsOf(context) >> 1) return [];
+  const isRepaired = faults.every(({ fault }) => isRepair(fault));
+  const calls = isRepaired ? upTo(random, 8) : oneOf(random, [upTo(random, 8), between(random, { min: 16, max: 64 })]);
+  const fromMs = between(random, { min: atMs, max: (atMs + nextMs) >> 1 });
+  return [{ fromMs, untilMs: nextMs, calls, sources: calls > 8 ? [writes(1)] : sources }];
+};
+
+/** A write, and then a read at each node, before the next fault can cure a node that has old data. */
+const compared: Aim = ({ atMs, nextMs }, context) => {
+  const { random, members } = context;
+  if (nextMs - atMs < 100) return [];
+  const fromMs = between(random, { min: atMs, max: nextMs - 100 });
+  const readers = members.map((_, staysAt) => ({ fromMs: fromMs + 80, calls: 1, sources: [gets(1)], staysAt }));
+  return [{ fromMs, calls: 1, sources: [writes(1)] }, ...readers];
+};
+
+/** Fills windows, batches and queues, and makes megabytes of state. */
+const flood: Aim = ({ atMs }, { random }) => {
+  const fromMs = atMs + oneOf(random, [-upTo(random, 64), upTo(random, 512)]);
+  const sources = [largeWrites(1, oneOf(random, [100, 16_000, 16_000]))];
+  return several(between(random, { min: 150, max: 300 }), () => ({ fromMs, calls: 1, sources }));
+};
+
+/** Further moments of a run would cost too many calls. */
+const momentsMax = 16;
+/** Of each of two clients, after the healing. They end with the first one that succeeds. */
+const probeCalls = 40;
+
+/** Returns the clients that follow the given ones. */
+export type AimedLoad = (
+  others: readonly PlannedClient[],
+  context: GenerationContext,
+  shape: LoadShape,
+) => PlannedClient[];
+
+const aimed =
+  (
+    volleysOf: (moments: readonly Moment[], context: GenerationContext, shape: LoadShape) => readonly Volley[],
+  ): AimedLoad =>
+  (others, given, shape) => {
+    const context = { ...given, random: given.random.fork("aimed") };
+    return clientsOf(volleysOf(momentsOf(context).slice(0, momentsMax), context, shape), others, shape, context);
+  };
+
+/** All calls of a light run from its first fault on. */
+export const nearFaults = aimed((moments, context, shape) => {
+  const probes = { fromMs: context.safetyMs, untilMs: context.callsUntilMs, calls: probeCalls, sources: [writes(1)] };
+  const { random } = context;
+  // Each run spends its calls on other aims.
+  const aims = [
+    { aim: around, percent: 80 },
+    { aim: missed, percent: oneOf(random, [20, 50, 90]) },
+    { aim: compared, percent: oneOf(random, [0, 20, 60]) },
+  ];
+  const volleys = moments.flatMap((moment) =>
+    [duringOperations, ...aims.flatMap(({ aim, percent }) => (withProbability(random, percent) ? aim : []))].flatMap(
+      (aim) => aim(moment, context, shape),
+    ),
+  );
+  return [...volleys, probes, probes];
+});
+
+/** Writes before the first fault, because a store that is slow to recover may acknowledge nothing until the healing. */
+export const opening = aimed((_, __, { sources }) => [{ fromMs: 0, calls: 8, sources: [writes(2), ...sources] }]);
+
+/** Even a steady load is too thin to meet an operation. */
+export const nearOperations = aimed((moments, context, shape) =>
+  moments.flatMap((moment) => duringOperations(moment, context, shape)),
+);
+
+/** Hundreds of calls at once, at two of the faults. */
+export const floods = aimed((moments, context, shape) =>
+  someOf(context.random, moments, 2).flatMap((moment) => flood(moment, context, shape)),
+);
+
+/** Lasting faults begin with the run, and have no moment. */
+function momentsOf({ faults = [], safetyMs }: GenerationContext): Moment[] {
+  const timesMs = [...new Set(faults.map(({ atMs }) => atMs))].filter((ms) => ms > 0);
+  return timesMs.map((atMs, position) => ({
+    atMs,
+    nextMs: timesMs[position + 1] ?? safetyMs,
+    faults: faults.filter((planned) => planned.atMs === atMs),
+  }));
+}
+
+function clientsOf(
+  volleys: readonly Volley[],
+  others: readonly PlannedClient[],
+  shape: LoadShape,
+  context: GenerationContext,
+) {
+  const { random, members } = context;
+  const keys = keyNames(shape.keys);
+  const lastClient = others.reduce((last, { client }) => Math.max(last, client), 0);
+  let lastId = others.flatMap(({ calls }) => calls).reduce((last, { id }) => Math.max(last, id), 0);
+  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, staysAt }, position): PlannedClient => {
+    const client = lastClient + 1 + position;
+    const generators = sources.map((source) => source.begin({ client, keys }));
+    const weights = sources.map(({ weight }) => weight);
+    const total = weights.reduce((sum, weight) => sum + weight, 0);
+    return {
+      ...{ client, home: staysAt ?? random.below(members.length), timeoutMs: 2_000, failover: staysAt === undefined },
+      calls: Array.from({ length: calls }).flatMap((_, step) => {
+        const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / calls));
+        const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });
+        return operation === undefined ? [] : { id: lastId, atMs, operation };
+      }),
+    };
+  });
+}
