@@ -76,6 +76,7 @@ export function generatePlan(
     watches: workload.watches,
     ...(workload.contenders === undefined ? undefined : { contenders: workload.contenders }),
     ...(variant.exercises === undefined ? undefined : { exercises: variant.exercises }),
+    ...(variant.settings === undefined ? undefined : { settings: variant.settings }),
     ...(variant.features === undefined ? undefined : { features: variant.features }),
     phases: {
       safetyMs,

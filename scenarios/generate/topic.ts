@@ -6,7 +6,7 @@
 import type { MemberConfig, Random } from "../../core/index.ts";
 import type { ExerciseName } from "../plan/exercises.ts";
 import type { LinkParameters, PlannedFault } from "../plan/faults.ts";
-import type { PlannedContenders } from "../plan/plan.ts";
+import type { Plan, PlannedContenders } from "../plan/plan.ts";
 import type { Pace } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Workload } from "../plan/scenario.ts";
 import type { FaultClass } from "./sequence.ts";
@@ -17,6 +17,8 @@ export interface Topic extends Partial<Pick<Scenario["cluster"], "voters" | "spa
   readonly config?: Partial<MemberConfig>;
   /** Further flags of the members' processes. */
   readonly flags?: readonly string[];
+  /** Of a store file. */
+  readonly settings?: Plan["settings"];
   readonly link?: LinkParameters;
   /** The fault phase lasts at least this long, if the pace allows it. */
   readonly durationMs?: number;
@@ -61,6 +63,7 @@ export function joinTopics(topics: readonly Topic[]): Topic {
   return {
     ...joined,
     config: Object.assign({}, ...topics.map(({ config }) => config)),
+    settings: Object.assign({}, ...topics.map(({ settings }) => settings)),
     flags: topics.flatMap(({ flags = [] }) => flags),
     durationMs: Math.max(0, ...topics.map(({ durationMs = 0 }) => durationMs)),
     load: Object.assign({}, ...loads, {

@@ -31,6 +31,13 @@ import { situations } from "./situations.ts";
 const revision = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const number = wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
+const namedTexts: Shape = (value, place) =>
+  isRecord(value)
+    ? Object.entries(value)
+        .map(([key, each]) => name(each, `${place}.${key}`))
+        .find((issue) => issue !== undefined)
+    : { place, problem: `${describeValue(value)} is not an object`, remedy: 'write { "name": "value" }' };
+
 const isLeaseId = (id: bigint): boolean => id !== 0n && id === BigInt.asIntN(64, id);
 /** A signed 64-bit integer. With 0 the member would choose the id, but the plan has to know it. */
 export const lease: Shape = (value, place) =>
@@ -232,6 +239,7 @@ export const planShape = objectOf(
     builds: listOf(objectOf({ source: name, version: name, hash: name, members: listOf(name) }, { command: name })),
     store: objectOf({ target: name, hash: name }, { fetch: oneOfTexts(["node"]) }),
     schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+    settings: namedTexts,
     features: listOf(name),
     requires: listOf(oneOfTexts(checkNames)),
     ownSettings: listOf(name),

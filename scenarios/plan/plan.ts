@@ -187,6 +187,8 @@ export interface Plan {
   readonly builds?: readonly PlannedBuild[];
   /** Describes the programs of `builds`. Absent: they are etcd. A drill takes it as its default target. */
   readonly store?: PlannedStore;
+  /** The values that a search has chosen for settings of the store file. Absent: the defaults. */
+  readonly settings?: { readonly [name: string]: string };
   /** Gives a simulated Go server other random numbers for its restarts and power losses. Only shrinking sets it. */
   readonly schedule?: number;
   /** The names of the features that the run combines. They describe the plan, and have no effect. */

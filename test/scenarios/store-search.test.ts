@@ -10,6 +10,7 @@ import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { Settings } from "../../scenarios/server/store/settings.ts";
 import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
 import { storeScenario } from "../../scenarios/server/store/store-scenario.ts";
 import { storeFeatures } from "../../scenarios/server/store/store-topics.ts";
@@ -99,6 +100,12 @@ describe("the plans of a store", () => {
       expect(clients.flatMap(({ calls }) => calls).length).toBeLessThan(3_000);
   });
 
+  test("take each choice of a setting that varies", () => {
+    const plans = plansOf(30, { varied: { batch: ["64", "1", "2"] } });
+    expect(new Set(plans.map(({ settings }) => settings?.["batch"]))).toEqual(new Set([undefined, "1", "2"]));
+    for (const plan of plans) expect(checkPlan(plan)).toMatchObject({ ok: true });
+  });
+
   test("let a drill wait for their faults", () => {
     for (const { phases } of plansOf(5, {}, withFewCalls(profiles.real)))
       expect(phases.safetyMs).toBeGreaterThan(phases.faultsMs ?? Number.POSITIVE_INFINITY);
@@ -162,4 +169,13 @@ test("a search tries each topic early, and a seed alone repeats its plan", () =>
   for (const plan of plans) {
     expect(generatePlan(scenario, { seed: plan.seed, random: randomOf(plan.seed), world: profile })).toEqual(plan);
   }
+});
+
+test.for([
+  [["1", "2"], { vary: true }, "write { varies: true }"],
+  [["1"], { varies: true }, "give it at least two texts"],
+  [[1, 2], { varies: true }, "give it at least two texts"],
+  ["1", { varies: true }, "give it at least two texts"],
+] as const)("a setting with the choices %j and the options %j is refused", ([choices, options, remedy]) => {
+  expect(() => Reflect.apply(new Settings([]).setting, undefined, ["batch", choices, options])).toThrow(remedy);
 });

@@ -4,12 +4,13 @@
 
 import type { Random } from "../../../core/index.ts";
 import type { FlagEvent } from "../../../scenarios/history/history.ts";
-import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
 import type { Machine } from "../machine/abilities.ts";
 
 export interface ClusterOptions {
   readonly planned: readonly PlannedMember[];
+  readonly settings?: Plan["settings"];
   /** Users that authenticate by certificates, including root. With any, the cluster uses TLS. */
   readonly users?: readonly string[];
   readonly random: Random;

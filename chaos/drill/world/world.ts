@@ -18,6 +18,7 @@ import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
+import { textsOfSettings } from "../../../scenarios/server/store/settings.ts";
 import type { Recorder } from "../../../scenarios/session/recorder.ts";
 import { ClusterError, LateStartError } from "../../cluster/cluster-error.ts";
 import type { ProcessEnd } from "../../cluster/process/supervisor.ts";
@@ -79,6 +80,7 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
     .open({
       ...options,
       planned: plan.members,
+      settings: plan.settings,
       users: usersOf(plan),
       machine: { network, capabilities, needs: needsOf(options) },
       onStart: (name) => world?.noteStart(name),
@@ -104,6 +106,7 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
     const startRevision = await cluster.emptyStoreRevision();
     const running = cluster.clients.filter((_, member) => cluster.stateOf(cluster.names[member] ?? "") === "running");
     tested = await target.tested(plan.members, running);
+    if (plan.settings !== undefined) tested = { ...tested, flags: textsOfSettings(plan) };
     world = new DrillWorld(options, open, { lostTime, settings });
     await world.carryOut({ promises: 2, world: "real", target: target.name, tested, startRevision });
   } catch (error) {

@@ -2,7 +2,9 @@
  * Validates the default export of a store file, and derives the plain data that plans and checks need of it.
  */
 
+import { firstDifference } from "../../model/first-difference.ts";
 import { damageKinds, promisedFaults } from "../../plan/fault-fields.ts";
+import type { Plan } from "../../plan/plan.ts";
 import {
   aFunction,
   describeValue,
@@ -26,7 +28,7 @@ import {
   workloadsOf,
 } from "../../workload/index.ts";
 import type { Offer, Probes } from "../../workload/workload.ts";
-import type { Settings } from "./settings.ts";
+import { type Settings, textsOfSettings, type VariedSettings } from "./settings.ts";
 import type { Store } from "./store.ts";
 
 const storeFunctions = [
@@ -50,6 +52,7 @@ export const storePromises = [...workloads.flatMap(({ promises }) => promises), 
 export interface StoreFacts extends Omit<Store, "connect" | "operations" | (typeof storeFunctions)[number]> {
   /** Their names. */
   readonly operations?: readonly string[];
+  readonly varied?: VariedSettings;
   readonly has: readonly (typeof storeFunctions)[number][];
 }
 
@@ -118,7 +121,8 @@ export function validStore(exported: { readonly default?: Store }, settings: Set
   const expanded = expandedStore(described);
   const problem = settings.problem ?? problemOf(expanded);
   if (problem !== undefined) throw new Error(problem);
-  return expanded;
+  // `factsOf` takes it with the other data.
+  return settings.varied === undefined ? expanded : Object.assign({ varied: settings.varied }, expanded);
 }
 
 /** Replaces the parts of a file that hold several functions, such as its model, by those that a world calls. */
@@ -164,6 +168,24 @@ function workloadProblemOf(store: StoreFacts): string | undefined {
   });
   const choices = workloads.map(({ needs }) => needs).join("; or ");
   return offered.length === 0 ? `store: it cannot write; add ${choices}` : problems.find((it) => it !== undefined);
+}
+
+/**
+ * Plans and checks follow from the facts with the default settings, so a varied setting must not change them.
+ *
+ * @param facts with the settings of the plan
+ */
+export function problemOfVaried(facts: StoreFacts, usual: StoreFacts, planned: Plan["settings"]): string | undefined {
+  if (planned === undefined) return undefined;
+  const [now, before] = [new Map(Object.entries(facts)), new Map(Object.entries(usual))];
+  const changed = [...now.keys(), ...before.keys()].find((key) => firstDifference(now.get(key), before.get(key)));
+  const values = textsOfSettings({ settings: planned });
+  const what =
+    changed === "has" ? "the functions of the store" : changed === "varied" ? "the settings" : `store.${changed}`;
+  return (
+    changed &&
+    `${values.join(",")} changes ${what}; a setting that varies may only change what functions do, so remove its option varies`
+  );
 }
 
 export function factsOf(described: Store): StoreFacts {

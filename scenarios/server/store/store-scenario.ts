@@ -105,11 +105,13 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
         { timeFactor: failoverMs / unitMs, timersMs: [failoverMs] },
       ]);
       const { added, names: features } = featuresFor(main, recipe, random, pace);
-      const { faults, waitsMs } = faultsOfTopic(joinTopics([...added, main]), random, profile);
+      const { settings = {}, ...topic } = joinTopics([...added, main]);
+      const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
       const lengthMs =
         pace.awaitsRestarts || recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + 5 * failoverMs;
       const ms = waitsMs + Math.round(lengthMs * oneOf(random.fork("length"), pace.lengthFactors));
       return {
+        ...(Object.keys(settings).length > 0 && { settings }),
         ...(main.workload && { workload: main.workload }),
         ...{ faults, features, durationMs: { sim: ms, real: ms }, awaitsFaults: true },
         ...(!pace.awaitsRestarts && { restMs: 2 * failoverMs }),

@@ -121,6 +121,12 @@ export function storeFeatures(store: StoreFacts): FeatureKinds {
       editFaults: (planned, context) => [...generate({ ...context, random: context.random.fork(name) }), ...planned],
     }),
   });
+  const settings = Object.entries(store.varied ?? {}).map(
+    ([name, [usual, first = usual, ...others]]): [string, Feature] => [
+      name,
+      { generate: (random) => ({ settings: { [name]: oneOf(random, [first, ...others]) } }) },
+    ],
+  );
   return {
     fault: { features: featuresOfClasses(classRowsOf(store)), percents: [0, 0, 10, 25] },
     lasting: {
@@ -128,6 +134,7 @@ export function storeFeatures(store: StoreFacts): FeatureKinds {
       percents: [0, 30, 60],
     },
     wait: { features: waits, percents: [8] },
+    setting: { features: Object.fromEntries(settings), percents: [30, 60, 90] },
   };
 }
 

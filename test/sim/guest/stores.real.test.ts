@@ -4,6 +4,7 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { at } from "../../../scenarios/plan/timeline.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
@@ -62,6 +63,19 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect((await guestScope.run(JSON.parse(readFileSync(join(directory, "shrunk.json"), "utf8")))).verdict).toBe(
       "violated",
     );
+  });
+
+  test("a plan gives a varied setting its value, unless the target does, and it must not change a fact", async () => {
+    const runOn = async (target: string) => {
+      const faults = [at(500).powerLoss("n1"), at(600).restart("all")];
+      const plan = await planOn(`${file}:${target}`);
+      const phases = { ...plan.phases, safetyMs: 700 };
+      return guestScope.run({ ...plan, faults, phases, settings: { flaw: "no-sync" } });
+    };
+    expect(await runOn("varies=flaw")).toMatchObject({ verdict: "violated", tested: { flags: ["flaw=no-sync"] } });
+    expect((await runOn("varies=flaw,flaw=correct")).verdict).toBe("holds");
+    await expect(runOn("varies=failover")).rejects.toThrow("flaw=no-sync changes store.failoverMs");
+    await expect(runOn("varies=nothing")).rejects.toThrow("no setting flaw; remove it from the settings of the plan");
   });
 
   test("a deadlock is shrunk, and its page and its report show the blocked goroutines", async () => {

@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { memberIdOf } from "../../../../core/index.ts";
 import type { Server } from "../../../../scenarios/drive/server.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
-import { probeKey, probesOf, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import { probeKey, probesOf, problemOfVaried, type StoreFacts } from "../../../../scenarios/server/store/facts.ts";
 import type { NotReady } from "../../../../scenarios/server/store/readiness.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
@@ -84,7 +84,9 @@ export class StoreCluster extends Cluster {
 
   /** @throws OptionError */
   async load(): Promise<void> {
-    await this.host.load(this.#nodes);
+    const { file, ...usual } = this.#store;
+    const problem = problemOfVaried(await this.host.load(this.#nodes), usual, file.planned);
+    if (problem !== undefined) throw new OptionError(`${file.name}: ${problem}`);
   }
 
   override serverOf(broken: (error: unknown) => void): Server {
@@ -159,8 +161,8 @@ export class StoreCluster extends Cluster {
     const startSecond = async (): Promise<StoreCall> => {
       second = new StoreProcess(used.file, this.#clientLog);
       // A file that cannot run twice fails each call there, and so is not blamed.
-      const { code, settings } = used.file;
-      await second.ask(onThisMachine(loadMs), "load", { code, settings });
+      const { code, settings, planned } = used.file;
+      await second.ask(onThisMachine(loadMs), "load", { code, settings, planned });
       await second.ask(onThisMachine(loadMs), "place", this.#nodes);
       return second.call;
     };

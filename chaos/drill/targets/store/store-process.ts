@@ -129,8 +129,8 @@ export class StoreProcess {
 
   /** Runs the file, and tells it the nodes if there are any. @throws `failure` */
   async load(nodes?: StoreNodes) {
-    const { code, settings } = this.file;
-    const facts = await this.require(loadMs, "load", { code, settings });
+    const { code, settings, planned } = this.file;
+    const facts = await this.require(loadMs, "load", { code, settings, planned });
     if (nodes !== undefined) await this.require(loadMs, "place", nodes);
     return facts;
   }

@@ -84,7 +84,10 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
     tested: () => testedOnce(),
     open: oneAtATime(
       () => known.early?.hasFixedPorts === true,
-      (cluster) => testedOnce().then(() => open(store, { ...setup, known }, cluster)),
+      (cluster) =>
+        testedOnce().then(() =>
+          open({ ...store, file: { ...store.file, planned: cluster.settings } }, { ...setup, known }, cluster),
+        ),
     ),
   };
 }

@@ -4,6 +4,7 @@
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { textsOfSettings } from "../../../../scenarios/server/store/settings.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
 import type { StoreSource } from "../../../../scenarios/server/store/store-error.ts";
 import { failoverMsOf } from "../../../../scenarios/server/store/store-scenario.ts";
@@ -87,10 +88,16 @@ export class GuestStore extends StoreServer implements GuestServer {
   }
 }
 
-function testedOf(program: string, { builds = [] }: Plan): GuestServer["origin"]["tested"] {
+function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] {
+  const { builds = [] } = plan;
   const versions = [...new Set(builds.map(({ version }) => version))];
   const binary = builds.map(({ command, hash }) => `${command}, build ${hash}`).join("; ");
-  return { program, ...(versions.length > 0 && { version: versions.join(", ") }), binary, flags: [] };
+  return {
+    program,
+    ...(versions.length > 0 && { version: versions.join(", ") }),
+    binary,
+    flags: textsOfSettings(plan),
+  };
 }
 
 const shownBytesMax = 300;

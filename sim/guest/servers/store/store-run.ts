@@ -9,6 +9,7 @@ import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../../scenarios/program/misuse.ts";
 import { splitCommand } from "../../../../scenarios/server/store/command.ts";
+import { factsOf, problemOfVaried } from "../../../../scenarios/server/store/facts.ts";
 import type { Store } from "../../../../scenarios/server/store/store.ts";
 import {
   type CallWorld,
@@ -96,9 +97,13 @@ export class StoreRun {
   }
 
   #evaluate(): Store {
-    const { script } = this.#store;
+    const { script, stored } = this.#store;
+    const { settings } = this.#plan;
     try {
-      return script.evaluate();
+      const store = script.evaluate(settings);
+      const problem = problemOfVaried(factsOf(store), stored.facts, settings);
+      if (problem !== undefined) throw new Error(problem);
+      return store;
     } catch (thrown) {
       throw new BuildError(errorText(errorOf("load", thrown), script));
     }

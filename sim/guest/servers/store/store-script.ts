@@ -9,7 +9,7 @@ import { createRequire, SourceMap } from "node:module";
 import { join, resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
-import type { PlannedStore } from "../../../../scenarios/plan/plan.ts";
+import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import { type StoreFacts, validStore } from "../../../../scenarios/server/store/facts.ts";
 import { type GivenSettings, Settings } from "../../../../scenarios/server/store/settings.ts";
 import { type Store, store } from "../../../../scenarios/server/store/store.ts";
@@ -51,9 +51,9 @@ export class StoreScript implements StoreSource {
   }
 
   /** Call it in virtual time. @throws the file's own error, or one that names the wrong part */
-  evaluate(): Store {
+  evaluate(planned?: Plan["settings"]): Store {
     const { code, path } = this.#bundled;
-    const [module, settings] = [{ exports: {} }, new Settings(this.#bundled.settings)];
+    const [module, settings] = [{ exports: {} }, new Settings(this.#bundled.settings, planned)];
     const ofNode = createRequire(path);
     const require = (name: string): unknown =>
       name === "faultline" ? { store, setting: settings.setting } : ofNode(name);

@@ -12,6 +12,8 @@ const growths = ["second-leak", "goroutine-leak+second-leak", "open-files", "exp
 const failures = ["port-error", "index-error", "recovers", "gives-up", "waits"];
 const ends = ["nil-at-sigterm", "error-at-sigterm", "nil-at-disconnect", "drains"];
 const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources, ...growths, ...failures, ...ends]);
+const varies = setting("varies", ["nothing", "flaw", "failover"]);
+const flaw = varies === "nothing" ? server : setting("flaw", ["correct", "no-sync"], { varies: true });
 const stopMs = Number(setting("stopMs", ["0", "15000"])) || undefined;
 const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
 
@@ -33,12 +35,12 @@ export default store({
   nodes: 1,
   ports: ["client"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
-  failoverMs: 200,
+  failoverMs: varies === "failover" && flaw === "no-sync" ? 300 : 200,
   stopMs,
   // Low limits keep the runs with a leak short.
   mayGrow: server === "large-pool" ? {} : { goroutines: 40, descriptors: 5, memoryMb: server === "cache" ? 10 : 1 },
   prepare: ({ host, ports, directory }) => writeFileSync(`${directory}/config`, `${host}:${ports.client} ${directory}/log`),
-  start: ({ directory }) => ["env", `FLAW=${server}`, "tiny", `${directory}/config`],
+  start: ({ directory }) => ["env", `FLAW=${flaw}`, "tiny", `${directory}/config`],
   async connect({ host, ports }) {
     const socket = connect(ports.client, host);
     await once(socket, "connect");
