@@ -58,6 +58,9 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "two leaders can accept writes": `voted-twice vote-not-durable term-not-durable term-fell elected-without-quorum
     candidate-without-vote candidate-with-old-configuration two-changes-at-once leader-without-quorum vote-during-lease
     sole-voter-interferes snapshot-of-follower snapshot-without-leadership`,
+  "a connected majority takes no write": "majority-stuck",
+  "a member is not ready after a restart": "not-ready",
+  "a member is in a loop": "busy-loop",
   "no progress after healing": "no-progress messages-never-end run-ended endless-loop",
   "a member does not serve after healing": `final-read-missing final-reads replica-behind learner-behind hello-unanswered
     member-not-asked loss-imagined`,

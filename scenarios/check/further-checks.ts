@@ -11,6 +11,9 @@ interface FurtherCheck {
   readonly addedBy: readonly Checker[];
 }
 
+/** The checks that fail if nodes stop working without a crash. */
+export const haltChecks: readonly string[] = ["progress", "final-reads", "majority", "restarts"];
+
 export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   "final-reads": {
     meaning: "Every member answers after all faults have ended.",
@@ -34,6 +37,18 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   assertions: {
     meaning: "A Go program breaks none of its own assertions, which it makes with Antithesis' SDK.",
     addedBy: ["Go simulator", "drill", "program"],
+  },
+  majority: {
+    meaning: "Connected nodes of a store that no fault disturbs take writes, also before the healing.",
+    addedBy: ["Go simulator", "drill"],
+  },
+  restarts: {
+    meaning: "After the healing, each node of a store is ready again when it is killed and started.",
+    addedBy: ["Go simulator", "drill"],
+  },
+  idle: {
+    meaning: "Without clients, each node of a store becomes as quiet as it was before the faults.",
+    addedBy: ["Go simulator"],
   },
   leaks: {
     meaning: "No member gathers goroutines, open files, sockets or memory that outlive its clients and all timeouts.",

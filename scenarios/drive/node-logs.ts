@@ -2,6 +2,7 @@
  * Reads the logs of all nodes of a run, in any world and for any server. It finds what no client sees: broken assertions,
  * panics that a server has recovered from, and the errors that tell one halt from another.
  */
+import { haltChecks } from "../check/further-checks.ts";
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import { isOfNetwork, mayReportError, reportsError, saysNothing } from "../log/end-reason.ts";
@@ -90,7 +91,7 @@ export class NodeLogs {
       return blocked.length === 0 ? violation : { ...violation, signs: `blocked in ${listOf(blocked, ", ")}` };
     };
     return checks.map((it) =>
-      it.name === "progress" || it.name === "final-reads" ? { ...it, violations: it.violations.map(explained) } : it,
+      haltChecks.includes(it.name) ? { ...it, violations: it.violations.map(explained) } : it,
     );
   }
 

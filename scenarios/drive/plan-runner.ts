@@ -30,6 +30,8 @@ export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "cl
   readonly faultsEnded?: () => void;
   /** Returns a write that proves progress if it succeeds. Absent: a put of etcd. */
   readonly progressWrite?: ((callId: number) => PlannedOperation) | undefined;
+  /** All nodes have answered the final reads. It may change them, and answers true if the reads are to be repeated. */
+  readonly afterFinalReads?: ((answer: (readsAgain: boolean) => void) => void) | undefined;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
@@ -89,7 +91,9 @@ export class PlanRunner {
         finalFinished: (missing) => {
           this.#noteFinalReads(missing);
           // Watches have nothing to catch up with at a member that is broken.
-          this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
+          const end = () => this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
+          if (missing.length > 0 || world.afterFinalReads === undefined) end();
+          else world.afterFinalReads((readsAgain) => this.#handle(readsAgain ? this.#beginFinal : end));
         },
       },
     });
@@ -186,10 +190,12 @@ export class PlanRunner {
     this.#sessions.startClient(patientWriter(this.#world));
   };
 
+  /** Another store may need as long for each of its nodes as for its first write. */
+  readonly #beginFinal = (): void =>
+    this.#sessions.beginFinal(this.#world, this.#world.keyByKey && this.#world.plan.phases.progressBoundMs);
+
   #carryOut(outputs: readonly PhaseOutput[]): void {
-    const { nowMs, makeFault, keyByKey, plan } = this.#world;
-    // Another store may need as long for each of its nodes as for its first write.
-    const finalBoundMs = keyByKey && plan.phases.progressBoundMs;
+    const { nowMs, makeFault } = this.#world;
     for (const output of outputs) {
       switch (output.type) {
         case "fault":
@@ -207,7 +213,7 @@ export class PlanRunner {
           break;
         case "beginFinal":
           // Wait for the faults: a membership change can take long, and healing follows it.
-          this.#inTurn(() => this.#sessions.beginFinal(this.#world, finalBoundMs));
+          this.#inTurn(this.#beginFinal);
           break;
         case "endRun":
           this.#end({ interrupted: false });

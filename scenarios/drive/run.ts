@@ -11,10 +11,12 @@ import { verdictOfRun } from "../findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../findings/situations.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
-import type { Fault } from "../plan/faults.ts";
+import { type Fault, isRepair } from "../plan/faults.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
 import { Recorder } from "../session/recorder.ts";
+import { MajorityAudit } from "./audits/majority.ts";
+import { RestartAudit } from "./audits/restarts.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
 import { checkShutdowns, type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
@@ -25,7 +27,7 @@ import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
 import { type End, ProcessEnds } from "./process-ends.ts";
 import { isCrash } from "./process-exit.ts";
 import type { BesideLoad, MakeFault, Server } from "./server.ts";
-import { atOnce, Signal, type Work, waitFor } from "./work.ts";
+import { atOnce, ready, Signal, type Work, waitFor } from "./work.ts";
 
 export interface RunWorld
   extends Pick<TableWorld, "nowMs" | "later" | "launch">,
@@ -87,6 +89,9 @@ export class Run {
   /** The history has the events of the second phase only, and the crashes of the third. */
   #phase: "start" | "plan" | "afterPlan" = "start";
   #runner: PlanRunner | undefined;
+  #areFaultsOver = false;
+  #majority: MajorityAudit | undefined;
+  #restarts: RestartAudit | undefined;
   #beside: BesideLoad | undefined;
   #faultChecks: readonly CheckResult[] = [];
 
@@ -155,7 +160,7 @@ export class Run {
   }
 
   readonly makeFault: MakeFault = (fault) => {
-    const making = this.#makeAsAble(fault);
+    const making = this.#majority?.around(this.#makeAsAble(fault)) ?? this.#makeAsAble(fault);
     return this.#world.aroundFault?.(fault, making) ?? making;
   };
 
@@ -168,6 +173,7 @@ export class Run {
     const faults = this.log.expect(plan);
     const beside = this.#server.besideLoad?.(this.makeFault, 0);
     this.#beside = beside;
+    this.#beginAudits(plan);
     const outcome = yield* this.#drive({ plan: { ...plan, faults }, recorder: this.recorder, nowMs }, beside);
     this.#machines?.recordIdleFaults?.();
     const isDurable = this.plan.checks.includes("durable");
@@ -228,6 +234,7 @@ export class Run {
   #drive(load: Pick<PlanWorld, "plan" | "recorder" | "nowMs">, beside: BesideLoad | undefined): Work<PlanOutcome> {
     const { later, launch, broken } = this.#world;
     const [server, table] = [this.#server, this.table];
+    const restarts = this.#phase === "plan" ? this.#restarts : undefined;
     return waitFor((ended) => {
       const runner = new PlanRunner({
         ...{ ...load, ...server.finalReads, members: server.names, later, ended, broken },
@@ -235,9 +242,11 @@ export class Run {
         servesClients: (position) => this.isAsked(position),
         isDamaged: (name) => table?.isDamaged(name) === true,
         progressWrite: server.progressWrite,
-        makeFault: (fault, done) => launch(this.makeFault(fault), () => done()),
+        makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
+        afterFinalReads: restarts && ((answer) => launch(restarts.nextRound(), answer)),
         skipFault: this.log.skip,
         faultsEnded: () => {
+          this.#areFaultsOver = true;
           table?.endPhase();
           beside?.endFaults?.();
         },
@@ -254,6 +263,30 @@ export class Run {
     const name = this.#server.names[position] ?? "";
     const isGone = this.ends.hasCrashed(name) || this.table?.refusesDamage(name) === true;
     return this.#server.servesClients?.(position) !== false && !isGone;
+  }
+
+  #beginAudits({ audits = [], phases }: Plan): void {
+    const [{ audited: server }, machines] = [this.#server, this.#machines];
+    if (server === undefined || machines === undefined) return;
+    const isDamaged = (name: string): boolean => this.table?.isDamaged(name) === true;
+    const world = {
+      ...this.#world,
+      server,
+      machines,
+      isDamaged,
+      boundMs: phases.progressBoundMs,
+      makeFault: this.makeFault,
+    };
+    if (audits.includes("majority")) this.#majority = new MajorityAudit(world, () => this.log.outcomes);
+    if (audits.includes("restarts")) this.#restarts = new RestartAudit(world);
+  }
+
+  /** Makes a fault of the plan, or its healing. */
+  *#makeInTurn(fault: Fault): Work {
+    const mayGoOn = (yield* this.#majority?.mayGoOn() ?? ready(true)) || isRepair(fault);
+    if (this.#areFaultsOver) this.#majority?.end();
+    if (mayGoOn) yield* this.makeFault(fault);
+    else this.log.skip(fault, "the cluster had stopped taking writes before its turn");
   }
 
   *#makeAsAble(planned: Fault): Work {
@@ -281,6 +314,7 @@ export class Run {
     return [
       ...(this.table === undefined ? [] : [this.ends.check(names.length)]),
       ...(this.#world.logs?.checks ?? []),
+      ...[this.#majority, this.#restarts].flatMap((audit) => audit?.checks ?? []),
       ...(this.#beside?.checks() ?? []),
       ...(this.isComplete ? [final, ...this.#faultChecks] : []),
       ...checkShutdowns(this.log.outcomes, this.ends.failedShutdowns),

@@ -1,11 +1,13 @@
 /*
  * What a run asks of the programs on a world's machines. ../server/ describes etcd and the stores of store files.
  */
+
 import type { CheckResult, Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { Fault } from "../plan/faults.ts";
 import type { PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
+import type { AuditedServer } from "./audits/audited.ts";
 import type { MemberClient } from "./member-client.ts";
 import type { Work } from "./work.ts";
 
@@ -20,6 +22,8 @@ export interface Server {
   readonly finalReads?: FinalReads | undefined;
   /** What the server's build lacks, or what of the plan it leaves out. */
   readonly untested?: readonly Untested[] | undefined;
+  /** Absent: a plan's audits leave it alone. */
+  readonly audited?: AuditedServer | undefined;
   /** One for each node. */
   clientsOf(user: string | undefined): readonly MemberClient[];
   /** Whether each node serves that runs. */

@@ -6,6 +6,7 @@
  * that it is such a consequence. A further harm to the stored data keeps its cause, because it needs an excuse of its
  * own, but reports tell it with the cause that it follows.
  */
+import { haltChecks } from "../check/further-checks.ts";
 import { type CheckResult, type Violation, withoutValues } from "../check/verdict.ts";
 import { printable } from "../log/identity.ts";
 import type { RunCause } from "../run.ts";
@@ -103,7 +104,7 @@ export function harmsOf(origin: string, runs: readonly (readonly ToldCause[])[])
 function circumstanceOf(run: CheckedRun, check: string, violation: Violation): Omit<Evidence, "check" | "violation"> {
   if (check === "watch") return { circumstance: watchCircumstanceOf(run, violation) };
   const [lastCall] = violation.calls;
-  if (check === "progress" || (check === "final-reads" && lastCall === undefined)) {
+  if (haltChecks.includes(check) && (check !== "final-reads" || lastCall === undefined)) {
     return { ...haltEvidenceOf(run.history, violation), earlierCircumstance: "" };
   }
   if (check !== "final-reads" || lastCall === undefined) return { circumstance: "" };

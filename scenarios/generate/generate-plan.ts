@@ -88,6 +88,7 @@ export function generatePlan(
     },
     checks: scenario.checks,
     ...scenario.asked,
+    ...(variant.audits && { audits: variant.audits }),
     ...(scenario.meant === undefined ? undefined : { meant: scenario.meant }),
     ...(scenario.meets === undefined || pace.hasManyRuns ? undefined : { meets: scenario.meets }),
   };

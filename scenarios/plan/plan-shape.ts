@@ -25,7 +25,7 @@ import { checkNames } from "./checks.ts";
 import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
-import { leftOutKinds, planFormat, planVersion } from "./plan.ts";
+import { auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";
 import { situations } from "./situations.ts";
 
 const revision = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -242,6 +242,7 @@ export const planShape = objectOf(
     settings: namedTexts,
     features: listOf(name),
     requires: listOf(oneOfTexts(checkNames)),
+    audits: listOf(oneOfTexts(auditNames)),
     ownSettings: listOf(name),
     leftOut: listOf(objectOf({ kind: oneOfTexts(leftOutKinds), name, reason: name })),
     meets: listOf(oneOfTexts(Object.keys(situations))),

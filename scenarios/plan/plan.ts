@@ -226,6 +226,8 @@ export interface Plan {
   readonly leftOut?: readonly LeftOut[];
   /** Absent: every check must hold. */
   readonly meant?: ExpectedViolation;
+  /** What the run examines beyond its clients' calls, if the server is a store. Absent: nothing. */
+  readonly audits?: readonly (typeof auditNames)[number][];
   /** The situations that a drill must meet. Absent: none. */
   readonly meets?: readonly Situation[];
 }
@@ -236,6 +238,9 @@ export function missingWorkloadOf({ clients }: Plan, has: readonly string[] = []
   const missing = storeWorkloads.find((it) => used.has(it) && !isOffered(it, { has }));
   return missing && `the plan has calls of ${missing.name}; give --target a store file with ${missing.needs}`;
 }
+
+/** Each adds the check of its name. Only the simulator has "idle". */
+export const auditNames = ["majority", "restarts", "idle"] as const;
 
 export const leftOutKinds = ["fault", "check", "setting", "flag", "situation", "test"] as const;
 

@@ -60,8 +60,10 @@ const namesOf = ({ members }: Plan): string[] => members.map(({ name }) => name)
 /** If the cluster takes no write, any member may be the reason. */
 function silentMembersOf(checks: RunResult["checks"], plan: Plan): readonly string[] {
   const violations = checks.flatMap((check) => check.violations);
-  if (violations.some(({ rule }) => rule === "no-progress")) return namesOf(plan);
-  return violations.flatMap(({ rule, member }) => (["final-reads", "watch-behind"].includes(rule) && member) || []);
+  if (violations.some(({ rule }) => rule === "no-progress" || rule === "majority-stuck")) return namesOf(plan);
+  return violations.flatMap(
+    ({ rule, member }) => (["final-reads", "not-ready", "watch-behind"].includes(rule) && member) || [],
+  );
 }
 
 async function checkedRunOf<Seen>(

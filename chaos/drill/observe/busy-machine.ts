@@ -73,6 +73,7 @@ const mayHideViolation = ({ lacksEvidence, needs }: CheckResult): boolean => !la
 function problemOf(check: string, { faults, progressBoundMs, samples, healedMs = Infinity }: MeasuredRun) {
   const limitsAfterHealingMs: { readonly [check: string]: number } = {
     progress: progressBoundMs,
+    restarts: progressBoundMs,
     "final-reads": stepBoundMs,
     learners: stepBoundMs,
     exercises: stepBoundMs,

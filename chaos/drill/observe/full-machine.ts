@@ -2,13 +2,14 @@
  * A member that stops because this machine has no space left shows no bug. Without this rule, a search would report
  * the full disk of a CI runner as a new cause, and store it among the known ones.
  */
+import { haltChecks } from "../../../scenarios/check/further-checks.ts";
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
 import type { Ability } from "../../../scenarios/plan/abilities.ts";
 
 /** With these, the plan itself can make a write fail for lack of space. */
 const fillingAbilities: readonly Ability[] = ["fullDisk", "fileCalls"];
 /** A member that cannot write violates these checks. A wrong answer stays, as does the crash of another member. */
-const stoppedChecks = ["members-stay-up", "progress", "final-reads"];
+const stoppedChecks = ["members-stay-up", ...haltChecks];
 
 /**
  * Turns the violations that a full disk of this machine explains into undecided checks.

@@ -89,6 +89,7 @@ const storeShape = objectOf(
     connect: aFunction,
   },
   {
+    needsAllNodes: trueOrFalse,
     needsRestartAfterDiskError: trueOrFalse,
     readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(promisedFaults)),

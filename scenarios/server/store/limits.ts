@@ -25,6 +25,6 @@ export function remedyFor(violation: Violation, store: StoreFacts, file: string)
     const limit = store.stopMs === undefined ? usual : `${store.stopMs} ms`;
     return `a node may end after an error of its disk, but only within ${limit}; if it needs longer, raise stopMs in ${file}`;
   }
-  if (rule !== "no-progress" && !(rule === "final-reads" && isLate)) return undefined;
+  if (rule !== "no-progress" && !isLate) return undefined;
   return `if the server is only slow, raise startMs (now ${startMsOf(store)}) or callMs (now ${callMsOf(store)}) in ${file}`;
 }

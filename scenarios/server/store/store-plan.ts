@@ -67,6 +67,7 @@ export function planOnStore(
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     ...(features && { features }),
     ...(plan.settings && { settings: plan.settings }),
+    ...(plan.audits && { audits: plan.audits }),
     ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),

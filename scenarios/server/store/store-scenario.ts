@@ -1,6 +1,7 @@
 /*
  * The scenario of a store's search: its loads, and how they meet the topics of faults. Its times grow with `failoverMs`.
  */
+
 import type { Random } from "../../../core/index.ts";
 import {
   faultsOfTopic,
@@ -11,9 +12,10 @@ import {
   type Menu,
 } from "../../generate/recipe.ts";
 import { joinTopics } from "../../generate/topic.ts";
-import type { PlannedClient } from "../../plan/plan.ts";
+import type { Plan, PlannedClient } from "../../plan/plan.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
 import type { Scenario, Workload } from "../../plan/scenario.ts";
-import { oneOf, someOf } from "../../random-values.ts";
+import { oneOf, someOf, withProbability } from "../../random-values.ts";
 import { type AimedLoad, floods, nearFaults, nearOperations, opening } from "./aimed-load.ts";
 import type { StoreFacts } from "./facts.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
@@ -113,7 +115,13 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       return {
         ...(Object.keys(settings).length > 0 && { settings }),
         ...(main.workload && { workload: main.workload }),
-        ...{ faults, features, durationMs: { sim: ms, real: ms }, awaitsFaults: true },
+        ...{
+          faults,
+          features,
+          audits: auditsOf(random.fork("audits"), profile),
+          durationMs: { sim: ms, real: ms },
+          awaitsFaults: true,
+        },
         ...(!pace.awaitsRestarts && { restMs: 2 * failoverMs }),
       };
     },
@@ -124,6 +132,13 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
     }),
   };
 }
+
+/** Restarts and idle time can cost as much as a light run itself, so only some runs have them. */
+const auditsOf = (random: Random, { world }: WorldProfile): NonNullable<Plan["audits"]> => [
+  "majority",
+  ...(withProbability(random, 30) ? (["restarts"] as const) : []),
+  ...(withProbability(random, 25) && world === "sim" ? (["idle"] as const) : []),
+];
 
 const workloadOf =
   (parts: readonly AimedLoad[], shape: LoadShape, store: StoreFacts): Workload =>

@@ -1,21 +1,25 @@
 /*
  * The nodes of a store file as a run sees them, in every world. It answers the run's questions with the file's functions.
  */
+
 import type { Random } from "../../../core/index.ts";
 import type { Violation } from "../../check/verdict.ts";
+import type { AuditedServer } from "../../drive/audits/audited.ts";
 import type { Operations } from "../../drive/machines.ts";
 import type { MemberClient } from "../../drive/member-client.ts";
 import type { Server } from "../../drive/server.ts";
 import { all, type Work } from "../../drive/work.ts";
 import type { PlannedOperation } from "../../plan/plan.ts";
-import type { FinalReads } from "../../session/final.ts";
-import { probeKey, probeReadOf, type StoreFacts } from "./facts.ts";
+import { callMsOf, type FinalReads } from "../../session/final.ts";
+import { probeKey, probeReadOf, probesOf, type StoreFacts } from "./facts.ts";
 import { progressWritesOf } from "./fit-load.ts";
 import { remedyFor } from "./limits.ts";
 import { storeOperations } from "./operations.ts";
 import { type NotReady, untilReady, type Wait } from "./readiness.ts";
 import type { StoreCall } from "./store-calls.ts";
 import { storeClient } from "./store-client.ts";
+import { failoverMsOf } from "./store-scenario.ts";
+import { survives } from "./store-topics.ts";
 import { findStuckCall } from "./stuck-calls.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 
@@ -35,10 +39,12 @@ export class StoreServer implements Server {
   readonly finalReads: FinalReads;
   readonly operations: Operations | undefined;
   readonly progressWrite: (callId: number) => PlannedOperation;
+  readonly audited: AuditedServer;
   readonly store: StoreFacts;
   readonly #world: StoreWorld;
   readonly #clients: readonly MemberClient[];
   readonly #probeKey: string;
+  #writes = 0;
 
   constructor(store: StoreFacts, world: StoreWorld) {
     const { names, call, keyOf = (key) => key } = world;
@@ -47,6 +53,14 @@ export class StoreServer implements Server {
     this.finalReads = { keyByKey: store, atLeader: store.readsAt === "leader", callMs: store.callMs };
     this.operations = storeOperations(store, world);
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
+    this.audited = {
+      failoverMs: failoverMsOf(store),
+      needsOnlyMajority: store.has.includes("isLeader") && names.length >= 3 && store.needsAllNodes !== true,
+      survivesKills: survives(store, "kill"),
+      writeAt: (node) => this.#writeAt(node),
+      whyNotReady: (node) => this.#whyNotReady(node),
+      leader: () => this.#leader(),
+    };
     this.#world = world;
     this.#clients = names.map((_, node) => storeClient(call, node, keyOf));
     this.#probeKey = keyOf(probeKey);
@@ -92,6 +106,24 @@ export class StoreServer implements Server {
 
   remedyFor(violation: Violation): string | undefined {
     return remedyFor(violation, this.store, this.#world.file.name);
+  }
+
+  *#writeAt(node: number): Work<string | undefined> {
+    const [write] = probesOf(this.store, this.#probeKey, `a${++this.#writes}`).rewrites;
+    const result = write && (yield* ask(this.#world, callMsOf(this.store), node, write));
+    return result !== undefined && "error" in result ? result.error.message : undefined;
+  }
+
+  *#whyNotReady(node: number): Work<string | undefined> {
+    const method = this.store.has.includes("isReady") ? "isReady" : "connect";
+    const result = yield* ask(this.#world, callMsOf(this.store), node, { method, args: [] });
+    if ("error" in result) return result.error.message;
+    return result.value === false ? "isReady returns false" : undefined;
+  }
+
+  *#leader(): Work<number | undefined> {
+    const nodes = this.store.has.includes("isLeader") ? this.#running : [];
+    return nodes[(yield* all(nodes.map((node) => this.leads(node, answerMs)))).indexOf(true)];
   }
 
   get #running(): readonly number[] {

@@ -44,6 +44,8 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   readonly promises: readonly (WorkloadPromise | "durable")[];
   /** "leader": only one node at a time answers reads. Default: each node must answer them. */
   readonly readsAt?: "each" | "leader";
+  /** True: it may refuse writes while any node is away. Default: with `isLeader`, a majority of the nodes must suffice. */
+  readonly needsAllNodes?: boolean;
   /** The faults that the store does not promise to survive. The drill leaves them out. */
   readonly exceptFaults?: readonly StoreFault[];
   /** True: after an error of its disk, a node may refuse its work until it is restarted. The repair then restarts it. */

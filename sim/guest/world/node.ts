@@ -30,11 +30,20 @@ interface Place {
 /** More than the stacks of all goroutines. */
 const linesMax = 4_000;
 
+/** The work of a node that others can see. */
+export interface Activity {
+  /** Calls that send bytes or change a file. */
+  writes: number;
+  lines: number;
+}
+
 export abstract class GuestNode {
   readonly name: string;
   readonly machine: Machine;
   readonly times: ProcessTimes;
   readonly isOwn: Place["isOwn"];
+  /** Of all its processes together. */
+  readonly activity: Activity = { writes: 0, lines: 0 };
   membership: "later" | "now" | "nevermore";
   isLearner = false;
   /** A node has applied its removal. It may end then, although the operator learns the outcome later, or never. */
@@ -139,10 +148,14 @@ export abstract class GuestNode {
       random: (this.#starts === 0 ? stage.random : this.#laterRandom).fork(`process/${name}/${++this.#starts}`),
       onLine: (line) => {
         if (this.#lines.push(line) > 2 * linesMax) this.#lines.splice(0, linesMax);
+        this.activity.lines += 1;
         stage.logs.read(name, line, circumstances());
         this.read(line);
       },
-      onEffect: () => stage.notice(name, "hostCalled"),
+      onEffect: () => {
+        this.activity.writes += 1;
+        stage.notice(name, "hostCalled");
+      },
       onAssertion: (assertion) => {
         if (assertion !== undefined) this.reach({ kind: "line", name: `${assertion.message}: ${assertion.condition}` });
         stage.logs.assertions.note(name, assertion, circumstances());

@@ -14,7 +14,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   const afterPlan = run.isComplete ? (leaks?.check ?? []) : unknownResult(runCompleteCheck, 0, obstacle);
   const result = run.result({
     ofHistory: checksOfHistory(world),
-    ofWorld: [afterPlan].flat(),
+    ofWorld: (world.idle?.checks ?? []).concat(afterPlan),
     untested: leaks?.untested ?? [],
     blockedIn: (name) => {
       const node = server.nodes.find((each) => each.name === name);

@@ -37,6 +37,7 @@ import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { isStoreWrite } from "../../../scenarios/workload/index.ts";
+import { idleCheck } from "./idle.ts";
 import { leaksCheck } from "./leaks.ts";
 
 /** The expected gain of the last cut of each kind, in calls. */
@@ -74,6 +75,8 @@ class GuestShrinking {
   readonly #probes: ReadonlySet<ReturnType<typeof callIdOf>>;
   readonly #failsOver: boolean;
   readonly #check: string | undefined;
+  /** The failure shows only while the world inspects the nodes after the plan. */
+  readonly #needsInspection: boolean;
   #cuts: LikelyCuts;
   #last: { readonly run: RunResult; readonly failure: Failure } | undefined;
   #endsEarly = true;
@@ -86,12 +89,16 @@ class GuestShrinking {
     this.#probes = new Set(probes.map(callIdOf));
     this.#failsOver = failover;
     this.#check = failedRun().checks.find(({ verdict }) => verdict === "violated")?.name;
+    const { violation } = this.#failure();
+    const isAfterPlan = (violation?.endedAtMs ?? violation?.atMs ?? 0) >= (failedRun().simulatedMs ?? Infinity);
+    this.#needsInspection = isAfterPlan || this.#check === leaksCheck || this.#check === idleCheck;
     this.#cuts = new LikelyCuts(smallest, this.#failure, this.#probes);
   }
 
   *attempts(): Attempts<Plan> {
     const smallest = this.#smallest;
     if (this.#check === "exercises") yield* this.#isolateExercise();
+    yield* this.#dropAudits();
     const whole = smallest.plan;
     yield* this.#shorten();
     yield* this.#simplifyFaults(whole);
@@ -125,10 +132,10 @@ class GuestShrinking {
     );
   }
 
-  /** Undefined: the violation needs the search for leaks. */
+  /** Undefined: the violation needs the inspection after the plan. */
   endMsOf({ phases }: Plan): number | undefined {
     const { shownMs } = this.#failure();
-    if (this.#check === leaksCheck) return undefined;
+    if (this.#needsInspection) return undefined;
     if (!this.#endsEarly || shownMs === undefined) return wholePlanMs;
     return phases.safetyMs + Math.ceil(Math.max(0, shownMs - this.#smallest.plan.phases.safetyMs)) + slackMs;
   }
@@ -148,6 +155,13 @@ class GuestShrinking {
     const calm = unloaded && withoutSpan(unloaded, { fromMs: 0, toMs: plan.phases.safetyMs });
     const plans = [calm, unloaded].flatMap((it) => (it ? [withNamedExercise(it, failure.violation), it] : []));
     yield* this.#smallest.offer(...plans);
+  }
+
+  /** Each attempt is shorter without them. */
+  *#dropAudits(): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    const audits = plan.audits?.filter((name) => name === this.#check) ?? [];
+    if (audits.length < (plan.audits?.length ?? 0)) yield* this.#smallest.offer({ ...plan, audits });
   }
 
   *#dropExercises(): Attempts<Plan> {

@@ -18,6 +18,7 @@ import { Network } from "../machine/network.ts";
 import type { Address } from "../machine/socket.ts";
 import { Timeline } from "../machine/timeline.ts";
 import type { StuckProcess } from "./goroutines.ts";
+import { IdleAudit } from "./idle.ts";
 import { LeakSearch } from "./leaks.ts";
 import { limitOf } from "./limits.ts";
 import { settingsOf } from "./links.ts";
@@ -32,7 +33,7 @@ import type { Watched } from "./watchdog.ts";
 export interface WorldOptions {
   /** The world keeps a trace of the logs and the messages. */
   readonly isRecorded?: boolean;
-  /** The world goes on after the plan, for the check `leaks`. */
+  /** The world goes on after the plan, for the checks `idle` and `leaks`. */
   readonly findsLeaks?: boolean;
   /** The nodes note their landmarks while the history lasts. */
   readonly notesLandmarks?: boolean | undefined;
@@ -61,6 +62,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly timeline = new Timeline();
   readonly run: Run;
   readonly server: Described;
+  /** Only if the plan has that audit. */
+  readonly idle: IdleAudit | undefined;
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
   readonly logs = new NodeLogs();
@@ -113,11 +116,13 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     };
     this.#stage = stage;
     this.server = kind.create(stage);
+    const { nodes, audited } = this.server;
+    this.idle = audited && plan.audits?.includes("idle") ? new IdleAudit(stage, nodes, audited.failoverMs) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs },
       signs: () => ready(this.#machines?.signs()),
       faultsOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
-      inspection: { beforeRestarts: () => this.#leaks?.countOnly(), afterPlan: () => this.#seekLeaks() },
+      inspection: { beforeRestarts: () => this.#leaks?.countOnly(), afterPlan: () => this.#inspect() },
     });
   }
 
@@ -145,7 +150,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   /** @param onServing runs in place of the plan when all nodes serve. It calls `carryOut` later */
   start(onServing = (): void => this.carryOut(this.plan)): void {
-    launch(this.server.start(), (problem) => {
+    launch(this.#start(), (problem) => {
       if (problem !== undefined) return this.#stage.giveUp(problem);
       this.#begin();
       onServing();
@@ -179,10 +184,19 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     };
   }
 
-  *#seekLeaks(): Work {
+  /** Returns the problem of a cluster that does not serve. */
+  *#start(): Work<string | undefined> {
+    const problem = yield* this.server.start();
+    if (problem === undefined && this.idle !== undefined) yield* this.idle.measureCalm();
+    return problem;
+  }
+
+  *#inspect(): Work {
     if (this.leaks === undefined || this.leaks.hasCounted) return;
     this.#ending = this.ending;
-    yield* this.leaks.examine();
+    if (this.idle !== undefined) yield* this.idle.examine();
+    // A loop may also gather resources, and would make the search for leaks slow.
+    if (!this.idle?.checks.some(({ verdict }) => verdict === "violated")) yield* this.leaks.examine();
   }
 
   /** Frees the instances of the nodes for the next run. */

@@ -1,5 +1,6 @@
 /*
- * Each end of a simulated process is a violation or has an excuse, also after SIGTERM and after the plan.
+ * Each end of a simulated process is a violation or has an excuse, also after SIGTERM and after the plan. A node
+ * that never becomes quiet is a violation too.
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -29,5 +30,21 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const texts = checks.flatMap(({ violations }) => violations.map(({ rule, text }) => `${rule}: ${text}`));
     expect(texts.sort()).toEqual(expected.map((text) => expect.stringMatching(text)));
     expect(verdict).toBe(expected.length === 0 ? "holds" : "violated");
+  });
+
+  test.each([
+    ["loops", "violated", /^n1 stays busy.*it repeats: sending the snapshot at/],
+    ["reports", "holds", /as quiet as before/],
+  ])("the audits of the server %s", async (server, verdict, detail) => {
+    const target = await guestOfTarget(`${join(import.meta.dirname, "tiny-store/tiny.mjs")}:server=${server}`);
+    const given = scenario({ name: "audits", cluster: { voters: 1 }, faults: shutDown, durationMs: 1_500 });
+    const plan = subjectOf(target ?? expect.unreachable()).planOf(given, 1);
+    const run = await guestScope.run({ ...plan, audits: ["majority", "restarts", "idle"] });
+    expect(run.verdict).toBe(verdict);
+    expect(run.checks.filter(({ name }) => ["majority", "restarts", "idle"].includes(name))).toMatchObject([
+      { verdict: "holds", judged: 1 },
+      { verdict: "holds", judged: 1 },
+      { verdict, detail: expect.stringMatching(detail) },
+    ]);
   });
 });

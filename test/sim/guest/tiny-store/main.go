@@ -160,6 +160,13 @@ func main() {
 		signals := make(chan os.Signal, 1)
 		signal.Notify(signals, syscall.SIGTERM)
 		go stop(signals)
+	case "loops", "reports":
+		go func() {
+			for flaw == "reports" || hasRecovered {
+				fmt.Println("sending the snapshot at", time.Now().UnixMilli())
+				time.Sleep(300 * time.Millisecond)
+			}
+		}()
 	case "exec":
 		must(os.StartProcess("/bin/true", []string{"true"}, &os.ProcAttr{}))
 	}

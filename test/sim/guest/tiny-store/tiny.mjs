@@ -10,7 +10,7 @@ import { setting, store } from "faultline";
 const resources = ["goroutine-leak", "file-leak", "socket-leak", "memory-leak", "timers", "pool", "garbage", "cache"];
 const growths = ["second-leak", "goroutine-leak+second-leak", "open-files", "expiry", "large-pool"];
 const failures = ["port-error", "index-error", "recovers", "gives-up", "waits"];
-const ends = ["nil-at-sigterm", "error-at-sigterm", "nil-at-disconnect", "drains"];
+const ends = ["nil-at-sigterm", "error-at-sigterm", "nil-at-disconnect", "drains", "loops", "reports"];
 const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources, ...growths, ...failures, ...ends]);
 const varies = setting("varies", ["nothing", "flaw", "failover"]);
 const flaw = varies === "nothing" ? server : setting("flaw", ["correct", "no-sync"], { varies: true });

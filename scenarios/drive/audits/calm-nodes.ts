@@ -1,0 +1,64 @@
+/*
+ * Follows the faults of a run, to find a majority of nodes that no fault disturbs. It errs towards none: the other nodes
+ * must be down, paused or isolated, because a slow or half-connected node may legally hold a cluster back.
+ */
+import { type Fault, isRepair, repairOf } from "../../plan/faults.ts";
+import type { Outcome } from "../fault-effect.ts";
+import type { AuditWorld } from "./audited.ts";
+
+/** Returns the largest group of running nodes that reach each other and no others, if no fault is active in it. */
+export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): readonly string[] {
+  const { machines, server, nowMs } = world;
+  let groups: readonly (readonly string[])[] = [machines.names];
+  let active: readonly Outcome[] = [];
+  for (const outcome of outcomes) {
+    const { fault, result } = outcome;
+    // An operation that has failed may have had its effect.
+    if (result.skipped === true && fault.fault !== "operation") continue;
+    if (fault.fault === "isolate" || fault.fault === "partition") {
+      const sides =
+        fault.fault === "partition" ? fault.groups : [machines.names.filter((it) => !result.members.includes(it))];
+      groups = groups.flatMap((group) => sides.map((side) => group.filter((name) => side.includes(name))));
+    } else if (fault.fault === "healNetwork" || fault.fault === "healAll") groups = [machines.names];
+    active = active.filter((earlier) => !ends(outcome, earlier));
+    if (lasts(fault, server.failoverMs)) active = [...active, outcome];
+  }
+  const isOver = ({ fault, atMs }: Outcome): boolean =>
+    fault.fault === "stall" && nowMs() > atMs + fault.forMs + fault.byMs;
+  if (!active.every(isOver)) return [];
+  const running = groups.map((group) => group.filter((name) => machines.stateOf(name) === "running"));
+  return running.sort((a, b) => b.length - a.length)[0] ?? [];
+}
+
+/** Whether the fault goes on disturbing in a way that neither the groups nor the states of the nodes show. */
+function lasts(fault: Fault, failoverMs: number): boolean {
+  const isSlight = (ms: number): boolean => ms <= failoverMs / 50;
+  switch (fault.fault) {
+    case "isolate":
+    case "clockJump":
+    case "interrupt":
+      return false;
+    case "partition":
+      // A node in two groups connects them.
+      return new Set(fault.groups.flat()).size < fault.groups.flat().length;
+    case "slowDisk":
+    case "slowFile":
+      return !isSlight(fault.byMs);
+    case "linkLaw":
+      return fault.law.lossPpm > 0 || !isSlight(fault.law.maxDelayMs);
+    default:
+      return (
+        !isRepair(fault) && !["restart", "resume"].includes(repairOf(fault)?.fault ?? "") && fault.fault !== "killAll"
+      );
+  }
+}
+
+/** A healing leaves the parameters of the links, and damage. */
+function ends({ fault, result }: Outcome, earlier: Outcome): boolean {
+  const repair = repairOf(earlier.fault)?.fault;
+  if (fault.fault === "healAll") return earlier.fault.fault !== "linkLaw" && earlier.fault.fault !== "damageDisk";
+  if (fault.fault === "linkLaw") return earlier.fault.fault === "linkLaw";
+  const isSameNode = earlier.result.members.every((name) => result.members.includes(name));
+  if (fault.fault === "slowDisk") return earlier.fault.fault === "slowDisk" && isSameNode;
+  return fault.fault === repair && (repair === "healNetwork" || isSameNode);
+}

@@ -1,0 +1,65 @@
+/*
+ * The check `restarts`. After the first final reads, each node is killed and started once, the leader first, and the final
+ * reads are repeated under each new leader. Otherwise damage on the disk or in the state of a follower would stay unseen.
+ */
+import { type CheckResult, resultOf, type Violation } from "../../check/verdict.ts";
+import { sleep, type Work } from "../work.ts";
+import { type AuditWorld, askAgainMs } from "./audited.ts";
+
+/** An election gets this many times `failoverMs`. A store without one keeps its leader. */
+const electionFactor = 4;
+
+export class RestartAudit {
+  readonly #world: AuditWorld;
+  readonly #restarted = new Set<number>();
+  readonly #violations: Violation[] = [];
+
+  constructor(world: AuditWorld) {
+    this.#world = world;
+  }
+
+  /** Empty if it has restarted no node. */
+  get checks(): readonly CheckResult[] {
+    const { size } = this.#restarted;
+    return size === 0
+      ? []
+      : [resultOf("restarts", this.#violations, size, "each node was ready again after a restart")];
+  }
+
+  /** Restarts nodes up to the next change of the leader. Returns whether further final reads can show something new. */
+  *nextRound(): Work<boolean> {
+    const { machines, server, isDamaged } = this.#world;
+    // A damaged node may refuse to start, or to count for a majority.
+    const isWhole = (name: string): boolean => machines.stateOf(name) === "running" && !isDamaged(name);
+    const before = this.#restarted.size;
+    while (server.survivesKills && machines.names.every(isWhole)) {
+      const leader = yield* server.leader();
+      const node = [leader ?? 0, ...machines.names.keys()].find((each) => !this.#restarted.has(each));
+      if (node === undefined) break;
+      if (!(yield* this.#restart(node, node === leader))) return false;
+      if (node === leader) break;
+    }
+    return this.#restarted.size > before;
+  }
+
+  /** Returns whether the node is ready again. */
+  *#restart(node: number, leads: boolean): Work<boolean> {
+    const { machines, server, makeFault, nowMs, later, boundMs } = this.#world;
+    const member = machines.names[node] ?? "";
+    this.#restarted.add(node);
+    yield* makeFault({ fault: "kill", target: member, powerLoss: false });
+    const electedMs = leads && server.needsOnlyMajority ? nowMs() + electionFactor * server.failoverMs : 0;
+    while (nowMs() < electedMs && (yield* server.leader()) === undefined) yield* sleep(later, askAgainMs);
+    yield* makeFault({ fault: "restart", target: member });
+    // The check `members-stay-up` reports a node that ends.
+    for (const untilMs = nowMs() + boundMs; machines.stateOf(member) === "running"; yield* sleep(later, askAgainMs)) {
+      const reason = yield* server.whyNotReady(node);
+      if (reason === undefined) return true;
+      if (nowMs() < untilMs) continue;
+      const text = `${member} was killed and started again after the healing, and is not ready after ${boundMs} ms: ${reason}`;
+      this.#violations.push({ rule: "not-ready", text, calls: [], watches: [], member, atMs: nowMs(), isLate: true });
+      break;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,127 @@
+/*
+ * The audits of a run, on a fake cluster of three nodes in virtual time.
+ */
+import { describe, expect, test } from "vitest";
+import type { AuditedServer, AuditWorld } from "../../../scenarios/drive/audits/audited.ts";
+import { calmNodesOf } from "../../../scenarios/drive/audits/calm-nodes.ts";
+import { MajorityAudit } from "../../../scenarios/drive/audits/majority.ts";
+import { RestartAudit } from "../../../scenarios/drive/audits/restarts.ts";
+import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
+import { atOnce, launch, ready, sleep, type Work } from "../../../scenarios/drive/work.ts";
+import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { virtualClock } from "./virtual-clock.ts";
+
+const names = ["n1", "n2", "n3"];
+const now = at(0);
+
+function clusterOf(changes: Partial<AuditedServer> = {}) {
+  const clock = virtualClock();
+  const down = new Set<string>();
+  const made: string[] = [];
+  let leader = 1;
+  const server: AuditedServer = {
+    ...{ failoverMs: 1_000, needsOnlyMajority: true, survivesKills: true },
+    writeAt: () => ready(undefined),
+    whyNotReady: () => ready(undefined),
+    leader: () => ready(leader),
+    ...changes,
+  };
+  const world: AuditWorld = {
+    ...{ server, nowMs: clock.nowMs, later: clock.later, launch, boundMs: 20_000, isDamaged: () => false },
+    machines: { names, stateOf: (name) => (down.has(name) ? "down" : "running") },
+    makeFault: (fault) =>
+      atOnce(() => {
+        const target = "target" in fault ? fault.target : "";
+        made.push(`${fault.fault} ${target}`);
+        if (fault.fault === "restart") down.delete(target);
+        else down.add(target);
+        if (down.has(names[leader] ?? "")) leader = (leader + 1) % names.length;
+      }),
+  };
+  return { world, clock, down, made };
+}
+
+const outcomesOf = (faults: readonly PlannedFault[]): Outcome[] =>
+  faults.map(({ fault }) => {
+    const members = "target" in fault ? [fault.target] : names;
+    return { fault, result: { members, detail: "" }, beganMs: 0, atMs: 0 };
+  });
+
+test.each<[string, readonly PlannedFault[], readonly string[]]>([
+  ["no fault", [], names],
+  ["an isolated node", [now.isolate("n2")], ["n1", "n3"]],
+  ["two cuts that leave no pair", [now.isolate("n2"), now.partition(["n1", "n2"], ["n3"])], ["n1"]],
+  ["a node that joins two sides", [now.partition(["n1", "n2"], ["n2", "n3"])], []],
+  ["a healed cut", [now.isolate("n2"), now.healNetwork()], names],
+  ["a cut in one direction", [now.cutOneWay({ from: "n1", to: "n2" })], []],
+  ["a slow disk", [now.slowDisk("n1", 500)], []],
+  ["a hardly slower disk", [now.slowDisk("n1", 3)], names],
+  ["two full disks, and one repair", [now.fillDisk("n1"), now.fillDisk("n2"), now.mendDisk("n1")], []],
+  ["a repaired disk", [now.fillDisk("n1"), now.mendDisk("n1")], names],
+  ["an operation, which may have removed a node", [now.operation("n1", "leave"), now.healNetwork()], []],
+])("the calm nodes after %s", (_faults, faults, nodes) => {
+  expect(calmNodesOf(outcomesOf(faults), clusterOf().world)).toEqual(nodes);
+});
+
+describe("the audit of a majority", () => {
+  /** n3 goes down, and the next fault is due after three seconds. */
+  function audit(worksFromMs: number, changes: Partial<AuditedServer> = {}) {
+    const writeAt = (): Work<string | undefined> => ready(clock.nowMs() < worksFromMs ? "no leader" : undefined);
+    const { world, clock, down } = clusterOf({ writeAt, ...changes });
+    const audited = new MajorityAudit(world, () => []);
+    let next: { readonly atMs: number; readonly isMade: boolean } | undefined;
+    function* plan(): Work {
+      yield* audited.around(atOnce(() => down.add("n3")));
+      yield* sleep(clock.later, 3_000);
+      next = { isMade: yield* audited.mayGoOn(), atMs: clock.nowMs() };
+    }
+    launch(plan());
+    clock.run();
+    return { next, checks: audited.checks };
+  }
+
+  test("does not delay the faults of a cluster that works", () => {
+    expect(audit(0)).toMatchObject({ next: { atMs: 3_000, isMade: true }, checks: [{ verdict: "holds", judged: 1 }] });
+  });
+
+  test("holds the next fault back until a slow cluster works", () => {
+    expect(audit(9_000)).toMatchObject({ next: { atMs: 9_000, isMade: true }, checks: [{ verdict: "holds" }] });
+  });
+
+  test("fails after the time limit, and names the remedy", () => {
+    const detail = expect.stringMatching(/^n1, n2 were connected.*no leader; .*without n3, add needsAllNodes/);
+    expect(audit(Infinity)).toMatchObject({ next: { isMade: false }, checks: [{ verdict: "violated", detail }] });
+  });
+
+  test("leaves a store alone that needs all its nodes", () => {
+    expect(audit(Infinity, { needsOnlyMajority: false })).toEqual({ next: { atMs: 3_000, isMade: true }, checks: [] });
+  });
+});
+
+describe("the audit of restarts", () => {
+  function audit(changes: Partial<AuditedServer> = {}) {
+    const { world, clock, made } = clusterOf(changes);
+    const audited = new RestartAudit(world);
+    function* rounds(): Work {
+      while (yield* audited.nextRound()) made.push("reads");
+    }
+    launch(rounds());
+    clock.run();
+    return { made: made.filter((step) => !step.startsWith("restart")), checks: audited.checks };
+  }
+
+  test("kills each leader in turn, and reads under its successor", () => {
+    const made = ["kill n2", "reads", "kill n3", "reads", "kill n1", "reads"];
+    expect(audit()).toMatchObject({ made, checks: [{ verdict: "holds", judged: 3 }] });
+  });
+
+  test("fails for a node that does not become ready", () => {
+    const { made, checks } = audit({ whyNotReady: (node) => ready(node === 2 ? "isReady returns false" : undefined) });
+    expect([made.at(-1), checks[0]?.violations]).toMatchObject(["kill n3", [{ rule: "not-ready", member: "n3" }]]);
+  });
+
+  test("spares a store that need not survive a kill", () => {
+    expect(audit({ survivesKills: false })).toEqual({ made: [], checks: [] });
+  });
+});
