@@ -116,12 +116,14 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
 function findingsOfWorkload(run: CheckedRun, check: string, ask: Ask): StoreFinding[] {
   const firsts = new Map<string, Violation>();
   for (const violation of violationsOf(run, check)) {
-    if (!firsts.has(violation.rule)) firsts.set(violation.rule, violation);
+    const kind = `${violation.rule} ${violation.place}`;
+    if (!firsts.has(kind)) firsts.set(kind, violation);
   }
   return [...firsts.values()].map((violation) => ({
     check,
     violation,
-    ...ofLastCalls(ask, violation),
+    // Concurrency alone causes an anomaly that a weaker level allows, so a fault near it is no evidence.
+    ...(violation.levels?.meets.length ? { circumstance: "" } : ofLastCalls(ask, violation)),
     recordedAs: [],
   }));
 }

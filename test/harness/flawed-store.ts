@@ -2,6 +2,7 @@
  * A store of one node and its client, each with flaws that can be switched on. It has no I/O of its own, so the same code
  * runs in virtual time (virtual-drill.ts) and in real processes (store-file.ts, store-server.ts).
  */
+import type { TransactionStep } from "../../scenarios/workload/transactions/calls.ts";
 
 /** Most flaws begin after a restart, so that the trial without faults does not find them. */
 export type Flaw =
@@ -14,6 +15,8 @@ export type Flaw =
   | "ignoresExpectedValue"
   | "readsFirstValues"
   | "prependsItems"
+  | "readsOldSnapshots"
+  | "forgetsMembers"
   | "clientNeverWrites"
   | "clientNeverReads"
   | "clientCaches"
@@ -35,6 +38,8 @@ export interface Call {
   readonly expected?: string;
   /** The value is an item, and the key holds a list of them with dots between. */
   readonly appends?: true;
+  /** A transaction. Its answer is the JSON of its reads. */
+  readonly steps?: readonly TransactionStep[];
 }
 
 export type Answer = string | boolean | null;
@@ -47,7 +52,21 @@ export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean):
   const values = new Map(log.entries);
   const firstValues = new Map(log.entries.toReversed());
   let staleReads = has("readsFirstValues") ? staleReadsMax : 0;
-  return ({ key, value: given, expected, appends }) => {
+  if (!has("forgetsMembers")) values.set("members", "n1");
+  let snapshot = new Map(values);
+  const transact = (steps: readonly TransactionStep[]): string => {
+    const [before, seen] = [new Map(values), new Map(has("readsOldSnapshots") ? snapshot : values)];
+    const reads = steps.flatMap((step) => {
+      if (step.op === "read") return [seen.get(step.key)?.split(".") ?? []];
+      answer({ key: step.key, value: step.item, appends: true });
+      seen.set(step.key, values.get(step.key) ?? "");
+      return [];
+    });
+    snapshot = before;
+    return JSON.stringify(reads);
+  };
+  const answer = ({ key, value: given, expected, appends, steps }: Call): Answer => {
+    if (steps !== undefined) return transact(steps);
     if (given === undefined) {
       const found = (staleReads-- > 0 ? firstValues : values).get(key) ?? null;
       return found !== null && has("inventsValues") ? `${found}?` : found;
@@ -62,6 +81,7 @@ export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean):
     values.set(key, value);
     return true;
   };
+  return answer;
 }
 
 export interface Connection {
@@ -81,6 +101,22 @@ export function functionsOf(flaws: readonly Flaw[]) {
       (await call(client, { key, expected, value })) === true,
     append: (client: Connection, key: string, value: string) => call(client, { key, value, appends: true }),
     readAll: async (client: Connection, key: string) => (await read(client, key))?.split(".") ?? [],
+    transact: async (client: Connection, steps: readonly TransactionStep[]): Promise<string[][]> =>
+      JSON.parse(String(await call(client, { key: "", steps }))),
+    model: {
+      initial: 0,
+      calls: {
+        add: {
+          run: (client: Connection, key: string) => call(client, { key, value: "1", appends: true }),
+          step: (count: number) => count + 1,
+        },
+        get: {
+          run: async (client: Connection, key: string) => (await read(client, key))?.split(".").length ?? 0,
+          allows: (count: number, _input: unknown, output: unknown) => output === count,
+        },
+      },
+    },
+    afterHealing: { "the node is a member": async (client: Connection) => (await read(client, "members")) === "n1" },
   };
 }
 

@@ -1,11 +1,20 @@
 /*
  * What the store file of a subject says about it.
  */
-import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { expandedStore, factsOf, type StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { functionsOf } from "./flawed-store.ts";
 import type { StoreSubject } from "./subjects.ts";
 
-export const factsOfSubject = ({
+/** The file of a subject, without `start` and `connect`. */
+export const partsOfSubject = ({
   promises = ["linearizable-writes", "linearizable-reads", "durable"],
   calls = ["read", "write", "compareAndSet"],
   exceptFaults = [],
-}: StoreSubject): StoreFacts => ({ nodes: 1, ports: ["client"], failoverMs: 300, promises, exceptFaults, has: calls });
+  flaws = [],
+}: StoreSubject) => ({
+  ...({ nodes: 1, ports: ["client"], failoverMs: 300, promises, exceptFaults } as const),
+  ...Object.fromEntries(Object.entries(functionsOf(flaws)).filter(([name]) => calls.some((each) => each === name))),
+});
+
+export const factsOfSubject = (subject: StoreSubject): StoreFacts =>
+  factsOf(expandedStore({ ...partsOfSubject(subject), connect: () => undefined }));

@@ -5,24 +5,21 @@ import { request } from "node:http";
 import { json } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Store } from "../../scenarios/server/store/store.ts";
-import { type Answer, type Call, type Connection, functionsOf } from "./flawed-store.ts";
-import { factsOfSubject } from "./store-facts.ts";
+import type { Answer, Call, Connection } from "./flawed-store.ts";
+import { partsOfSubject } from "./store-facts.ts";
 import type { StoreSubject } from "./subjects.ts";
 
 /** @param server the bundle of store-server.ts */
 export function storeOf(subject: StoreSubject, server: string): Store<string, Connection> {
   const { flaws = [] } = subject;
-  const { has, operations: _, ...facts } = factsOfSubject(subject);
-  const functions = Object.entries(functionsOf(flaws)).filter(([name]) => has.some((each) => each === name));
   return {
-    ...facts,
+    ...partsOfSubject(subject),
     start: ({ host, ports, directory }) => [process.execPath, server, host, ports["client"] ?? 0, directory, ...flaws],
     connect: ({ host, ports }) => ({
       send: (it) => send(`http://${host}:${ports["client"]}`, it),
       pause: () => pause(50),
     }),
     isNotDone: ({ code }) => code === "ECONNREFUSED",
-    ...Object.fromEntries(functions),
   };
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Store } from "../../scenarios/server/store/store.ts";
 import type { Replacement } from "../planted/command/code-change.ts";
-import type { Flaw } from "./flawed-store.ts";
+import type { Flaw, functionsOf } from "./flawed-store.ts";
 
 /** A store file for flawed-store.ts. */
 export interface StoreSubject extends Pick<Store, "exceptFaults"> {
@@ -12,7 +12,7 @@ export interface StoreSubject extends Pick<Store, "exceptFaults"> {
   readonly flaws?: readonly Flaw[];
   /** Default: all. */
   readonly promises?: Store["promises"];
-  readonly calls?: readonly ("read" | "write" | "compareAndSet" | "append" | "readAll")[];
+  readonly calls?: readonly (keyof ReturnType<typeof functionsOf>)[];
 }
 
 export type Subject =
@@ -37,6 +37,9 @@ export type BrokenRow = Row & { readonly shows: RegExp };
 const node = process.execPath;
 const onlyWrites = { promises: ["linearizable-writes"], calls: ["read", "write"] } as const;
 const log = { promises: ["durable", "total-order"], calls: ["append", "readAll"] } as const;
+const database = { promises: ["durable", "strict-serializable"], calls: ["transact"] } as const;
+const counter = { promises: [], calls: ["model"] } as const;
+const membership = { promises: [], calls: ["afterHealing"] } as const;
 const put = "workload: workload({ operations: { put: 1, get: 1 } })";
 const paused = 'faults: [at(500).pause("n1"), at(600).resume("n1")]';
 const shutDown = 'faults: [at(500).shutDown("n1", { withinMs: 5000 }), at(600).restart("n1")]';
@@ -90,6 +93,27 @@ export const brokenRows: readonly BrokenRow[] = [
     flaws: ["prependsItems"],
     ...log,
     shows: /order|before|diverged-lists/,
+  },
+  {
+    kind: "store",
+    name: "is a database with old snapshots",
+    flaws: ["readsOldSnapshots"],
+    ...database,
+    shows: /skew|lost-update/,
+  },
+  {
+    kind: "store",
+    name: "is a counter that drops adds",
+    flaws: ["dropsWrites"],
+    ...counter,
+    shows: /no order of the calls/,
+  },
+  {
+    kind: "store",
+    name: "is a membership list that a restart empties",
+    flaws: ["forgetsMembers"],
+    ...membership,
+    shows: /is false at n1/,
   },
   {
     kind: "core",
@@ -216,6 +240,9 @@ export const brokenRows: readonly BrokenRow[] = [
 export const correctRows: readonly Row[] = [
   { kind: "store", name: "keeps all its promises" },
   { kind: "store", name: "is a log", ...log },
+  { kind: "store", name: "is a database", ...database },
+  { kind: "store", name: "is a counter", ...counter },
+  { kind: "store", name: "is a membership list", ...membership },
   { kind: "store", name: "is a set without an order", ...log, flaws: ["prependsItems"], promises: ["durable"] },
   { kind: "store", name: "writes only by compare-and-set", calls: ["read", "compareAndSet"] },
   { kind: "store", name: "has no read", promises: ["linearizable-writes"], calls: ["write", "compareAndSet"] },

@@ -2,6 +2,7 @@
  * Drills a flawed store in virtual time. The run and the description of the store are those of both worlds; only the
  * process, its disk and the clock are replaced.
  */
+
 import { setImmediate as promisesSettled } from "node:timers/promises";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
@@ -14,6 +15,7 @@ import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { expandedStore } from "../../scenarios/server/store/facts.ts";
 import type { Store } from "../../scenarios/server/store/store.ts";
 import { type CallWorld, StoreCalls } from "../../scenarios/server/store/store-calls.ts";
 import { StoreServer } from "../../scenarios/server/store/store-server.ts";
@@ -159,5 +161,8 @@ function callsOf(node: VirtualNode, flaws: readonly Flaw[], { later }: Clock, fa
       (value) => done({ value }),
       (thrown: unknown) => done({ thrown }),
     );
-  return new StoreCalls(store, [{ name: "n1", id: 1, host: "", ports: {}, directory: "" }], { settle, failed });
+  return new StoreCalls(expandedStore(store), [{ name: "n1", id: 1, host: "", ports: {}, directory: "" }], {
+    settle,
+    failed,
+  });
 }

@@ -122,7 +122,7 @@ const edn = (...transactions: readonly string[]): string =>
 const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: string, says: string])[] } = {
   "invented-value": [
     [edn("[:append :x 1]", "[:r :x [1 7]]"), "no transaction wrote 7"],
-    [edn("[:w :x 1]", "[:r :x 7]"), "no transaction wrote 7"],
+    [edn("[:w :x 1]", "[:r :x 7] [:r :y nil]"), "no transaction wrote 7"],
   ],
   "repeated-item": [[edn("[:append :x 1]", "[:r :x [1 1]]"), "with 1 twice"]],
   "incompatible-order": [
@@ -203,8 +203,10 @@ test.each([
   [
     "a value is written twice",
     edn("[:append :x 1]", "[:append :x 1]", "[:r :x [1 1]]"),
-    "line 3 writes 1 to key :x a second time",
+    "line 3 writes 1 to key :x, which has had",
   ],
+  ["a register is set to its initial value", edn("[:w :x 1]", "[:w :x nil]", "[:r :x nil]"), "line 3 writes nil"],
+  ["it needs another initial value", edn("[:r :x 0] [:w :x 1]", "[:r :x 1]"), "give --initial-value 0"],
 ])("a history is unknown if %s", (_case, text, detail) => {
   expect(resultOf(text)).toMatchObject({ verdict: "unknown", detail: expect.stringContaining(detail) });
 });

@@ -2,6 +2,7 @@
  * Checks Jepsen's transactions: list-append, with steps `[:append key item]` and `[:r key items]`, and rw-register, with
  * `[:w key value]` and `[:r key value]`.
  */
+import { shellWord } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
@@ -60,10 +61,21 @@ interface Options {
   readonly stepsMax: number;
 }
 
-export function checkTransactions(
-  calls: JepsenCalls,
-  { workload, level, initial = nil, stepsMax }: Options,
-): CheckResult {
+/** A history does not record the value with which its test created the registers. So a value without a write is also tried as that. */
+export function checkTransactions(calls: JepsenCalls, options: Options): CheckResult {
+  const result = checkWith(calls, options);
+  const invented = result.violations.find(({ rule }) => rule === "invented-value");
+  if (invented === undefined || options.workload !== "rw-register" || options.initial !== undefined) return result;
+  const { table } = historyOf(calls, nil);
+  const textOf = (step: number): string => `${table.keys[step]} ${table.valueAt(step)}`;
+  const written = new Set(table.keys.flatMap((_, step) => (table.isWrite[step] ? textOf(step) : [])));
+  const initial = table.values.find((value, step) => value !== nil && !written.has(textOf(step))) ?? nil;
+  if (checkWith(calls, { ...options, initial }).verdict === "violated") return result;
+  const remedy = `if the test begins with that value, give --initial-value ${shellWord(calls.values.text(initial))}`;
+  return unknownResult(result.name, result.judged, `${invented.text.split(". ")[0]}; ${remedy}`);
+}
+
+function checkWith(calls: JepsenCalls, { workload, level, initial = nil, stepsMax }: Options): CheckResult {
   const name = "transactions";
   const history = historyOf(calls, workload === "list-append" ? undefined : initial);
   const promised = level ?? (calls.hasOnlyReturns ? "serializable" : "strict-serializable");

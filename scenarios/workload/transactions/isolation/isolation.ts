@@ -36,7 +36,7 @@ export function checkIsolation(history: TransactionHistory, promised: IsolationL
   const { table } = history;
   const [name, key] = [history.nameOf(table.ownerOf(repeatedWrite)), history.keyText(table.keys[repeatedWrite] ?? 0)];
   const value = history.writtenText(table.valueAt(repeatedWrite));
-  const problem = `${name} writes ${value} to ${key} a second time, so a read does not show its writer; give each write to a key its own value`;
+  const problem = `${name} writes ${value} to ${key}, which has had that value before, so a read does not show its writer; give each write to a key its own value`;
   return { anomalies: [], judged, detail: problem, isUndecided: true };
 }
 

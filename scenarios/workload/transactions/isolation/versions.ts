@@ -24,7 +24,7 @@ export class Versions {
   readonly wrongReads: WrongRead[] = [];
   /** The number of reads that show a write of another transaction. */
   judged = 0;
-  /** A write whose value was written to its key before. That key is left out. */
+  /** A write whose value its key has had before. That key is left out. */
   repeatedWrite: number | undefined;
   /** By step: the previous and the next write of its transaction to its key. */
   readonly ownBefore: Int32Array;
@@ -137,6 +137,9 @@ export class Versions {
   /** A register shows only that its initial value is the first, and that an update follows the value that it has read. */
   #orderRegister(reads: readonly number[], initial: number): void {
     const table = this.#table;
+    const ofInitial = this.#writes.get(initial);
+    this.repeatedWrite ??= ofInitial;
+    if (ofInitial !== undefined) return;
     const byValue = new Map<number, number[]>();
     let previous = noStep;
     for (const read of reads) {
