@@ -52,6 +52,7 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
   });
   const runInPool = (task: Task) => async () => {
     await runTask(campaign, task, { ...parts, signal: AbortSignal.any([signal, pool.signal]) });
+    if (campaign.failure !== undefined) printer.printFound(campaign.failure);
     if (campaign.isOver) pool.end();
   };
   for (const { goal, tasks, note } of campaign.stages()) {
@@ -95,7 +96,7 @@ async function placesOf(
 }
 
 function shrink(campaign: Campaign<undefined>, task: Task, parts: CommandCampaign): Promise<void> {
-  if (campaign.failure !== undefined) parts.printer.printShrinking(campaign.failure);
+  if (campaign.failure !== undefined) parts.printer.printShrinking();
   return runTask(campaign, task, parts, performance.now() + parts.flags.shrinkS * 1_000);
 }
 

@@ -4,10 +4,11 @@
  */
 import { Interruption } from "../../chaos/cluster/process/interruption.ts";
 import type { RunFlags } from "../../chaos/program/commands/options.ts";
+import { linesOfVerdict } from "../../reports/campaign/ending.ts";
 import { exitCodeOf, exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
-import { exitCodeOfJudgement, linesOfProblems } from "../../reports/explain/verdict.ts";
+import { exitCodeOfJudgement } from "../../reports/explain/verdict.ts";
 import { writeCampaign } from "../../reports/files/campaign.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
@@ -68,8 +69,8 @@ export async function runPackages(job: PackagesJob): Promise<number> {
   for (const written of withoutTests) say(`no tests ${written}`);
   for (const [written, { word, untested }] of results)
     say(`${word.padEnd(8)} ${written}${word === noCall ? `: ${untested[0]?.reason}` : ""}`);
-  for (const line of linesOfProblems(campaign.judgement)) say(line);
   say(`overview ${writeCampaign(flags.out, campaign)}`);
+  for (const line of linesOfVerdict(campaign)) say(line);
   if (all.length > 0 && all.every(({ word }) => word === noCall))
     throw new UsageError(`no test of ${patterns.join(" ")} has called the store; tests find it in $ETCD_ENDPOINTS`);
   if (all.some(({ word }) => word === "violated")) return exitCodes.failed;

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { RunCause } from "../../scenarios/run.ts";
-import { causesOfCampaign, type JudgedCampaign } from "../explain/campaign/campaign.ts";
+import { causesOfCampaign, failingCausesOf, type JudgedCampaign } from "../explain/campaign/campaign.ts";
 import { type Cause, type ListedRun, linesOfCause, runsText } from "../explain/campaign/causes.ts";
 import { linesOfCoverage } from "../explain/campaign/coverage.ts";
 import { explanationOf, shortened } from "../explain/explanation.ts";
@@ -24,16 +24,17 @@ export function linesOfFound({ summary, directory }: ListedRun, causes: readonly
   ];
 }
 
-interface Ending {
-  /** Lines about the files that the command has written. */
-  readonly notes: readonly string[];
-  /** The time that the runs took, or for a merge the number of its shards. */
+/** The time that the runs took, or for a merge the number of its shards. */
+interface Extent {
   readonly runsMs?: number;
   readonly shards?: number;
 }
 
-/** The last lines of a command with a campaign. */
-export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): string[] {
+/** The last lines of a campaign. @param ending.notes lines about the files that the command has written */
+export function linesOfEnding(
+  campaign: JudgedCampaign,
+  ending: Extent & { readonly notes: readonly string[] },
+): string[] {
   const { runs, coverage, judgement, isSearch = false } = campaign;
   const causes = causesOfCampaign(campaign);
   const [only] = runs;
@@ -48,9 +49,17 @@ export function linesOfEnding(campaign: JudgedCampaign, ending: Ending): string[
     ...(coverage === undefined ? [] : linesOfCoverage(coverage)),
     ...linesOfUntestedReasons(judgement, isSearch),
     ...ending.notes,
-    `${judgement.verdict.padEnd(8)} ${figuresOf(campaign, ending)}`,
+    ...linesOfVerdict(campaign, ending),
+  ];
+}
+
+/** The verdict, each cause that fails the command with its page, and the count of what was not tested. */
+export function linesOfVerdict(campaign: JudgedCampaign, extent: Extent = {}): string[] {
+  const { judgement } = campaign;
+  return [
+    `${judgement.verdict.padEnd(8)} ${figuresOf(campaign, extent)}`,
     ...linesOfProblems(judgement),
-    ...failing.flatMap(linesOfEntry),
+    ...failingCausesOf(campaign).flatMap(linesOfEntry),
     ...linesOfUntestedCount(judgement.untested),
   ];
 }
@@ -64,7 +73,7 @@ function needsDetails({ example: { summary, directory }, excuse }: Cause, failin
 }
 
 /** For example "12 runs, 3 failed, 1 excused, in 14.0 s (1.17 s for each)". */
-function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards }: Ending): string {
+function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards }: Extent): string {
   const { total, failed, excuses } = judgement;
   const lacking = [...failed, ...excuses.keys()].filter(testedTooLittle).length;
   const countOf = (runs: Iterable<(typeof failed)[number]>): number =>

@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import { cpSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { messageOf } from "../../core/text.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { originOf } from "../../scenarios/program/program-checks.ts";
@@ -29,11 +29,16 @@ const written = new Set<string>();
 
 export type { TestName };
 
-/** Writes the directory of the run below `out`. If that fails, the message gives the reason in place of the path. */
+/**
+ * Writes the directory of the run below `out`. If that fails, the message gives the reason in place of the path.
+ *
+ * @param replaced the page of the same failure before it was shrunk
+ */
 export function explain(
   failure: ProgramFailure,
   out: string,
   test: TestName = currentTest(),
+  replaced?: string,
 ): { readonly message: string; readonly report: string | undefined } {
   const { run, selection, text } = failure;
   const story = storyOf(failure);
@@ -48,7 +53,7 @@ export function explain(
     `repeat  ${repeatOf(run, selection, test)}`,
   ].join("\n");
   try {
-    const report = writeReport({ ...run, story }, { selection, out, test });
+    const report = writeReport({ ...run, story }, { selection, out, test, replaced });
     return { message: `${lines}\nreport  ${report}`, report };
   } catch (error) {
     const reason = messageOf(error instanceof UsageError ? (error.cause ?? error) : error);
@@ -57,22 +62,19 @@ export function explain(
   }
 }
 
+interface ReportPlace {
+  readonly selection: string;
+  readonly out: string;
+  readonly test?: TestName;
+  readonly replaced?: string | undefined;
+}
+
 /** Writes the directory of a run below `out`, and returns the path of its page. */
-export function writeReport(
-  run: RunResult,
-  {
-    selection,
-    out,
-    test = currentTest(),
-  }: { readonly selection: string; readonly out: string; readonly test?: TestName },
-): string {
-  const first = reportPathOf(
-    out,
-    { name: test.name, command: repeatOf(run, selection, test) },
-    selection.replace(/:.*/, ""),
-  );
-  let path = first;
-  for (let copy = 2; written.has(path); copy++) path = `${first}-${copy}`;
+export function writeReport(run: RunResult, { selection, out, test = currentTest(), replaced }: ReportPlace): string {
+  const command = repeatOf(run, selection, test);
+  const first = reportPathOf(out, { name: test.name, command }, selection.replace(/:.*/, ""));
+  let path = replaced === undefined ? first : dirname(replaced);
+  for (let copy = 2; replaced === undefined && written.has(path); copy++) path = `${first}-${copy}`;
   written.add(path);
   writeRun(path, namedRun(run, selection, test));
   return join(path, "report.html");

@@ -4,7 +4,8 @@
 
 import { join } from "node:path";
 import { Option } from "commander";
-import { noBudget } from "../../reports/campaign/budget.ts";
+import { isEmpty, noBudget } from "../../reports/campaign/budget.ts";
+import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
@@ -20,7 +21,7 @@ import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { requireNewDirectory, writeMemberFiles } from "./member-files.ts";
-import { explainRun, replayLine, shrinkSDefault, worldLineOf } from "./write-run-command.ts";
+import { explainRun, replayLine, shrinkSDefault, worldLineOf, writeRun } from "./write-run-command.ts";
 
 interface Flags {
   readonly target?: string;
@@ -93,6 +94,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
   const isShrunk = scope.isSmall || (flags.shrinkS ?? flags.shrinkRuns) !== undefined;
   const budget = isShrunk ? shrinkLimitsOf(flags).cause : noBudget;
+  const progress = new Progress();
+  progress.show("running the plan");
   const result = {
     ...withRecordedCause(await scope.run(plan, mode), path),
     repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
@@ -108,14 +111,12 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const directory = isWithin(path, usual) ? `${usual}-2` : usual;
   const kept = result.verdict === "holds" ? undefined : directory;
   if (kept !== undefined) moveFailureAside(kept, result);
+  if (kept !== undefined && !isEmpty(budget))
+    progress.print(linesOfFound({ summary: writeRun(kept, result), directory: kept }));
   const summary =
-    kept === undefined
-      ? {}
-      : await explainRun(kept, result, { mode, budget, progress: new Progress(), repeat: flags.repeatAs });
+    kept === undefined ? {} : await explainRun(kept, result, { mode, budget, progress, repeat: flags.repeatAs });
+  progress.print([`digest   ${result.digest}`, ...notes, ...linesOfRun({ ...result, ...summary }, kept)]);
   if (flags.json) process.stdout.write(`${JSON.stringify(jsonOfRun(result, kept))}\n`);
-  process.stderr.write(
-    `${[...linesOfRun({ ...result, ...summary }, kept), ...notes, `digest   ${result.digest}`].join("\n")}\n`,
-  );
   return exitCodeOfVerdict(result.verdict);
 }
 

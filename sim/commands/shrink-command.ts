@@ -7,13 +7,14 @@ import { existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
 import { budgetOf } from "../../reports/campaign/budget.ts";
+import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
 import { flag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
-import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
+import { RunDirectory, summaryOf, writeShrunk } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -23,7 +24,7 @@ import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
-import { defaultShrinking, guestShrinkRunsDefault, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
+import { defaultShrinking, guestShrinkRunsDefault, replayLine, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
 
 interface Flags {
   readonly build?: "current" | "recorded";
@@ -66,7 +67,10 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const plan = flags.build === "recorded" ? withRecordedBuilds(given) : await withPresentBuilds(given);
   process.stderr.write(`${worldLineOf(plan)}\n`);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
+  const progress = new Progress();
+  progress.show("running the plan");
   const failed = withRecordedCause(await scopeOf(plan).run(plan, mode), path);
+  progress.clear();
   const failure = firstRuleOf(failed);
   if (failure === undefined) {
     const why = noteOnDrill(path) ?? "shrinking needs a plan that violates a check";
@@ -76,8 +80,12 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
   requireOutputFile("the result", file);
   if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
+  // The report of a drill, or of other code, may describe another failure.
+  const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
+  const summary = summaryOf({ ...failed, repeat: replayLine(path, mode) });
+  progress.print(linesOfFound({ summary, directory: isRepeated ? path : undefined }));
   const budget = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
-  const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress: new Progress() };
+  const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
     ...(await shrunkRunOf(failed, file, { ...how, signal })),
     isInterrupted: signal.aborted,
@@ -86,8 +94,6 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     process.stderr.write(`interrupted before a smaller plan was found; ${file} stays as it is\n`);
     return exitCodes.interrupted;
   }
-  // The report of a drill, or of other code, may describe another failure.
-  const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
   if (isRepeated) {
     writeShrunk(path, shrunk);
     rmSync(join(path, "members"), { recursive: true, force: true });
@@ -104,11 +110,11 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const { shrinking: _told, ...told } = shrunk;
   const lines = [
     `${partsBefore} parts before, ${partsAfter} after ${tries} tries; still ${failure}`,
-    ...linesOfRun(told, isRepeated ? path : undefined),
-    `  plan     ${file}`,
+    `plan     ${file}`,
     ...(isDirectory && !isRepeated
-      ? [`  the page in ${path} stays, because it shows another run; the replay of this plan writes its own`]
+      ? [`the page in ${path} stays, because it shows another run; the replay of this plan writes its own`]
       : []),
+    ...linesOfRun(told, isRepeated ? path : undefined),
   ];
   process.stderr.write(`${lines.join("\n")}\n`);
   return isInterrupted ? exitCodes.interrupted : exitCodes.passed;

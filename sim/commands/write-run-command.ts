@@ -100,11 +100,14 @@ export async function shrunkRunOf(
     pool,
     signal,
     mayGoOn: spending(budget, signal),
-    onProgress: (smaller) => progress.show(`shrinking: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`),
+    onProgress: (smaller) =>
+      progress.show(
+        `shrinking ${failed.scenario} seed ${failed.seed}: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`,
+      ),
   });
-  progress.clear();
   const shrinking = { parts: scope.sizeOf(plan), partsBefore };
   const explained = (await explanationRunOf(plan, how)) ?? run ?? failed;
+  progress.clear();
   return {
     shrunk: { ...(showingCauseOf(failed, explained) ?? explained), shrinking, repeat },
     tries,

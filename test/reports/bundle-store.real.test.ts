@@ -69,6 +69,10 @@ test.each([
 
 test.each([
   ['import "absent/part";', "the package absent is not installed; run: npm install --save-dev absent"],
+  [
+    'import "a"; import "b";\nexport default { install: "get it",\n};',
+    "s.ts: the packages a, b are not installed; run: npm install --save-dev a b\nif its server is not installed either, also run: get it",
+  ],
   ["await 1; export {};", "Top-level await is currently not supported in the simulator"],
 ])("the file %s is refused", async (source, message) => {
   await expect(bundled({ "s.ts": source })).rejects.toThrow(message);

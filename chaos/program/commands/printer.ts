@@ -4,9 +4,12 @@
  */
 
 import { dirname } from "node:path";
+import { linesOfVerdict } from "../../../reports/campaign/ending.ts";
+import { Progress } from "../../../reports/cli/command.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../../reports/explain/campaign/causes.ts";
+import { shortened } from "../../../reports/explain/explanation.ts";
 import { linesOfTests, summedTests, testCountsText } from "../../../reports/explain/program/test-results.ts";
 import { linesOfUntestedCount, linesOfUntestedReasons } from "../../../reports/explain/untested-text.ts";
 import { exitCodeOfJudgement, headlineOf, jsonOfRun, linesOfProblems } from "../../../reports/explain/verdict.ts";
@@ -20,6 +23,7 @@ import {
   writeReport,
 } from "../../../reports/files/program-failure.ts";
 import { summaryOf } from "../../../reports/files/run-directory.ts";
+import { amountText } from "../../../reports/html.ts";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { faultTallyOf } from "../../../scenarios/findings/fault-tally.ts";
 import type { Work } from "../../../scenarios/findings/judgement.ts";
@@ -39,8 +43,6 @@ export interface Ending extends Pick<Work, "faultsMade" | "untested" | "wasInter
   readonly remarks?: ProgramTally["remarks"];
 }
 
-const note = (text: string): void => void process.stderr.write(`${text}\n`);
-
 export class RunPrinter {
   /** Undefined before the end. */
   campaign: JudgedCampaign | undefined;
@@ -52,6 +54,9 @@ export class RunPrinter {
   /** The JSON of the newest run, which may be the last. */
   #pending: object | undefined;
   #hasNamedTarget = false;
+  #found: ReturnType<typeof explain> | undefined;
+  readonly #progress = new Progress();
+  #activity = "running";
 
   constructor(flags: RunFlags, test: TestName) {
     this.#flags = flags;
@@ -61,7 +66,7 @@ export class RunPrinter {
   /** Also removes the logs of its members. */
   readonly printRun = ({ run, aimed, selection, counts, warnings }: FinishedRun): void => {
     const { out, reportAll, json } = this.#flags;
-    if (!this.#hasNamedTarget) note(`tested   ${testedText(testedOf(run))}`);
+    if (!this.#hasNamedTarget) this.#note(`tested   ${testedText(testedOf(run))}`);
     this.#hasNamedTarget = true;
     const report = reportAll ? writeReport(run, { selection, out, test: this.#test }) : undefined;
     const texts = warnings.map(({ text }) => text);
@@ -71,8 +76,8 @@ export class RunPrinter {
     if (report !== undefined && !json) this.#say(`  report ${report}`);
     for (const warning of warnings) {
       const cause = causeOf(warning.run);
-      if (this.#warned.has(cause)) note(`warning: ${warning.text.replace(/\n.*/s, "")}`);
-      else note(`\nwarning: ${explain(warning, out, this.#test).message}\n`);
+      if (this.#warned.has(cause)) this.#note(`warning: ${warning.text.replace(/\n.*/s, "")}`);
+      else this.#note(`\nwarning: ${explain(warning, out, this.#test).message}\n`);
       this.#warned.add(cause);
     }
     discardLogs(run);
@@ -85,22 +90,29 @@ export class RunPrinter {
     discardLogs(run);
     this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
     this.#count(run, selection, report);
-    if (message !== undefined) note(`\n${message}\n`);
+    if (message !== undefined) this.#note(`\n${message}\n`);
   };
 
   printWorld(world: string, firstSeed: number | undefined): void {
-    note(`world    ${world}, ${this.#flags.target}${firstSeed === undefined ? "" : `, from seed ${firstSeed}`}`);
+    this.#note(`world    ${world}, ${this.#flags.target}${firstSeed === undefined ? "" : `, from seed ${firstSeed}`}`);
   }
 
   /** The calls and watches that the explanation of a failure will mark. */
   readonly marksOf = marksOf;
 
-  readonly printNote = (text: string): void => note(`note     ${text}`);
+  readonly printNote = (text: string): void => this.#note(`note     ${text}`);
 
-  printShrinking({ run, text }: ProgramFailure): void {
-    note(
-      `seed ${run.seed} fails: ${text.replace(/\n.*/s, "")}\ntrying fewer faults for at most ${this.#flags.shrinkS} s`,
-    );
+  /** Prints the first failure and writes its page at once. The report at the end replaces that page. */
+  printFound(failure: ProgramFailure): void {
+    if (this.#found !== undefined) return;
+    this.#found = explain(failure, this.#flags.out, this.#test);
+    const { report } = this.#found;
+    this.#note(`found    ${shortened(failure.text)}${report === undefined ? "" : `\n  page     ${report}`}`);
+  }
+
+  printShrinking(): void {
+    this.#activity = "trying fewer faults";
+    this.#note(`trying fewer faults for at most ${this.#flags.shrinkS} s`);
   }
 
   /** @returns the exit code */
@@ -117,9 +129,8 @@ export class RunPrinter {
     const isJudged = this.#counted.length > 0 || work.wasInterrupted === true;
     for (const line of linesOfTests(summedTests(this.#counted.map(({ summary }) => summary)))) this.#say(line);
     if (reached.length > 0) this.#say(`reached  ${reached.join(", ")}`);
-    const reasons = json ? [] : linesOfUntestedReasons(judgement);
-    if (isJudged) for (const line of [...reasons, ...linesOfProblems(judgement)]) this.#say(line);
-    if (message !== undefined) note(`\n${message}`);
+    if (isJudged && !json) for (const line of linesOfUntestedReasons(judgement)) this.#say(line);
+    if (message !== undefined) this.#note(`\n${message}`);
     else if (judgement.untested.some(({ kind, isRequired }) => kind === "situation" && isRequired)) {
       this.#say("unknown  the verdict needs each situation that applies; leave one out with --ignore NAME");
     }
@@ -132,7 +143,15 @@ export class RunPrinter {
     if (failure === undefined && this.#warned.size === 0)
       for (const text of remarks?.advice ?? []) this.#say(`note     ${text}`);
     const { verdict, untested } = judgement;
-    if (isJudged && !json) for (const line of linesOfUntestedCount(untested)) this.#say(line);
+    // The line of a sole run is the verdict of its command.
+    const isSole = runs.length === 1 && verdict === "holds";
+    const ending = json
+      ? linesOfProblems(judgement)
+      : isSole
+        ? linesOfUntestedCount(untested)
+        : linesOfVerdict(this.campaign);
+    if (isJudged) for (const line of ending) this.#say(line);
+    this.#progress.clear();
     if (json && isJudged)
       this.#pending = { ...(this.#pending ?? { verdict }), command: { verdict, untested, page: page ?? null } };
     return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
@@ -140,13 +159,19 @@ export class RunPrinter {
 
   /** Call this last, also after an error. */
   flush(): void {
+    this.#progress.clear();
     if (this.#pending !== undefined) process.stdout.write(`${JSON.stringify(this.#pending)}\n`);
     this.#pending = undefined;
   }
 
   #printFailure(failure: ProgramFailure, { judgement: { untested } }: JudgedCampaign): ReturnType<typeof explain> {
     const { run, aimed } = failure;
-    const { message, report } = explain({ ...failure, run: { ...run, untested } }, this.#flags.out, this.#test);
+    const { message, report } = explain(
+      { ...failure, run: { ...run, untested } },
+      this.#flags.out,
+      this.#test,
+      this.#found?.report,
+    );
     discardLogs(run);
     this.#print(run, { aimed, word: run.verdict, report, warnings: [] });
     const caveat = "\n\nThe repeat command makes the same faults. Timing is real, so the result can differ.";
@@ -171,6 +196,7 @@ export class RunPrinter {
       const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
       this.flush();
       this.#pending = { ...jsonOfRun(named, report && dirname(report)), ...more };
+      this.#showProgress();
       return;
     }
     const faults = faultTallyOf(run.history).made;
@@ -178,7 +204,21 @@ export class RunPrinter {
   }
 
   #say(line: string): void {
-    (this.#flags.json ? process.stderr : process.stdout).write(`${line}\n`);
+    this.#write(this.#flags.json ? process.stderr : process.stdout, line);
+  }
+
+  #note(text: string): void {
+    this.#write(process.stderr, text);
+  }
+
+  #write(stream: NodeJS.WriteStream, text: string): void {
+    this.#progress.clear();
+    stream.write(`${text}\n`);
+    this.#showProgress();
+  }
+
+  #showProgress(): void {
+    this.#progress.show(`${this.#activity}, after ${amountText(this.#counted.length, "run")}`, true);
   }
 }
 

@@ -80,10 +80,11 @@ export async function findPackage(build: PluginBuild, request: OnResolveArgs): P
 
 export const packageNameOf = (specifier: string): string => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier;
 
-export function notInstalled(specifier: string) {
-  const name = packageNameOf(specifier);
-  return { errors: [{ text: `the package ${name} is not installed; run: npm install --save-dev ${name}` }] };
-}
+export const notInstalled = (specifier: string) => ({
+  errors: [
+    { text: `the package ${packageNameOf(specifier)} is not installed`, detail: { missing: packageNameOf(specifier) } },
+  ],
+});
 
 /** The module has no place on the disk, so each package gets its absolute path. */
 const installedPackages: Plugin = {

@@ -5,7 +5,7 @@
  */
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { SourceMap } from "node:module";
-import { dirname, relative, resolve, sep } from "node:path";
+import { basename, dirname, relative, resolve, sep } from "node:path";
 import type { BuildFailure, BuildOptions, Message, Plugin } from "esbuild";
 import { nestingProblem } from "../../../core/text.ts";
 import * as authoring from "../../../scenarios/authoring/index.ts";
@@ -103,8 +103,20 @@ export async function compileUsersFile(
     if (!isBuildFailure(error)) throw error;
     const unreadable = error.errors.find(({ detail }) => detail instanceof UsageError);
     if (unreadable !== undefined) throw unreadable.detail;
+    const missing = error.errors.flatMap(({ detail }): string | [] => detail?.missing ?? []);
+    if (missing.length === error.errors.length) throw new UsageError(needsText(path, [...new Set(missing)]));
     throw new UsageError([`${path} does not compile:`, ...error.errors.map((each) => lineOf(each, where))].join("\n"));
   }
+}
+
+/** A store file cannot run without its client, so the command that installs its server is read from its text. */
+function needsText(path: string, packages: readonly string[]): string {
+  const [, install] = /\binstall: *["'`](.+?)["'`],?$/m.exec(readOwnFile(path)) ?? [];
+  const subject = packages.length === 1 ? `the package ${packages[0]} is` : `the packages ${packages.join(", ")} are`;
+  return [
+    `${basename(path)}: ${subject} not installed; run: npm install --save-dev ${packages.join(" ")}`,
+    ...(install === undefined ? [] : [`if its server is not installed either, also run: ${install}`]),
+  ].join("\n");
 }
 
 const isBuildFailure = (error: unknown): error is BuildFailure => error instanceof Error && "errors" in error;

@@ -41,7 +41,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
 
   test("a recovery that works only once holds in each situation and seed, and fails in a pair", async () => {
     const { code, stdout, stderr } = await runWith("--checks all --server", "--", service, "register-twice");
-    expect(stdout.match(/^violated .*/gm)).toEqual([
+    expect(stdout.match(/^violated \D.*/gm)).toEqual([
       expect.stringContaining("situation holder-cut-off+holder-cut-off"),
     ]);
     expect(stderr).toMatch(/^leased-key-lost: .*FAULTLINE_SEED=holder-cut-off\+holder-cut-off /ms);
