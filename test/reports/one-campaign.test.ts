@@ -1,0 +1,142 @@
+/*
+ * The campaign on a world of the test: what it keeps, shrinks and prints. The runs are drills of a store in virtual time.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
+import { seededRandom } from "../../chaos/member/random.ts";
+import { type CampaignOrder, runCampaign } from "../../reports/campaign/campaign.ts";
+import type { RunSink, Stage, World } from "../../reports/campaign/world.ts";
+import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
+import { scenario } from "../../scenarios/authoring/define-scenario.ts";
+import { resultOf } from "../../scenarios/check/verdict.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
+import type { Flaw } from "../harness/flawed-store.ts";
+import { factsOfSubject } from "../harness/store-facts.ts";
+import { drillInVirtualTime } from "../harness/virtual-drill.ts";
+import { printedBy } from "../kit/printed.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+
+function drill(crash: "kill" | "powerLoss", seed: number, flaws: readonly Flaw[]): Promise<RunResult> {
+  const faults = [at(300)[crash]("n1"), at(500).restart("n1")];
+  const outage = scenario({ name: "outage", cluster: { voters: 1 }, faults, durationMs: 2_000 });
+  const facts = factsOfSubject({ kind: "store", flaws });
+  const plan = planOnStore(generateDrill(outage, seed), facts, seededRandom);
+  return "problem" in plan ? expect.unreachable(plan.problem) : drillInVirtualTime(plan, facts, flaws);
+}
+
+const passed = await drill("kill", 1, []);
+const afterKill = await drill("kill", 2, ["readsFirstValues"]);
+const afterPowerLoss = await drill("powerLoss", 3, ["readsFirstValues"]);
+const history = afterKill.history.filter(({ type }) => type !== "fault" && type !== "life");
+const trial = { ...afterKill, scenario: "store-trial", history };
+const other: RunResult = {
+  ...passed,
+  seed: 4,
+  verdict: "violated",
+  checks: [
+    ...passed.checks,
+    resultOf("progress", [{ rule: "no-progress", text: "stuck", calls: [], watches: [] }], 1, ""),
+  ],
+};
+
+/** Runs a search that yields these runs. */
+async function search(runs: readonly RunResult[], more: Partial<CampaignOrder> = {}, wait = () => {}) {
+  const out = temporaryFolder();
+  const [kept, shrunk]: [number[], number[]] = [[], []];
+  const world: World<Plan> = {
+    repeatsExactly: false,
+    shrinkJobs: 1,
+    sizeOf: () => 1,
+    async shrink({ run, listed }) {
+      shrunk.push(run.seed);
+      return listed;
+    },
+  };
+  const addAll = async (sink: RunSink<Plan>): Promise<void> => {
+    for (const given of runs) {
+      const keep = async (run: RunResult) => {
+        kept.push(run.seed);
+        return { summary: explainedSummaryOf(run), directory: join(out, `${run.scenario}-${run.seed}`) };
+      };
+      await sink.add({ run: given, keep, discard: async (run) => summaryOf(run) });
+      wait();
+    }
+  };
+  const budget = { ms: 100_000, runs: Infinity };
+  const stage: Stage<Plan> = { world, extent: { budget, keepsGoing: true }, run: addAll };
+  const { signal } = new AbortController();
+  const shrinking = { cause: budget, totalMs: Infinity };
+  const printed = await printedBy(() =>
+    runCampaign({ stages: [stage], shrinking, out, json: false, text: "stdout", signal, ...more }),
+  );
+  return { ...printed, kept, shrunk, overview: readFileSync(join(out, "overview.html"), "utf8") };
+}
+
+const skipped: Untested = { kind: "fault", name: "pause", reason: "n1 is down", count: 7 };
+
+test("the output ends with the verdict, each cause with its page, and one line that counts what was not tested", async () => {
+  const { code, stdout, stderr, shrunk } = await search([{ ...passed, untested: [skipped] }, afterKill, other]);
+  expect([code, shrunk]).toEqual([1, [2, 4]]);
+  expect(stderr).toMatch(/^found .*\n {2}cause {4}linearizable: .*\n(?:.*\n)* {2}page +\S+outage-2\/report\.html$/m);
+  expect(stdout).toMatch(
+    /\nviolated 3 runs, 2 failed, in .*\n(?:cause .*\n {2}page .*\n){2,}untested .*7 faults \(pause\).*\n$/,
+  );
+  expect(stdout).not.toContain(skipped.reason);
+});
+
+test("a search that holds only counts its skipped faults, and gives the reason for other entries", async () => {
+  const untested: Untested[] = [skipped, { kind: "file", name: "a.go", reason: "only Linux compiles it" }];
+  const { code, stdout, kept } = await search([{ ...passed, untested }]);
+  expect([code, kept]).toEqual([0, []]);
+  expect(stdout).toMatch(/^untested file a\.go: only Linux.*^holds +1 run, 0 failed.*7 faults \(pause\), 1 file/ms);
+  expect(stdout).not.toContain(skipped.reason);
+});
+
+test("a rule that breaks without faults is one entry, comes first, and is not shrunk on real processes", async () => {
+  const { stdout, stderr, shrunk, overview } = await search([
+    trial,
+    other,
+    other,
+    other,
+    other,
+    afterKill,
+    afterPowerLoss,
+  ]);
+  expect(stdout.match(/^cause .*\n.*/gm)).toEqual([
+    expect.stringMatching(/linearizable: [\w-]+ \(3 runs, also without any fault\)\n.*store-trial-2/),
+    expect.stringContaining("progress: no-progress (4 runs)"),
+  ]);
+  expect([stderr.match(/^found /gm)?.length, shrunk]).toEqual([2, [4]]);
+  expect(overview).toMatch(/2 causes of failure<\/h2>\n<ol><li>.*without any fault\)<\/li><li>.*no-progress.*<\/ol>/);
+});
+
+test("only the first three runs of a cause keep their directory", async () => {
+  const { kept } = await search([1, 2, 3, 4, 5].map((seed) => ({ ...other, seed })));
+  expect(kept).toEqual([1, 2, 3]);
+});
+
+test("a violated trial fails a campaign whose other runs hold, and its JSON appears only then", async () => {
+  const scenariosOf = async (runs: readonly RunResult[]) => {
+    const { code, stdout } = await search(runs, { json: true, text: "stderr" });
+    return [code, stdout.match(/(?<="scenario":")[\w-]+/g)];
+  };
+  const broken = { ...other, scenario: "store-trial" };
+  expect(await scenariosOf([broken, passed])).toEqual([1, ["outage", "store-trial"]]);
+  expect(await scenariosOf([broken, other])).toEqual([1, ["outage"]]);
+});
+
+test("a stage shows its progress every 30 s, and never promises 0 s", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { stderr } = await search([passed], {}, () => vi.advanceTimersByTime(125_000));
+  expect(stderr.match(/^1 run, 0 failed, .*/gm)?.map((line) => line.replace(/[\d.]+ (?:m \d+ )?s/, "T"))).toEqual([
+    ...Array(3).fill("1 run, 0 failed, about T left"),
+    "1 run, 0 failed, after T",
+  ]);
+});
