@@ -3,8 +3,6 @@
  * results. After Ctrl-C or an error, it still reports the runs so far.
  */
 import { basename } from "node:path";
-import { assert } from "../../core/index.ts";
-import { isTrial } from "../../scenarios/server/store/trial.ts";
 import { Progress } from "../cli/command.ts";
 import { commitOf } from "../cli/commit.ts";
 import { defaultOut } from "../cli/flags.ts";
@@ -13,24 +11,20 @@ import { exitCodes } from "../exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../explain/campaign/campaign.ts";
 import type { Coverage } from "../explain/campaign/coverage.ts";
 import { listedRunsMax } from "../explain/campaign/totals.ts";
-import { exitCodeOfJudgement, headlineOf, jsonOfRun } from "../explain/verdict.ts";
+import { exitCodeOfJudgement, headlineOf } from "../explain/verdict.ts";
 import { blobVersion, removeBlob, writeBlob } from "../files/blob.ts";
 import { writeCampaign } from "../files/campaign.ts";
 import { tellCi } from "../files/ci.ts";
 import { KnownCauses } from "../files/known-causes.ts";
 import { type KnownFailures, lineOfFailure } from "../files/known-failures.ts";
-import { readShrunk, toolVersion } from "../files/run-directory.ts";
+import { toolVersion } from "../files/run-directory.ts";
 import { amountText, countText, durationText } from "../html.ts";
 import type { Budget } from "./budget.ts";
 import { linesOfEnding } from "./ending.ts";
-import { type Example, isFailure, RunList } from "./run-list.ts";
+import { JsonLines } from "./json-lines.ts";
+import { isFailure, RunList } from "./run-list.ts";
+import { type ShrinkLimits, shrinkCauses } from "./shrinking.ts";
 import type { FinishedRun, Stage } from "./world.ts";
-
-/** The limits for shrinking each cause, and all together. */
-export interface ShrinkLimits {
-  readonly cause: Budget;
-  readonly totalMs: number;
-}
 
 /** What a command asks of its campaign. */
 export interface CampaignOrder {
@@ -78,9 +72,7 @@ class Campaign {
   readonly #progress = new Progress();
   readonly #beganMs = performance.now();
   readonly #counts = { done: 0, failed: 0 };
-  /** The JSON of a violated trial. Scripts expect one object for each seed, so it is the last resort. */
-  #trialJson: { readonly causes: readonly string[]; readonly text: string } | undefined;
-  readonly #shownCauses = new Set<string>();
+  readonly #json = new JsonLines();
   #error: { readonly thrown: unknown } | undefined;
 
   constructor(order: CampaignOrder) {
@@ -101,7 +93,7 @@ class Campaign {
     const wasInterrupted = signal.aborted;
     // A job that is killed while it shrinks must not count as a missing shard.
     if (!wasInterrupted && this.#counts.failed > 0) await this.#unlessBroken(() => this.#writeShard());
-    await this.#unlessBroken(() => this.#shrink());
+    await this.#unlessBroken(() => shrinkCauses(this.#list, { ...this.#order, progress: this.#progress }));
     const campaign = this.#judge(wasInterrupted);
     const notes: string[] = [];
     try {
@@ -162,52 +154,8 @@ class Campaign {
     if (added === undefined) return false;
     const { run, directory } = added;
     if (isFailure(run)) this.#counts.failed += 1;
-    if (this.#order.json) this.#printJson(run, directory);
+    if (this.#order.json) this.#json.print(run, directory);
     return run.verdict === "violated" && isFailure(run);
-  }
-
-  #printJson(run: FinishedRun["run"], directory: string | undefined): void {
-    const causes = run.causes?.flatMap(({ cause, known }) => (known === undefined ? cause : [])) ?? [];
-    const text = `${JSON.stringify(jsonOfRun(run, directory))}\n`;
-    if (isTrial(run)) this.#trialJson = { causes, text };
-    else {
-      for (const cause of causes) this.#shownCauses.add(cause);
-      process.stdout.write(text);
-    }
-  }
-
-  /** The causes share the total time equally. One that needs less leaves its rest to the others. */
-  async #shrink(): Promise<void> {
-    const { stages, shrinking } = this.#order;
-    const { runs, examples } = this.#list;
-    const endMs = performance.now() + shrinking.totalMs;
-    for (const world of new Set(stages.map((stage) => stage.world))) {
-      const own = examples.filter((example) => example.world === world);
-      const waiting = [...own];
-      const jobs = Math.min(world.shrinkJobs, own.length);
-      const shrinkInTurn = async (): Promise<void> => {
-        for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-          const shareMs = (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs);
-          const budget = { ...shrinking.cause, ms: Math.min(shrinking.cause.ms, shareMs) };
-          this.#progress.show(`shrinking cause ${own.length - waiting.length} of ${own.length}`);
-          await this.#shrinkOne(next, budget);
-        }
-      };
-      await Promise.all(Array.from({ length: jobs }, shrinkInTurn));
-      const shrunk = own.flatMap(({ position }) => runs[position] ?? []);
-      const learned = await world.afterShrinking?.(shrunk, endMs - performance.now(), this.#progress);
-      for (const [at, { position }] of own.entries()) if (learned?.[at]) runs[position] = learned[at];
-    }
-  }
-
-  async #shrinkOne({ world, run, position }: Example, budget: Budget): Promise<void> {
-    const { runs } = this.#list;
-    const before = runs[position];
-    assert(before !== undefined, "a failed run is listed");
-    const listed = await world.shrink({ run, listed: before }, budget, this.#progress);
-    runs[position] = listed;
-    const shrunk = this.#excused && listed.directory && readShrunk(listed.directory);
-    if (shrunk) this.#list.storeCauses(shrunk);
   }
 
   #judge(wasInterrupted: boolean): JudgedCampaign {
@@ -230,8 +178,7 @@ class Campaign {
   #writeResults(campaign: JudgedCampaign, runsMs: number, notes: string[]): void {
     const { out, page: name, shard, causes, known, view } = this.#order;
     const { isSearch, planned = 0, judgement } = campaign;
-    const trial = this.#trialJson;
-    if (trial?.causes.some((cause) => !this.#shownCauses.has(cause))) process.stdout.write(trial.text);
+    this.#json.end();
     const hasPage = isSearch === true || (planned > 1 && (out !== undefined || judgement.failed.length > 0));
     const page = hasPage ? writeCampaign(this.#out, campaign, name) : undefined;
     const foundAfterMs = (cause: string): number => (this.#list.foundAtMs.get(cause) ?? this.#beganMs) - this.#beganMs;

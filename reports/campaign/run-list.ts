@@ -2,6 +2,7 @@
  * The runs of a campaign. It groups the failed ones by cause, and decides which of them get a directory. A new cause is
  * stored and printed at once, so that a command that is killed does not lose it.
  */
+import { assert } from "../../core/index.ts";
 import {
   causeOf,
   findingsOf,
@@ -31,7 +32,7 @@ const withoutFaults = " without any fault";
 type Run = RunResult<AnyPlan | undefined>;
 
 /** The run of a cause that is to be shrunk, and its position in the list. */
-export interface Example {
+interface Example {
   readonly world: World;
   readonly run: RunResult<AnyPlan>;
   readonly position: number;
@@ -67,6 +68,13 @@ export class RunList {
   /** One run for each new cause. */
   get examples(): readonly Example[] {
     return [...this.#examples.values()];
+  }
+
+  /** The run at this position of {@link runs}. */
+  at(position: number): ListedRun {
+    const listed = this.runs[position];
+    assert(listed !== undefined, "the position is that of a listed run");
+    return listed;
   }
 
   /** @returns the run with its causes and its directory; undefined for a passed run of a simulated search */

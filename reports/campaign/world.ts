@@ -37,13 +37,10 @@ export interface World<Kind extends AnyPlan = AnyPlan> {
   sizeOf(plan: Kind): number;
   /** Shrinks the plan within the budget, which may be empty, and rewrites the directory of the run. */
   shrink(failure: Failure<Kind>, budget: Budget, progress: Progress): Promise<ListedRun>;
-  /**
-   * Follows the shrinking of all failures.
-   *
-   * @param leftMs the unused time for shrinking
-   * @returns the given runs, with what the world has learned about them
-   */
-  afterShrinking?(shrunk: readonly ListedRun[], leftMs: number, progress: Progress): Promise<readonly ListedRun[]>;
+  /** Follows the shrinking of all failures. @param leftMs the time for shrinking that they have not used */
+  afterShrinking?(leftMs: number, progress: Progress): Promise<void>;
+  /** Tries a shrunk failure in another world. This comes last, because real processes need a quiet machine. */
+  confirm?(shrunk: ListedRun, progress: Progress): Promise<ListedRun>;
 }
 
 /** The limit of a search. */

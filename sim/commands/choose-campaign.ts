@@ -4,7 +4,7 @@
 
 import { join, resolve } from "node:path";
 import { budgetOf, noBudget } from "../../reports/campaign/budget.ts";
-import type { ShrinkLimits } from "../../reports/campaign/campaign.ts";
+import type { ShrinkLimits } from "../../reports/campaign/shrinking.ts";
 import type { Search } from "../../reports/campaign/world.ts";
 import { defaultOut, refuseKeepGoing } from "../../reports/cli/flags.ts";
 import {

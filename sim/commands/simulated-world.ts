@@ -74,22 +74,19 @@ export class SimulatedWorld implements World {
     return { summary, directory };
   }
 
-  /** Drills come last, because they need a quiet machine. */
-  async afterShrinking(
-    shrunk: readonly ListedRun[],
-    leftMs: number,
-    progress: Progress,
-  ): Promise<readonly ListedRun[]> {
-    const { known, signal, drills: attemptsMax = 0 } = this.#options;
+  async afterShrinking(leftMs: number, progress: Progress): Promise<void> {
+    const { known, signal } = this.#options;
     await this.#pool?.close();
     await known?.exchange.shrink({ ms: leftMs, runs: known.runs }, signal, progress);
-    const tried: ListedRun[] = [];
-    for (const { summary, directory: path } of shrunk) {
-      const drill = path === undefined ? undefined : await tryAsDrill({ path, attemptsMax, progress, signal });
-      if (path !== undefined && drill !== undefined) rewriteReport(path, simulatorScript(), { drill });
-      tried.push({ summary: { ...summary, ...(drill && { drill }) }, directory: path });
-    }
-    return tried;
+  }
+
+  async confirm(shrunk: ListedRun, progress: Progress): Promise<ListedRun> {
+    const { signal, drills: attemptsMax = 0 } = this.#options;
+    const { summary, directory: path } = shrunk;
+    const drill = path === undefined ? undefined : await tryAsDrill({ path, attemptsMax, progress, signal });
+    if (path === undefined || drill === undefined) return shrunk;
+    rewriteReport(path, simulatorScript(), { drill });
+    return { summary: { ...summary, drill }, directory: path };
   }
 
   /** Makes room for the directory of the run. */
