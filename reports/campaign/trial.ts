@@ -8,6 +8,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import type { Trial, TrialFinding } from "../../scenarios/server/store/trial.ts";
 import { Progress } from "../cli/command.ts";
 import { UsageError } from "../exit-code.ts";
+import { shortened } from "../explain/explanation.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 
 /** A run of a trial, and what it shows. */
@@ -31,6 +32,8 @@ export interface TrialWorld {
 /** A trial with a warning. Its run has no directory yet. */
 export type WarnedTrial = TriedRun & { readonly warning: string };
 
+const printedLinesMax = 10;
+
 /** @throws UsageError if the store file is to blame */
 export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorld): Promise<WarnedTrial | undefined> {
   const progress = new Progress();
@@ -50,7 +53,11 @@ export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorl
   const found = tried?.found;
   if (tried === undefined || found === undefined) return void (await tried?.discard(tried.run));
   if ("warning" in found) return { ...tried, warning: found.warning };
-  const report = await reportLineOf(tried);
+  const printed = tried.run.printed?.slice(-printedLinesMax).map((line) => `  | ${shortened(line)}`) ?? [];
+  const report = [
+    ...(printed.length === 0 ? [] : ["the file has printed:", ...printed]),
+    await reportLineOf(tried),
+  ].join("\n");
   throw "problem" in found
     ? new UsageError(`${found.problem}\n${report}`)
     : new world.Undecided(`${found.undecided}\n${report}`);

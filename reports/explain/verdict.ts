@@ -140,10 +140,19 @@ function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation 
     ...(explanation === undefined ? [] : linesOfExplanation(explanation)),
     ...also.map(({ name, detail }) => `  violated ${name}: ${shortened(detail, 160)}`),
     ...groupBy(undecided, reasonOf).map(
-      ([reason, group]) => `  unknown ${group.map(({ name }) => name).join(", ")}: ${shortened(reason)}`,
+      ([reason, group]) => `  unknown ${group.map(({ name }) => name).join(", ")}: ${reasonText(reason)}`,
     ),
   ];
 }
+
+const reasonLinesMax = 12;
+
+/** The first line of a reason can be a client's error. The next ones then say which node was not ready, and the remedy. */
+const reasonText = (reason: string): string =>
+  reason
+    .split("\n", reasonLinesMax)
+    .map((line) => shortened(line))
+    .join("\n    ");
 
 /** One line for each program that these runs tested. */
 export const linesOfTested = (runs: Parameters<typeof testedByAll>[0]): string[] =>

@@ -155,7 +155,7 @@ export interface PlannedBuild {
 
 /** The store file of a simulated run. */
 export interface PlannedStore {
-  /** As for `--target`, with its settings. A path is absolute. */
+  /** As for `--target`, with its settings. Its path is absolute, or relative to the working directory of the run. */
   readonly target: string;
   /** Of the file and its packages. Only the same client repeats a run exactly. */
   readonly hash: string;

@@ -6,7 +6,7 @@
 import { realpathSync } from "node:fs";
 import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
-import { storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
+import { plannedTargetOf, storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { errorOf, errorText } from "../../scenarios/server/store/store-error.ts";
 import { readStoreName } from "../../scenarios/server/store/store-name.ts";
@@ -33,8 +33,7 @@ export async function storeTargetOf(text: string): Promise<Required<GuestTarget>
   const built = await buildEach(text, facts.go, (command, observer) => buildCommand(command, observer, advice));
   const builds = built.map(({ source, command, version, hash }) => ({ source, command, version, hash }));
   const untested = built.flatMap((each) => each.untested);
-  // A plan must also find its file from another working directory.
-  const target = isBuiltIn ? text : `${path}${text.slice(name.length)}`;
+  const target = plannedTargetOf(text);
   const store = { target, hash: hashOf(JSON.stringify([bundled.hash, settings])), fetch: "node" } as const;
   keepScript(store, { ...bundled, target: text, facts, untested });
   return { builds, store };

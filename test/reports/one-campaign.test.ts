@@ -10,7 +10,7 @@ import { type CampaignOrder, runCampaign } from "../../reports/campaign/campaign
 import type { RunSink, Stage, World } from "../../reports/campaign/world.ts";
 import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
-import { resultOf } from "../../scenarios/check/verdict.ts";
+import { resultOf, unknownResult } from "../../scenarios/check/verdict.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
@@ -139,4 +139,10 @@ test("a stage shows its progress every 30 s, and never promises 0 s", async () =
     ...Array(3).fill("1 run, 0 failed, about T left"),
     "1 run, 0 failed, after T",
   ]);
+});
+
+test("the reason of an undecided run keeps its further lines", async () => {
+  const check = unknownResult("run-complete", 0, "write: refused\nn1 is not ready after 5000 ms");
+  const { stdout } = await search([{ ...passed, verdict: "unknown", checks: [check] }]);
+  expect(stdout).toContain("run-complete: write: refused\n    n1 is not ready after 5000 ms");
 });
