@@ -4,7 +4,7 @@ import { repeatLine } from "../explain/repeat-line.ts";
 import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { causeAnchor } from "./cause-sections.ts";
-import { commandBox, warning } from "./notes.ts";
+import { commandBox, findingNote, warning } from "./notes.ts";
 
 export interface PicturedCause extends Cause {
   /** The example with its history. Without its files, the picture has only the steps. */
@@ -48,6 +48,7 @@ function sectionOf(
       ? (summary.causes ?? []).map(({ cause }) => warning("New cause", cause))
       : [warning("Excused", excuse)]),
     ...harms.map((harm) => `<p class="quiet">With it: ${escapeHtml(harm)}</p>`),
+    position === 0 ? findingNote(summary) : "",
     `<p class="quiet">${amountText(runs.length, "run")}: ${escapeHtml(seedsText(runs))}${report}</p>`,
     commandBox(["repeat", summary.explanation?.repeat ?? repeatLine(summary)]),
     hasPicture ? markupText(pictureOf(shown, { rowsMax: 18 })) : "",

@@ -108,18 +108,22 @@ const installedPackages: Plugin = {
 /** @throws UsageError with file, line and column when the file does not compile */
 export async function compileStore(path: string) {
   const file = JSON.stringify(realpathSync(path));
+  const files: string[] = [];
+  const listsFiles: Plugin = {
+    name: "own-files",
+    setup: ({ onLoad }) => onLoad({ filter: /^/, namespace: "file" }, (loaded) => void files.push(loaded.path)),
+  };
   const compiled = await compileUsersFile(path, {
     format: "esm",
     ...asNodeResolves,
     banner: {
       js: `const ${entryName} = ${file}, require = process.getBuiltinModule("node:module").createRequire(${entryName});`,
     },
-    plugins: [installedPackages],
+    plugins: [installedPackages, listsFiles],
   });
-  const { sources }: { readonly sources: readonly string[] } = JSON.parse(compiled.sourceMap);
   return {
     /** The file and its own imports. */
-    files: sources.filter((source) => existsSync(source)),
+    files,
     code: `${compiled.code}\n//# sourceURL=${scriptName}\n`,
     placeOf: (stack: string) => placeOf({ ...compiled, path: "" }, stack),
   };
