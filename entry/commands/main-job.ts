@@ -15,6 +15,7 @@ import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { newCommand, runVerb } from "../../reports/cli/command.ts";
 import { defaultOut, flag } from "../../reports/cli/flags.ts";
 import { chooseRuns, countOf, rangeFrom, rangeText, requireAtMost, type SeedRange } from "../../reports/cli/seeds.ts";
+import { exitCodes } from "../../reports/exit-code.ts";
 import type { JudgedCampaign } from "../../reports/explain/campaign/campaign.ts";
 import { groupBy } from "../../reports/explain/groups.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
@@ -68,6 +69,7 @@ async function mainJob(given: Flags): Promise<number> {
   const interruption = new Interruption();
   const { signal } = interruption;
   const counter = new CoverageCounter([]);
+  let isViolated = false;
   try {
     const target = parseTarget("faultline");
     assert(!("problem" in target), "Faultline's member is a target");
@@ -80,10 +82,14 @@ async function mainJob(given: Flags): Promise<number> {
       stages: [simulatedSeeds(flags, counter, signal), plannedDrills(plans, options, plans.length)],
       ...{ shrinking: shrinkLimitsOf(flags), out, page: "index.html", json: false, text: "stdout", signal },
       coverage: () => counter.coverage,
-      view: ({ campaign }) => [tableOf(campaign)],
+      view: ({ campaign }) => {
+        isViolated = campaign.judgement.verdict === "violated";
+        return [tableOf(campaign)];
+      },
     });
   } catch (error) {
-    return exitCodeOfDrillError(error, signal);
+    const code = exitCodeOfDrillError(error, signal);
+    return isViolated ? exitCodes.failed : code;
   } finally {
     interruption.close();
   }

@@ -38,6 +38,7 @@ interface Example {
   readonly position: number;
 }
 
+/** Receives each run of a campaign once. */
 export class RunList {
   /** The runs that are not only counted. */
   readonly runs: ListedRun[] = [];
@@ -46,8 +47,9 @@ export class RunList {
   readonly #progress: Progress;
   readonly #excused: KnownCauses | undefined;
   readonly #counter: RunCounter;
-  /** The number of runs that have explained each group of causes, and of those that wanted a directory for it. */
+  /** For each group of causes: the runs that have it as their first cause. */
   readonly #counts = new Map<string, number>();
+  /** The same, with the causes of the trial as one group, and with undecided runs. */
   readonly #kept = new Map<string, number>();
   readonly #examples = new Map<string, Example & { readonly size: number }>();
   readonly #printed = new Set<string>();
@@ -100,7 +102,8 @@ export class RunList {
     if (!this.#counter.absorbs(listed.summary)) this.runs.push(listed);
     if (isFailure(run) && plan !== undefined) {
       this.storeCauses({ ...run, plan });
-      this.#printFound(listed);
+      // An undecided drill is usually one on a busy machine.
+      if (run.verdict === "violated" || world.repeatsExactly) this.#printFound(listed);
       if (isKept || world.repeatsExactly)
         this.#offerExample({ world, run: { ...run, plan }, position: this.runs.length - 1 }, extent);
     }

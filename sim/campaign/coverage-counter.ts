@@ -2,7 +2,7 @@
  * Counts the runs of each scope, and the runs that reach each coverage point.
  */
 import { coveragePoints } from "../../core/index.ts";
-import type { Coverage } from "../../reports/explain/campaign/coverage.ts";
+import { assertionMeaning, type Coverage } from "../../reports/explain/campaign/coverage.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import type { FinishedTask } from "./pool.ts";
@@ -30,7 +30,7 @@ export class CoverageCounter {
     const counts = { scopes, limits, lossUndoneRuns: this.#lossUndoneRuns };
     const asserted = [...this.#assertions].map(([name, runs]) => ({
       name,
-      meaning: "an assertion of the server",
+      meaning: assertionMeaning,
       runs,
     }));
     if (!this.#hasPoints) return { ...counts, points: asserted, scenarios: [] };

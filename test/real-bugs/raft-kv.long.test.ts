@@ -28,7 +28,7 @@ const noGo = whyNoGo();
 describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test("holds, and reaches the server's own points", async () => {
     const { code, stderr } = await search(join(raftKvFolder, "kv.ts"), 30);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^points +2 of 2.*^holds +30 runs, 0 failed/ms)]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +30 runs, 0 failed/ms)]);
   });
 
   test.for<[Mistake, RegExp]>([

@@ -1,7 +1,7 @@
 /*
  * What the runs of a campaign covered: their scopes, and the coverage points of core. The figures of shards add up.
  */
-import { countText, durationText } from "../../html.ts";
+import { amountText, durationText } from "../../html.ts";
 
 export interface Coverage {
   readonly scopes: readonly { readonly name: string; readonly runs: number; readonly wallMs: number }[];
@@ -14,6 +14,9 @@ export interface Coverage {
   /** For each scenario, the points that it exists for and that none of its runs reached. */
   readonly scenarios: readonly { readonly name: string; readonly runs: number; readonly missed: readonly string[] }[];
 }
+
+/** The points of a Go server are the assertions that its runs have met. The others are listed as not tested. */
+export const assertionMeaning = "an assertion of the server";
 
 /** So many runs miss a point that one seed in five reaches less than once in a billion campaigns. */
 const decidingRuns = 100;
@@ -61,16 +64,20 @@ export function missedPoints({ scenarios }: Coverage): readonly string[] {
 
 /** The runs and the time of each scope. */
 export const mixText = ({ scopes }: Coverage): string =>
-  scopes.map(({ name, runs, wallMs }) => `${name} ${countText(runs)} runs in ${durationText(wallMs)}`).join(", ");
+  scopes.map(({ name, runs, wallMs }) => `${name} ${amountText(runs, "run")} in ${durationText(wallMs)}`).join(", ");
 
 export const limitsText = ({ limits }: Coverage): string =>
-  `${countText(limits.reduce((sum, { runs }) => sum + runs, 0))} runs ended early at a documented limit of recovery`;
+  `${amountText(
+    limits.reduce((sum, { runs }) => sum + runs, 0),
+    "run",
+  )} ended early at a documented limit of recovery`;
 
 export const lossUndoneText = (runs: number): string =>
-  `${countText(runs)} runs gave a member its lost state back, because no answer revealed the loss`;
+  `${amountText(runs, "run")} gave a member its lost state back, because no answer revealed the loss`;
 
 export function linesOfCoverage(coverage: Coverage): readonly string[] {
   const { scopes, points, lossUndoneRuns = 0 } = coverage;
+  const areAssertions = points.every(({ meaning }) => meaning === assertionMeaning);
   const never = points.filter(({ runs }) => runs === 0).map(({ name }) => name);
   const names = never.length > namesShownMax ? "faultline sim --points lists all" : `never: ${never.join(", ")}`;
   const reached = `${points.length - never.length} of ${points.length} reached${never.length > 0 ? `; ${names}` : ""}`;
@@ -78,7 +85,9 @@ export function linesOfCoverage(coverage: Coverage): readonly string[] {
     ...(scopes.length > 1 ? [`scopes   ${mixText(coverage)}`] : []),
     ...(coverage.limits.length > 0 ? [`limits   ${limitsText(coverage)}`] : []),
     ...(lossUndoneRuns > 0 ? [`undone   ${lossUndoneText(lossUndoneRuns)}`] : []),
-    ...(points.length > 0 ? [`points   ${reached}`] : []),
+    ...(points.length === 0
+      ? []
+      : [areAssertions ? `met      ${amountText(points.length, "assertion")}` : `points   ${reached}`]),
   ];
 }
 
