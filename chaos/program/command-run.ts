@@ -7,18 +7,20 @@
  * run until they are stopped still run during the command of --then.
  */
 import type { Random } from "../../core/index.ts";
+import type { MarkerObserver } from "../../scenarios/program/calls/markers.ts";
 import { FaultDriver } from "../../scenarios/program/fault-driver.ts";
 import type { FaultTargets } from "../../scenarios/program/fault-targets.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { Moments } from "../../scenarios/program/moments.ts";
 import { Operator } from "../../scenarios/program/operator.ts";
 import { operatorCaller } from "../../scenarios/program/program-failure.ts";
-import { CommandFailed, MembersFailed } from "../../scenarios/program/run-errors.ts";
+import { CommandFailed, KeepsRunning, MembersFailed } from "../../scenarios/program/run-errors.ts";
 import { RunObserver } from "../../scenarios/program/run-observer.ts";
 import type { TrialRequest, TrialResult } from "../../scenarios/program/trial.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { requestsFor } from "../cluster/users.ts";
+import { FaultPhase } from "./fault-phase.ts";
 import { type CommandCluster, Commands } from "./processes/commands.ts";
 import type { Job } from "./processes/job.ts";
 import type { Launched, Launcher } from "./processes/launcher.ts";
@@ -58,11 +60,11 @@ export class CommandRun {
   readonly #operator: Operator;
   readonly #faults: FaultDriver;
   readonly #observer: RunObserver;
+  readonly #phase: FaultPhase;
   /** The instances that wait for their restart, and the last exit that caused one. */
   readonly #restarting = new Set<string>();
   #lastExit: { readonly name: string; readonly how: string; readonly atMs: number } | undefined;
   #hasCalled = false;
-  #hasBegun = false;
   #endedMs = 0;
 
   constructor(trial: CommandTrial, cluster: CommandCluster, launcher: Launcher) {
@@ -95,6 +97,10 @@ export class CommandRun {
     this.#operator = operator;
     this.#faults = new FaultDriver(targets);
     this.#observer = new RunObserver({ purpose, settings: observing, targets, faults: this.#faults, operator });
+    this.#phase = new FaultPhase({
+      ...{ trial, faults: this.#faults, observer: this.#observer },
+      ...{ later: waits.later, nowMs: cluster.nowMs, onChange: waits.wake },
+    });
   }
 
   /** Resolves when no process is left. */
@@ -159,8 +165,7 @@ export class CommandRun {
     }
     const endChecks = during === undefined ? undefined : await this.#checkRepeatedly(during);
     await this.#untilFaultsAreOver();
-    this.#observer.stop();
-    this.#faults.heal();
+    this.#phase.end();
     await this.#untilEndedOrSteady();
     if (awaitsRecovery) {
       await this.#untilServing();
@@ -203,17 +208,35 @@ export class CommandRun {
   }
 
   async #startInstances(): Promise<void> {
-    const onCall = (): void => {
-      this.#hasCalled = true;
-      if (this.#job.helpers.ready === undefined) this.#beginFaults();
-    };
     for (let instance = 1; instance <= this.#job.instances; instance++) {
       const name = `instance ${instance}`;
-      const onExit = (failure: string | undefined): void =>
+      const onExit = (failure: string | undefined): void => {
         this.#exited(name, failure ?? (this.#commands.hasFailedTest(name) ? "exit code 0" : undefined));
-      await this.#commands.addInstance({ name, instance, onCall, onExit });
+        if (this.#firstRunning() !== undefined) this.#phase.release(name);
+      };
+      await this.#commands.addInstance({ name, instance, observer: this.#observerOf(name), onExit });
     }
     for (const instance of this.#commands.instances.values()) instance.restart();
+  }
+
+  #observerOf(name: string): MarkerObserver {
+    const onCall = (): void => {
+      this.#hasCalled = true;
+      if (this.#job.helpers.ready === undefined) this.#phase.begin();
+    };
+    return {
+      onCall,
+      onHeal: (done) =>
+        this.#phase.hold(name, () => {
+          onCall();
+          this.#waits.wake();
+          this.#operator.untilServing(this.#cluster.servesClients, done);
+        }),
+      onFaults: () => {
+        this.#phase.release(name);
+        onCall();
+      },
+    };
   }
 
   #exited(name: string, failure: string | undefined): void {
@@ -266,16 +289,7 @@ export class CommandRun {
       const what = `was not ready ${within(waitMs)}; raise --wait-s, or correct --ready`;
       throw new CommandFailed(`instance ${number} ${what}${quoted}`, `instance ${what}`);
     }
-    this.#beginFaults();
-  }
-
-  #beginFaults(): void {
-    if (this.#hasBegun) return;
-    this.#hasBegun = true;
-    this.#faults.arm(this.#trial.faults);
-    this.#faults.start();
-    this.#observer.start();
-    this.#waits.wake();
+    this.#phase.begin();
   }
 
   /** Returns a function that waits for the last check. */
@@ -292,13 +306,21 @@ export class CommandRun {
     };
   }
 
+  /** The faults end if an instance keeps them suspended for longer than --wait-s. */
   async #untilFaultsAreOver(): Promise<void> {
-    const { faultsMs } = this.#job;
-    const { type } = this.#trial.purpose;
+    const { faultsMs, waitMs } = this.#job;
+    const [{ type }, phase] = [this.#trial.purpose, this.#phase];
     const haveEnded = (): boolean => this.#firstRunning() === undefined;
-    if (type === "seed") await this.#waits.until(haveEnded, faultsMs);
-    else if (type === "situation") await this.#waits.until(() => haveEnded() || !this.#observer.isMakingSituation);
-    else await this.#waits.until(() => haveEnded() || this.#observer.hasLearned(faultsMs));
+    const isComplete = (): boolean =>
+      type === "situation" ? !this.#observer.isMakingSituation : type === "calm" && this.#observer.hasLearned(faultsMs);
+    for (let leftMs = type === "seed" ? faultsMs : Number.POSITIVE_INFINITY; leftMs > 0; ) {
+      if (phase.isHeld) await this.#waits.until(() => haveEnded() || !phase.isHeld, waitMs);
+      if (phase.isHeld) return;
+      const sinceMs = this.#cluster.nowMs();
+      await this.#waits.until(() => haveEnded() || isComplete() || phase.isHeld, leftMs);
+      if (!phase.isHeld) return;
+      leftMs -= this.#cluster.nowMs() - sinceMs;
+    }
   }
 
   async #untilEndedOrSteady(): Promise<void> {
@@ -307,9 +329,12 @@ export class CommandRun {
     if (!areServers) {
       if (await this.#waits.until(() => this.#firstRunning() === undefined, waitMs)) return;
       const name = this.#firstRunning() ?? "";
-      const server = this.#commands.hasTests(name) ? "" : ", or give --server if it runs until it is stopped";
+      const isTest = this.#commands.hasTests(name);
+      const remedy = `raise --wait-s${isTest ? "" : ", or give --server if it runs until it is stopped"}`;
       const stacks = await this.#commands.stacksOf(name);
-      throw this.#commands.failureOf(name, `did not end ${late}`, { remedy: `raise --wait-s${server}`, stacks });
+      const { message, kind } = this.#commands.failureOf(name, `did not end ${late}`, { remedy, stacks });
+      // In real time, only its stacks may show that it has tests.
+      throw new (this.#commands.hasTests(name) ? CommandFailed : KeepsRunning)(message, kind);
     }
     const isSteady = (): boolean => !this.#lastExit || this.#cluster.nowMs() > this.#lastExit.atMs + againMs + steadyMs;
     if ((await this.#waits.until(isSteady, waitMs + steadyMs)) || this.#lastExit === undefined) return;

@@ -4,9 +4,10 @@
 
 import { messageOf } from "../../core/text.ts";
 import { Campaign, type CampaignSettings, type Task } from "../../scenarios/program/campaign.ts";
+import { MisuseError } from "../../scenarios/program/misuse.ts";
 import type { ProgramFailure } from "../../scenarios/program/program-failure.ts";
 import type { ProgramTally } from "../../scenarios/program/program-tally.ts";
-import { CommandFailed, HostError } from "../../scenarios/program/run-errors.ts";
+import { CommandFailed, HostError, KeepsRunning } from "../../scenarios/program/run-errors.ts";
 import type { ErrorDescription, TrialRequest } from "../../scenarios/program/trial.ts";
 import { ClusterError } from "../cluster/cluster-error.ts";
 import { pairsDefault, type RunFlags } from "./commands/options.ts";
@@ -71,6 +72,10 @@ export async function runCampaign(parts: CommandCampaign): Promise<number> {
     }
   }
   const { failure, work } = campaign;
+  if (failure?.cause instanceof KeepsRunning && failure.made.length === 0) {
+    discardLogs(failure.run);
+    throw new MisuseError(`without any fault, ${failure.text.replace(" after healing", "")}`);
+  }
   // A rule or a check of the store judges only the history of its own run.
   if (pool.hasOverlapped && failure?.cause !== undefined)
     printer.printNote("runs overlapped; if their commands share a port or a file, give --jobs 1");

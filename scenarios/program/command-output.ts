@@ -5,9 +5,10 @@
  * lines, the history therefore gets only the last lines of each second. Its file still has all of its standard output.
  */
 
-import type { ProgramEvent } from "../history/history.ts";
+import type { HistoryEvent, ProgramEvent } from "../history/history.ts";
 import { goroutinesIn } from "../log/go-stacks.ts";
 import type { TestResult } from "../run.ts";
+import { markerKeys } from "./calls/markers.ts";
 import { type GoFailure, GoOutput } from "./go/go-output.ts";
 import { mergedResults, type TestEvent } from "./go/go-tests.ts";
 import type { ProgramCluster } from "./program-cluster.ts";
@@ -18,6 +19,8 @@ const lastLinesMax = 8;
 const sampleMs = 1_000;
 const quotedLengthMax = 200;
 const messageLengthMax = 300;
+/** The errors of etcd's client, of gRPC and of Go's connections. */
+const errorOfCall = /deadline exceeded|etcdserver: |rpc error: |connection (?:refused|reset)|\bEOF\b|Client\.Timeout/;
 
 interface Output {
   readonly last: string[];
@@ -91,12 +94,25 @@ export class CommandOutput {
     const details = quoted(found.details);
     if (stacks === undefined && test !== undefined)
       return new CommandFailed(
-        `${testsText(found)} failed in ${subject}${messageOf(found)}${details}`,
+        `${testsText(found)} failed in ${subject}${messageOf(found)}${details}${this.#adviceOn(caller, found)}`,
         `${test} failed`,
       );
     const who = test === undefined ? subject : `${testsText(found)} of ${subject}`;
     const how = stacks === undefined ? messageOf(found) : `, ${found.message}`;
     return new CommandFailed(`${who} ${what}${how}${advice}${details}`, kind + advice);
+  }
+
+  /** Many tests end at the first error of any call, also in their set-up. That shows no bug. */
+  #adviceOn(caller: string, { message }: GoFailure): string {
+    const { history } = this.#cluster.recorder;
+    const firstFault = history.findIndex(({ type }) => type === "fault");
+    const own = new Set(history.flatMap((event) => (event.type === "call" && event.caller === caller ? event.id : [])));
+    const hasMetFault = (event: HistoryEvent): boolean =>
+      event.type === "return" && event.outcome !== "ok" && own.has(event.id);
+    if (firstFault < 0 || !errorOfCall.test(message) || !history.slice(firstFault).some(hasMetFault)) return "";
+    return `
+The test has only passed on the error of a call that met a fault. If your code should survive that, let it retry.
+If the call is the test's own, keep it free of faults: get the key "${markerKeys.heal}" before it, and "${markerKeys.faults}" after it.`;
   }
 
   /** Records the last lines of all commands. */

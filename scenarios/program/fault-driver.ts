@@ -84,10 +84,18 @@ export class FaultDriver {
     makeDue();
   }
 
-  /** Makes one more fault. Its `atMs` counts from now. */
-  add(planned: ProgramFault): void {
+  /** Goes on with the plan after `stop` or `heal`, of which that much time has passed. */
+  resume(passedMs: number): void {
+    for (const planned of this.#plan) {
+      const isAhead = planned.when !== undefined || planned.atMs >= passedMs;
+      if (isAhead && !this.#begun.has(planned)) this.add(planned, Math.max(0, planned.atMs - passedMs));
+    }
+  }
+
+  /** Makes one more fault. @param atMs counts from now */
+  add(planned: ProgramFault, atMs = planned.atMs): void {
     this.#added.push(planned);
-    const { atMs, when } = planned;
+    const { when } = planned;
     const { moments, cluster, spared } = this.#targets;
     if (when !== undefined) {
       const fire = (message: Message): boolean => {

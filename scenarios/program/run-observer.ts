@@ -91,6 +91,8 @@ const slowCallMs = 1_000;
 const tookMs = ({ event, returned }: Call, nowMs: number): number => (returned?.atMs ?? nowMs) - event.atMs;
 
 export class RunObserver {
+  /** While this is true, it neither learns nor begins a situation. */
+  isSuspended = false;
   readonly #options: ObserverOptions;
   readonly #scene: Scene;
   #learner: Learner | undefined;
@@ -261,7 +263,7 @@ export class RunObserver {
   }
 
   #look(): void {
-    if (!this.#isAiming) return;
+    if (!this.#isAiming || this.isSuspended) return;
     this.#read();
     this.#learner?.look();
     this.#maker?.aim();
@@ -270,7 +272,7 @@ export class RunObserver {
   #step(): void {
     if (!this.#isAiming) return;
     this.#look();
-    this.#maker?.step();
+    if (!this.isSuspended) this.#maker?.step();
     if (this.#maker?.isOver !== true) this.#options.targets.later(stepMs, () => this.#step());
     else this.#conclude(this.#maker);
   }

@@ -7,6 +7,7 @@ import { basename } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { messageOf, shellWord } from "../../../core/text.ts";
 import { ClientNetwork } from "../../../scenarios/program/calls/client-network.ts";
+import { type MarkerObserver, withMarkers } from "../../../scenarios/program/calls/markers.ts";
 import { recording } from "../../../scenarios/program/calls/recording.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandOutput, type Mishap } from "../../../scenarios/program/command-output.ts";
@@ -44,8 +45,8 @@ interface Launch {
   readonly instance: number;
   /** Called when the command ends by itself. `failure` is undefined for exit code 0. */
   readonly onExit: (failure: string | undefined) => void;
-  /** Called before each of its calls. */
-  readonly onCall?: () => void;
+  /** Only for an instance. */
+  readonly observer?: MarkerObserver;
 }
 
 /** A shell ends with these codes if it cannot find or execute a program. */
@@ -218,7 +219,7 @@ export class Commands {
     return this.spared.has(name) ? `the command of --${name.replace(/ \d+$/, "")}` : name;
   }
 
-  async #launch({ name, words, instance, onExit, onCall }: Launch): Promise<Launched> {
+  async #launch({ name, words, instance, onExit, observer }: Launch): Promise<Launched> {
     const { job, directory, cluster, launcher, moments, waits } = this.#options;
     const isHelper = this.spared.has(name);
     const network = new ClientNetwork({
@@ -237,10 +238,7 @@ export class Commands {
       name,
       words,
       surroundings: { ...job, instance, directory, ports: this.#ports },
-      transport: withServices((head, listener) => {
-        onCall?.();
-        return recorded(head, listener);
-      }),
+      transport: withServices(observer === undefined ? recorded : withMarkers(recorded, observer)),
       isSilent: (member) => network.isCutOff || cluster.isPaused(member),
       isServer: job.areServers && !isHelper,
       onEvent: (kind, text) => {

@@ -5,7 +5,13 @@
 import { setImmediate } from "node:timers/promises";
 import { messageOf, stackOf } from "../../../core/text.ts";
 import { MisuseError, NoCallError, PlanError } from "../../../scenarios/program/misuse.ts";
-import { CommandFailed, HostError, MembersFailed, RunStopped } from "../../../scenarios/program/run-errors.ts";
+import {
+  CommandFailed,
+  HostError,
+  KeepsRunning,
+  MembersFailed,
+  RunStopped,
+} from "../../../scenarios/program/run-errors.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { Thread } from "../../cluster/thread.ts";
 import type { CommandResult } from "../command-run.ts";
@@ -23,7 +29,12 @@ const errorClasses = [MembersFailed, RunStopped, PlanError, NoCallError, MisuseE
 interface SentResult {
   readonly result: CommandResult;
   /** Only a `CommandFailed` has `kind`. For other errors, `type` is a position in {@link errorClasses}, or -1. */
-  readonly error?: { readonly type: number; readonly text: string; readonly kind: string | undefined };
+  readonly error?: {
+    readonly type: number;
+    readonly text: string;
+    readonly kind: string | undefined;
+    readonly keepsRunning: boolean;
+  };
 }
 
 export function sendable(result: CommandResult): SentResult {
@@ -32,13 +43,17 @@ export function sendable(result: CommandResult): SentResult {
   const type = errorClasses.findIndex((each) => error instanceof each);
   const kind = error instanceof CommandFailed ? error.kind : undefined;
   const text = type < 0 && kind === undefined ? `internal error\n${stackOf(error)}` : messageOf(error);
-  return { result: { ...result, outcome: { result: undefined } }, error: { type, text, kind } };
+  return {
+    result: { ...result, outcome: { result: undefined } },
+    error: { type, text, kind, keepsRunning: error instanceof KeepsRunning },
+  };
 }
 
 export function received({ result, error: sent }: SentResult): CommandResult {
   if (sent === undefined) return result;
-  const { type, text, kind } = sent;
-  const error = kind === undefined ? new (errorClasses[type] ?? HostError)(text) : new CommandFailed(text, kind);
+  const { type, text, kind, keepsRunning } = sent;
+  const Failed = keepsRunning ? KeepsRunning : CommandFailed;
+  const error = kind === undefined ? new (errorClasses[type] ?? HostError)(text) : new Failed(text, kind);
   return { ...result, outcome: { error } };
 }
 
