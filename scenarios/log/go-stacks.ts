@@ -85,8 +85,10 @@ export const stableNameOf = (name: string): string =>
 /** The top-level test that the goroutine runs. A test that waits for its turn is not to blame for anything. */
 export function testOf({ frames }: Goroutine): string | undefined {
   if (frames.some((frame) => frame.function === "testing.(*T).Parallel")) return undefined;
-  const runner = frames.findLastIndex((frame) => frame.function === "testing.tRunner");
-  return /\.((?:Test|Fuzz)[^./]*)(?:\.[^/]*)?$/.exec(frames[runner - 1]?.function ?? "")?.[1];
+  const runner = frames.findLastIndex((frame) =>
+    /^testing\.(?:[tf]Runner|runExample|\(\*B\)\.runN)$/.test(frame.function),
+  );
+  return /\.((?:Test|Fuzz|Example|Benchmark)[^./]*)(?:\.[^/]*)?$/.exec(frames[runner - 1]?.function ?? "")?.[1];
 }
 
 export interface OwnStacks {

@@ -51,7 +51,12 @@ const libraryEdits: readonly Edit[] = [
 /** Only for tests, which no cache keeps. The numbers are positions in `testEvents` of `../host/invocation.ts`. */
 const testEdits: readonly Edit[] = [
   // Each kind of test fails through this method, also a benchmark in a later round. Only examples do not.
-  { file: "testing/testing.go", pattern: /^\tc\.failed = true$/m, replacement: "$&; simTest(c.name, 4)" },
+  // "Main" is the parent of all benchmarks.
+  {
+    file: "testing/testing.go",
+    pattern: /^\tc\.failed = true$/m,
+    replacement: '$&; if c.name != "Main" { simTest(c.name, 4) }',
+  },
   ...["testing/testing.go", "testing/fuzz.go", "testing/benchmark.go"].map((file) => ({
     file,
     pattern: /(defer )?(\w)\.simEnd\(\)/,
