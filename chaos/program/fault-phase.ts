@@ -46,8 +46,7 @@ export class FaultPhase {
   /** Calls `done` when no fault is left. A situation that has begun is completed first, because it would be missed. */
   hold(instance: string, done: () => void): void {
     const { trial, faults, observer, later, nowMs, onChange } = this.#parts;
-    const hasFaults = faults.made.length > 0 && !faults.isHealed;
-    if (this.#state === "on" && hasFaults && trial.purpose.type === "situation") {
+    if (observer.isInSituation) {
       later(pollMs, () => this.hold(instance, done));
       return;
     }
@@ -56,7 +55,7 @@ export class FaultPhase {
       this.#state = "suspended";
       this.#passedMs += nowMs() - this.#sinceMs;
       observer.isSuspended = true;
-      if (hasFaults) faults.heal();
+      if (faults.made.length > 0 && !faults.isHealed) faults.heal();
       else if (trial.purpose.type === "seed") faults.stop();
       onChange();
     }

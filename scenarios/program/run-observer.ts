@@ -147,6 +147,11 @@ export class RunObserver {
     return this.#isAiming && this.#maker !== undefined;
   }
 
+  /** True while a healing would make the run miss its situation. */
+  get isInSituation(): boolean {
+    return this.#isAiming && this.#maker?.isUnderWay === true;
+  }
+
   /** Calls `done` when no situation is being made. */
   untilSituationIsOver(done: () => void): void {
     if (this.isMakingSituation) this.#options.targets.later(stepMs, () => this.untilSituationIsOver(done));

@@ -33,6 +33,11 @@ export class SituationMaker {
     this.#startMs = scene.nowMs() + aim.afterMs;
   }
 
+  /** Whether its faults are made, or wait for their messages. */
+  get isUnderWay(): boolean {
+    return this.#opening !== undefined && !this.isOver;
+  }
+
   /** Whether the faults can be repaired. */
   get isOver(): boolean {
     const healsMs = this.#reachedMs === undefined ? undefined : this.#opening?.healsAt(this.#reachedMs);

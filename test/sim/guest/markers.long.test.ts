@@ -12,7 +12,7 @@ import { buildMsMax, whyNoGo } from "./go.ts";
 const tests = `package etcd
 import ("testing"; "time")
 func must(t *testing.T, err error) { if err != nil { t.Fatal(err) } }
-func mark(key string) { c := New(); c.http.Timeout = 0; for { if _, err := c.call("KV/Range", text(1, key)); err == nil { return } } }
+func mark(key string) { c := New(); c.http.Timeout = 0; for ; ; time.Sleep(100 * time.Millisecond) { if _, err := c.call("KV/Range", text(1, key)); err == nil { return } } }
 func shop(t *testing.T, mark func(string)) (errors int) {
 	c := New()
 	mark("faultline/heal")
