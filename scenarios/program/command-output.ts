@@ -111,7 +111,7 @@ export class CommandOutput {
       event.type === "return" && event.outcome !== "ok" && own.has(event.id);
     if (firstFault < 0 || !errorOfCall.test(message) || !history.slice(firstFault).some(hasMetFault)) return "";
     return `
-The test has only passed on the error of a call that met a fault. If your code should survive that, let it retry.
+The test only reports the error of a call that met an injected fault. If your code should survive that, let it retry.
 If the call is the test's own, keep it free of faults: get the key "${markerKeys.heal}" before it, and "${markerKeys.faults}" after it.`;
   }
 

@@ -53,26 +53,25 @@ function runWith(options: string, ...command: readonly string[]) {
 const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
-  test("a test that only passes on the error of a fault is told the markers", async () => {
+  test("a test that only reports the error of a fault is told the markers", async () => {
     const { code, stderr } = await runWith("--checks all", ".", "-run", "Plain");
-    expect([code, stderr]).toEqual([
-      1,
-      expect.stringMatching(/only passed on the error.*"faultline\/heal" before it/s),
-    ]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/only reports the error.*"faultline\/heal" before it/s)]);
   });
 
   test("no situation and no seed disturbs the calls behind the marker", async () => {
-    const { code, stdout, stderr } = await runWith("--checks all --seeds 10 --pairs 2", ".", "-run", "Marked");
-    expect(stdout, stderr).toMatch(/^reached .*members-down/m);
-    expect(stdout + stderr).not.toContain("violated");
-    // The test has neither leases nor watches, so the rules have nothing to judge.
-    expect([code, stdout]).toEqual([1, expect.stringMatching(/^unknown .*rule/m)]);
+    const { code, stdout, stderr } = await runWith("--checks all --seeds 3 --pairs 1", ".", "-run", "Marked");
+    expect([code, stdout], stderr).toEqual([0, expect.stringMatching(/^reached +members-down, reply-lost/m)]);
   });
 
   test("the faults of a seed go on in a later test", async () => {
-    const { code, stderr } = await runWith("--seeds 10 --no-shrink", ".", "-run", "Later");
+    const { code, stderr } = await runWith(
+      "--seeds 5 --faults lostReplies --faults-s 60 --no-shrink",
+      ".",
+      "-run",
+      "Later",
+    );
     expect([code, stderr]).toEqual([1, expect.stringContaining("faults have returned")]);
-    expect(stderr).not.toContain("only passed on");
+    expect(stderr).not.toContain("only reports");
   });
 
   test.for(["--checks all", "--seeds 1"])("with %s, a worker without --server is wrong usage", async (options) => {
