@@ -47,7 +47,7 @@ export class FaultLog {
   }
 
   /** Returns copies of the plan's faults, by which the log recognizes their results. */
-  expect({ faults, phases }: Plan): readonly PlannedFault[] {
+  expect({ faults, phases }: Pick<Plan, "faults" | "phases">): readonly PlannedFault[] {
     const copies = faults.map((planned) => ({ ...planned, fault: { ...planned.fault } }));
     const isPaced = phases.awaitsRestarts === true;
     const isLate = ({ atMs }: PlannedFault): boolean => !isPaced && atMs >= phases.safetyMs;
@@ -60,7 +60,7 @@ export class FaultLog {
   }
 
   /** Returns `weaker`, whose result then counts as that of `planned`. */
-  inPlaceOf(planned: Fault, weaker: Fault): Fault {
+  inPlaceOf<Weaker extends Fault>(planned: Fault, weaker: Weaker): Weaker {
     const position = this.#positions.get(planned);
     if (position !== undefined) this.#positions.set(weaker, position);
     return weaker;

@@ -120,7 +120,9 @@ const makeRow = <Name extends FaultName>(name: Name, fault: FaultOf<Name>, run: 
 function* makeAtAnyRole(fault: Fault, run: Run): Work<FaultResult | undefined> {
   const result = yield* makeRow(fault.fault, fault, run);
   const hitsFollower = result === withoutLeader && run.machines.operator === undefined && "target" in fault;
-  return hitsFollower ? yield* makeRow(fault.fault, { ...fault, target: "follower" }, run) : result;
+  if (!hitsFollower) return result;
+  // The result of a stall comes later, and must count for the planned one.
+  return yield* makeRow(fault.fault, run.log.inPlaceOf(fault, { ...fault, target: "follower" }), run);
 }
 
 const skip = (reason: string, members?: readonly string[]) => ready(skipped(reason, members));

@@ -144,6 +144,16 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     ]);
   });
 
+  test("the late result of such a fault counts for the planned one", () => {
+    const stalls: Fault[] = [];
+    const { make, log } = worldOf(3, () => ({ own: { stall: (_name, fault) => void stalls.push(fault) } }));
+    const faults = [now.kill("leader"), now.stall("leader", { byMs: 5 })];
+    make(...log.expect({ faults, phases: { safetyMs: 100, progressBoundMs: 100, settleMs: 0 } }));
+    expect(log.open).toHaveLength(1);
+    for (const stall of stalls) log.count(stall, { members: ["n2"], detail: "" });
+    expect(log.open).toEqual([]);
+  });
+
   test("a fault that would change nothing, or that the world lacks, does not reach the machines", () => {
     const { make, calls, become } = worldOf(3, () => ({
       whyNot: ({ fault }) => (fault === "clockJump" ? "no clocks" : undefined),
