@@ -158,16 +158,10 @@ const targetForms = [
     elsewhere: "Only faultline drill works on your own nodes",
   },
   {
-    name: "storeFile",
-    pattern: /^(?:nats(?:@[^:]*)?|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
-    help: "nats@RELEASE, FILE.ts (the server that a store file describes)",
-    elsewhere: "Only faultline sim and drill test other stores",
-  },
-  {
     name: "store",
-    pattern: /^(?:zookeeper|consul|redis|redis-sentinel|postgres)(?::\D.*)?$/,
-    help: "zookeeper, consul, redis, redis-sentinel, postgres (an installed store)",
-    elsewhere: "Only faultline drill tests an installed store",
+    pattern: /^(?:nats(?:@[^:]*)?|zookeeper|consul|redis|redis-sentinel|postgres|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
+    help: "zookeeper, consul, redis, redis-sentinel, postgres, nats@RELEASE, FILE.ts (the server of a store file)",
+    elsewhere: "Only faultline sim and drill test other stores",
   },
   { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },
 ] as const;
@@ -180,16 +174,9 @@ export const namesEtcdBuild = (text: string): boolean => formOf(text)?.name === 
 const formOf = (text: string) => targetForms.find(({ pattern }) => pattern.test(text));
 
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
-export const simulatedTargets: readonly TargetForm[] = ["faultline", "build", "storeFile"];
+export const simulatedTargets: readonly TargetForm[] = ["faultline", "build", "store"];
 export const localTargets: readonly TargetForm[] = ["faultline", "binary", "build"];
-export const drilledTargets: readonly TargetForm[] = [
-  ...localTargets,
-  "command",
-  "nodes",
-  "storeFile",
-  "store",
-  "endpoints",
-];
+export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "store", "endpoints"];
 
 /** `--target`. It refuses the other forms, and names the command that takes them. */
 export function targetFlag(accepted: readonly TargetForm[], note?: string): Option {

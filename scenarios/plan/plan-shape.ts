@@ -237,7 +237,13 @@ export const planShape = objectOf(
     contenders: objectOf({ service: oneOfTexts(["lock", "election"]), clients: wholeNumber({ min: 1, max: 1_000 }) }),
     exercises: plannedExercises,
     builds: listOf(objectOf({ source: name, version: name, hash: name, members: listOf(name) }, { command: name })),
-    store: objectOf({ target: name, hash: name }, { fetch: oneOfTexts(["node"]) }),
+    store: objectOf(
+      { target: name, hash: name },
+      {
+        fetch: oneOfTexts(["node"]),
+        native: objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }),
+      },
+    ),
     schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     settings: namedTexts,
     features: listOf(name),

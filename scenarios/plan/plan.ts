@@ -161,6 +161,15 @@ export interface PlannedStore {
   readonly hash: string;
   /** The client has Node's own `fetch`. The plans of earlier releases lack this field, and keep their simpler one. */
   readonly fetch?: "node";
+  /** Absent: the nodes run as WebAssembly. */
+  readonly native?: NativePrograms;
+}
+
+/** What a run of native guests depends on, beside its builds. Only the same values repeat it exactly. */
+export interface NativePrograms {
+  /** The installed programs and libraries that a node loads at its start. */
+  readonly files: readonly { readonly name: string; readonly hash: string }[];
+  readonly processor: string;
 }
 
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */

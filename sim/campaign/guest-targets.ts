@@ -1,5 +1,5 @@
 /*
- * Provides the Go server that `--target` or a plan names.
+ * Provides the server that `--target` or a plan names.
  */
 
 import { existsSync } from "node:fs";
@@ -14,14 +14,17 @@ import { cachedPathOf } from "../guest/compile/cache.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
+import { differencesOf } from "./other-system.ts";
+import type { GuestKind } from "./store-guests.ts";
 import { storeTargetOf } from "./store-target.ts";
 
 /** False for Faultline's own core. @throws UsageError */
 export const namesGuest = (target = "faultline"): boolean => namesStore(target) || etcdSourcesOf(target).length > 0;
 
 /** Returns undefined for Faultline's own core. @throws UsageError */
-export async function guestOfTarget(target: string | undefined): Promise<GuestTarget | undefined> {
-  if (target !== undefined && namesStore(target)) return storeTargetOf(target);
+export async function guestOfTarget(target: string | undefined, kind?: GuestKind): Promise<GuestTarget | undefined> {
+  if (target !== undefined && namesStore(target)) return storeTargetOf(target, kind);
+  if (kind !== undefined) throw new UsageError("--guest applies only to a store file: leave it out");
   const builds = await buildsOfTarget(target);
   return builds && { builds };
 }
@@ -39,7 +42,7 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
     throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
   }
   const { builds: _builds, store: _store, ...bare } = plan;
-  const guest = await guestOfTarget(target);
+  const guest = await guestOfTarget(target, plan.store?.native && namesStore(target) ? "native" : undefined);
   return guest === undefined ? bare : withFetchOf(plan, subjectOf(guest).adopt(bare));
 }
 
@@ -84,12 +87,15 @@ async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
 }
 
 async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
-  const { store, builds } = await storeTargetOf(presentTargetOf(planned));
+  const { store, builds } = await storeTargetOf(presentTargetOf(planned), planned.native ? "native" : "wasm");
   const members = plan.members.map(({ name }) => name);
   tellChange(`the file of ${planned.target}`, planned.hash, store.hash);
   for (const { command, source, hash: now } of builds) {
     tellChange(`${command} (${source})`, plan.builds.find((old) => old.command === command)?.hash, now);
   }
+  const differences = differencesOf(plan, { ...plan, store });
+  if (differences.length > 0)
+    process.stderr.write(`the plan ran on another system, so this run may differ: ${differences.join("; ")}\n`);
   return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
 }
 

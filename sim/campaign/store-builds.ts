@@ -34,7 +34,8 @@ export function buildEach<Built>(
     const all = [];
     for (const { place, ...command } of goCommandsOf(target, go)) {
       const built = await build(command, observerOf(command.name)).catch((error: unknown) => {
-        throw error instanceof BuildError ? new BuildError(`${place}: ${error.message}`) : error;
+        if (error instanceof BuildError) error.message = `${place}: ${error.message}`;
+        throw error;
       });
       all.push({ ...built, command: command.name, source: command.written });
     }

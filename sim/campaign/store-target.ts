@@ -1,55 +1,70 @@
 /*
- * Turns the text that names a store into a target of the simulator: it joins the file with its client, and compiles the
- * Go package of each command.
+ * Turns the text that names a store into a target of the simulator: it joins the file with its client, and provides
+ * the program of each command.
  */
 
 import { realpathSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { plannedTargetOf, storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/server/store/facts.ts";
-import { errorOf, errorText } from "../../scenarios/server/store/store-error.ts";
+import { errorOf, errorText, type StoreError } from "../../scenarios/server/store/store-error.ts";
 import { readStoreName } from "../../scenarios/server/store/store-name.ts";
-import { buildCommand } from "../guest/compile/build-command.ts";
 import { hashOf } from "../guest/compile/cache.ts";
 import { ClientSandbox } from "../guest/servers/store/client-sandbox.ts";
+import { firstOf, hasCertificates } from "../guest/servers/store/first-start.ts";
+import { type PreparedNode, prepareNodes } from "../guest/servers/store/preparation.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
 import { keepScript, type StoreCode, StoreScript } from "../guest/servers/store/store-script.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
-import { buildEach } from "./store-builds.ts";
+import { type GuestKind, guestsOfStore } from "./store-guests.ts";
 
-/** @throws UsageError, BuildError */
-export async function storeTargetOf(text: string): Promise<Required<GuestTarget>> {
+interface Evaluated {
+  readonly facts: StoreFacts;
+  readonly nodes: readonly PreparedNode[];
+}
+
+/** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
+export async function storeTargetOf(text: string, kind?: GuestKind): Promise<Required<GuestTarget>> {
   const named = readStoreName(text);
   if ("problem" in named) throw new UsageError(named.problem);
-  const { name, isBuiltIn, settings } = named;
+  const { name, settings } = named;
   const [path, advice] = [realpathSync(storePathOf(named)), drillAdvice(text)];
   const bundled = { name, path, settings, ...(await bundleStore(path, advice)) };
-  const facts = await factsOfScript(bundled);
-  if (facts.go === undefined) {
-    const remedy = isBuiltIn ? "" : '; if its server is one, add for example go: { kv: "./cmd/kv" }';
-    throw new UsageError(`the simulator runs only Go programs, and ${name} names no Go package${remedy}\n${advice}`);
-  }
-  const built = await buildEach(text, facts.go, (command, observer) => buildCommand(command, observer, advice));
-  const builds = built.map(({ source, command, version, hash }) => ({ source, command, version, hash }));
-  const untested = built.flatMap((each) => each.untested);
+  const hash = hashOf(JSON.stringify([bundled.hash, settings]));
+  const { facts, nodes, keptFiles } = await describedBy(bundled, hash);
+  const { builds, untested, native } = await guestsOfStore({ target: text, name, facts, nodes }, kind);
   const target = plannedTargetOf(text);
-  const store = { target, hash: hashOf(JSON.stringify([bundled.hash, settings])), fetch: "node" } as const;
-  keepScript(store, { ...bundled, target: text, facts, untested });
+  const store = { target, hash, fetch: "node", ...(native && { native }) } as const;
+  keepScript(store, { ...bundled, target: text, facts, untested, ...(keptFiles && { keptFiles }) });
   return { builds, store };
 }
 
+/** A certificate has a random key and today's date. So a run repeats only if it gets the files of the first `prepare`. */
+async function describedBy(bundled: StoreCode, hash: string): Promise<Evaluated & { readonly keptFiles?: string }> {
+  const first = await evaluated(bundled);
+  if (!hasCertificates(first.nodes) || isDeepStrictEqual(first.nodes, (await evaluated(bundled)).nodes)) return first;
+  const keptFiles = `prepared-${hash}`;
+  return { ...first, keptFiles, nodes: firstOf(keptFiles, undefined, first.nodes) };
+}
+
 /** The sandbox keeps a client's timers from outliving the evaluation. @throws UsageError */
-async function factsOfScript(bundled: StoreCode): Promise<StoreFacts> {
+async function evaluated(bundled: StoreCode): Promise<Evaluated> {
   const script = new StoreScript(bundled);
   // The first run reports all of these.
   const ignore = (): void => undefined;
   const sandbox = new ClientSandbox({ seed: 0 }, { onUncaught: ignore, onUnsupported: ignore, onLine: ignore });
+  let result: Evaluated | { readonly error: StoreError };
   try {
-    return factsOf(script.evaluate());
+    const store = script.evaluate();
+    const nodes = await prepareNodes(store);
+    result = "error" in nodes ? nodes : { facts: factsOf(store), nodes };
   } catch (thrown) {
-    throw new UsageError(errorText(errorOf("load", thrown), script));
+    result = { error: errorOf("load", thrown) };
   } finally {
     await sandbox.close();
   }
+  if ("error" in result) throw new UsageError(errorText(result.error, script));
+  return result;
 }

@@ -37,8 +37,10 @@ import {
   smallBatches,
   smallRunsPerSeed,
 } from "../campaign/seed-batches.ts";
+import type { GuestKind } from "../campaign/store-guests.ts";
 import type { RunTask } from "../campaign/worker.ts";
 import { planOf } from "../cluster/runner.ts";
+import { nativeHashOf } from "../guest/servers/store/native-programs.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { whyNotOnGuests } from "../guest/world/profile.ts";
 import type { GuestTarget } from "../guest/world/target.ts";
@@ -49,6 +51,7 @@ import { defaultShrinking } from "./write-run-command.ts";
 export interface CampaignFlags {
   readonly scope?: ScopeName;
   readonly target?: string;
+  readonly guest?: GuestKind;
   readonly searchS?: number;
   readonly searchRuns?: number;
   readonly keepGoing?: boolean;
@@ -140,7 +143,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   }
   // Reports a mistake in these flags before a build takes minutes.
   const range = seedsOf(flags);
-  const guest = await guestOfTarget(flags.target);
+  const guest = await guestOfTarget(flags.target, flags.guest);
   const subject = guest && subjectOf(guest);
   const named = namedWith(subject?.searched);
   const scenarios = named.length > 0 ? named : (subject?.scenarios() ?? simulatedScenarios);
@@ -283,6 +286,7 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
       ({ command = "etcd", version, hash }) => `--target ${command}@${version} (build ${hash})`,
     ),
     ...(guest?.store === undefined ? [] : [`(store file ${guest.store.hash})`]),
+    ...(guest?.store?.native === undefined ? [] : [`--guest native (programs ${nativeHashOf(guest.store.native)})`]),
     `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(rangeFrom(flags.seed, flags.seeds))}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),

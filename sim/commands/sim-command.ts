@@ -8,6 +8,7 @@ import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cl
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
+import { guestKinds } from "../campaign/store-guests.ts";
 import {
   type CampaignFlags,
   chooseCampaign,
@@ -70,6 +71,12 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .addOption(flag("--shrink-runs", `(default on a Go server, in place of seconds: up to ${guestShrinkRunsDefault})`))
     .addOption(flag("--no-shrink"))
+    .addOption(
+      new Option(
+        "--guest <kind>",
+        "how the nodes of a store file run (default: wasm for Go packages that compile to it)",
+      ).choices(guestKinds),
+    )
     .option(
       "--drills <n>",
       `on a Go server: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,

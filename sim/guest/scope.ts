@@ -1,6 +1,9 @@
 /*
  * The scope of Go servers: runs, explains and shrinks their plans.
  */
+
+import { readFileSync } from "node:fs";
+import { shellWord } from "../../core/text.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink-plan.ts";
@@ -9,6 +12,8 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
 import type { GuestProcess } from "./machine/process.ts";
+import { writeCoreFiles } from "./native/core-file.ts";
+import { NativeGuest } from "./native/guest.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedText } from "./world/goroutines.ts";
 import { leaksCheck } from "./world/leaks.ts";
@@ -98,7 +103,10 @@ async function withLeaksDecided(plan: Plan, result: Omit<RunResult, "wallMs">): 
 const withWorld = <Result>(plan: Plan, options: WorldOptions, look: (world: GuestWorld) => Result) =>
   subjectOf({ builds: [], ...plan }).run(plan, options, look);
 
-async function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf, onDisks }: TraceOptions): Promise<Trace> {
+async function traceOf(
+  plan: Plan,
+  { untilMs, eventsMax = Infinity, stacksOf, debug, onDisks }: TraceOptions,
+): Promise<Trace> {
   return withWorld(
     plan,
     { isRecorded: true, untilMs },
@@ -114,15 +122,30 @@ async function traceOf(plan: Plan, { untilMs, eventsMax = Infinity, stacksOf, on
       const stacks = members
         .filter(({ name }) => name === stacksOf)
         .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: stacksOfProcess(process) }));
+      const cores = members
+        .filter(({ name }) => name === debug?.member)
+        .map(({ name, process }) => ({
+          title: `to debug ${name}, run:`,
+          events: debuggersOf(process, debug?.directory ?? ""),
+        }));
       const isEarly = obstacle !== undefined || (run.isComplete && untilMs !== undefined);
       const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
-      return { parts: [{ events: [...events, ...end, state] }, ...stacks] };
+      return { parts: [{ events: [...events, ...end, state] }, ...stacks, ...cores] };
     },
   );
 }
 
+/** Writes the core files, and returns the commands that open them. */
+function debuggersOf(process: GuestProcess | undefined, directory: string): readonly string[] {
+  if (!(process instanceof NativeGuest)) return ["nothing, because it is down"];
+  return writeCoreFiles(process.kernel, directory).map(({ program, path }) => {
+    const words = `${shellWord(program)} ${shellWord(path)}`;
+    return `gdb ${words}${readFileSync(program).includes("\xff Go buildinf:", 0, "latin1") ? `   # or: dlv core ${words}` : ""}`;
+  });
+}
+
 function stacksOfProcess(process: GuestProcess | undefined): readonly string[] {
   if (process === undefined) return ["it is down"];
-  if (process.stacks === undefined) return ["the simulator cannot read the stacks of this program"];
+  if (process.stacks === undefined) return ["it runs natively: use --debug instead"];
   return process.isRunning ? ["it was interrupted at the stack above"] : process.stacks();
 }

@@ -74,10 +74,10 @@ export async function buildNativeCommand(
 ): Promise<CachedProgram & Pick<BuiltCommand, "version">> {
   const source = commandSourceOf(command);
   const recipe: Recipe = {
-    ...namesOf(source, "native", [platform, arch, ...settingsOfC.map(goSetting)]),
+    ...nativeNamesOf(source),
     isNative: true,
     asked: source.type === "folder" ? goVersionsOf(source.folder, { withToolchain: true }) : [],
-    note: noteOf(command, source, "real processes"),
+    note: noteOf(command, source, "this machine"),
     async compile(workshop) {
       const { module } = await open(command, source, workshop);
       await compileNative(module, workshop).catch(
@@ -91,8 +91,13 @@ export async function buildNativeCommand(
 }
 
 /** Whether the present code of the command has given this build for the simulator. @throws BuildError */
-export const isCommandOf = (command: GoCommand, hash: string): boolean =>
-  isCachedAs(namesOf(commandSourceOf(command), "go", []).key, hash);
+export function isCommandOf(command: GoCommand, hash: string): boolean {
+  const source = commandSourceOf(command);
+  return [namesOf(source, "go", []), nativeNamesOf(source)].some(({ key }) => isCachedAs(key, hash));
+}
+
+const nativeNamesOf = (source: CommandSource) =>
+  namesOf(source, "native", [platform, arch, ...settingsOfC.map(goSetting)]);
 
 function noteOf({ name, written }: GoCommand, source: CommandSource, world: string): string {
   const place = source.type === "folder" ? `the Go package in ${source.folder}` : written;

@@ -55,7 +55,9 @@ export const hashOf = (bytes: Uint8Array | string): string =>
 /** The file of a program that {@link cachedOrBuilt} has returned. @throws BuildError */
 export function cachedPathOf(hash: string): string {
   const folder = cacheFolder();
-  const file = (existsSync(folder) ? readdirSync(folder) : []).find((name) => name.endsWith(`-${hash}.wasm`));
+  const file = (existsSync(folder) ? readdirSync(folder) : []).find((name) =>
+    name.replace(/\.(?:wasm|bin)$/, ".").endsWith(`-${hash}.`),
+  );
   if (file === undefined) throw new BuildError(`the build ${hash} was removed from ${folder}: start the command again`);
   return join(folder, file);
 }
@@ -64,7 +66,7 @@ export function cachedPathOf(hash: string): string {
 export const factsPathOf = (key: string): string => join(cacheFolder(), `${key}.json`);
 
 export const isCachedAs = (key: string, hash: string): boolean =>
-  existsSync(join(cacheFolder(), `${key}-${hash}.wasm`));
+  ["wasm", "bin"].some((kind) => existsSync(join(cacheFolder(), `${key}-${hash}.${kind}`)));
 
 /** The end of the note on a build. After a build whose key begins alike, Go compiles only what has changed. */
 export function hintOnFirstBuild(keyStart: string, kind: "wasm" | "bin"): string {

@@ -1,11 +1,12 @@
 /*
- * Runs native programs on a machine without a world around it.
+ * Runs a guest on a machine without a world around it.
  */
 import { SimRandom } from "../../random.ts";
 import type { Machine } from "../machine/machine.ts";
+import type { GuestProcess } from "../machine/process.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { loneMachine } from "../wasm/program.ts";
-import { NativeGuest, type NativeOptions } from "./guest.ts";
+import { NativeGuest, type Start } from "./guest.ts";
 import { homePath } from "./kernel/system-files.ts";
 
 /** How a run ended. With neither a code nor an obstacle, its programs still ran or waited. */
@@ -16,8 +17,6 @@ export interface LoneOutcome {
   /** The real paths of the files of this computer that its programs have read. */
   readonly hostFiles: ReadonlySet<string>;
 }
-
-export type LoneOptions = Pick<NativeOptions, "commands"> & Partial<NativeOptions>;
 
 /** A machine without faults and without peers, which has an empty data directory. */
 export function machineWithData(
@@ -30,22 +29,21 @@ export function machineWithData(
   return machine;
 }
 
-/** Runs until the first command ends, or for this virtual time. */
-export function runAlone(machine: Machine, options: LoneOptions, limitMs: number): LoneOutcome {
+/** Runs a guest until it ends, or for this virtual time. */
+export function runAlone(machine: Machine, launch: (start: Start) => GuestProcess, limitMs: number): LoneOutcome {
   const { timeline } = machine;
   const lines: string[] = [];
   let [exitCode, obstacle]: [number?, string?] = [];
-  const guest = new NativeGuest({
+  const guest = launch({
     machine,
     random: new SimRandom(0),
     onLine: (line) => lines.push(line),
     onExit: (code) => {
       exitCode = code;
     },
-    onObstacle: (reason) => {
+    giveUp: (reason) => {
       obstacle = reason;
     },
-    ...options,
   });
   try {
     const endMs = timeline.nowMs + limitMs;
@@ -53,5 +51,6 @@ export function runAlone(machine: Machine, options: LoneOptions, limitMs: number
   } finally {
     guest.kill(false);
   }
-  return { exitCode, obstacle, lines, hostFiles: guest.kernel.files.host.opened };
+  const hostFiles = guest instanceof NativeGuest ? guest.kernel.files.host.opened : new Set<string>();
+  return { exitCode, obstacle, lines, hostFiles };
 }

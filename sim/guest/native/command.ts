@@ -2,7 +2,7 @@
  * Finds the program of a command on this computer, and starts it in a guest's surroundings. These are the same for each
  * user: a guest gets no variable of the shell, and sees nothing in the real /tmp but what its command names.
  */
-import { accessSync, constants, realpathSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { O, type OpenFile } from "./files/open-file.ts";
 import type { Kernel } from "./kernel/kernel.ts";
@@ -17,7 +17,7 @@ export interface NativeCommand {
   readonly variables?: ReadonlyMap<string, string>;
   /** The real paths of programs that Faultline has compiled, by their names. */
   readonly builds?: ReadonlyMap<string, string>;
-  /** The working directory. Default: the data directory. */
+  /** The working directory. Default: the data directory, or the real one if an argument is a relative path in it. */
   readonly directory?: string;
 }
 
@@ -58,10 +58,18 @@ function searchPathOf({ words, builds }: NativeCommand): readonly string[] {
   return [...new Set([...unusual, ...standardFolders])];
 }
 
+/** A plain word such as "server" is no path, also if a folder has that name. */
+const isRelativePath = (word: string): boolean =>
+  /^(?:\.\.?\/)?\w[\w-]*[./][\w./-]+$|^\.\.?\/\w/.test(word) && existsSync(word);
+
 /** @throws Obstacle if the command names no program */
 export function startCommand(kernel: Kernel, command: NativeCommand, output: OpenFile): Process {
   const { files, machine } = kernel;
-  const { words, builds = new Map<string, string>(), directory = homePath } = command;
+  const {
+    words,
+    builds = new Map<string, string>(),
+    directory = command.words.slice(1).some(isRelativePath) ? process.cwd() : homePath,
+  } = command;
   const [word = ""] = words;
   const variables = new Map([
     ...Object.entries({

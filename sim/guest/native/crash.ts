@@ -44,11 +44,13 @@ export class CrashNotes {
     const signal = (process.endStatus ?? 0) & 0x7f;
     if (!crashSignals.includes(signal)) return [];
     const fault = this.#faults.get(process);
-    const place =
-      fault?.signal === signal
-        ? ` at the instruction ${numberText(fault.instructionAt)}, for the address ${numberText(fault.address)}`
-        : "";
-    const calls = (this.#calls.get(process) ?? []).map((call) => `  ${callText(call)}`);
-    return [`fatal signal: ${signalName(signal)} in ${process.name}${place}`, "its last system calls:", ...calls];
+    const calls = (this.#calls.get(process) ?? []).map((call) => `    ${callText(call)}`);
+    const head = `${signalName(signal)}: the end of ${process.name}`;
+    // A process that raises the signal itself has logged why. Indented lines do not count as a further reason.
+    const first =
+      fault === undefined
+        ? `  ${head}`
+        : `${head}, by the instruction at ${numberText(fault.instructionAt)} for the address ${numberText(fault.address)}`;
+    return [first, "  its last system calls:", ...calls];
   }
 }

@@ -19,14 +19,18 @@ import type { Thread } from "./kernel/thread.ts";
 import { ended, Obstacle } from "./linux/errors.ts";
 import { supervisor } from "./linux/supervisor.ts";
 
-export interface NativeOptions extends Launch {
+/** What each start of a node gets. */
+export interface Start extends Launch {
+  /** The simulator cannot go on with the programs, and they are gone without an exit. The run must end as unknown. */
+  giveUp(reason: string): void;
+}
+
+export interface NativeOptions extends Start {
   /** The node ends with the first of their processes that ends. After SIGTERM, it ends with the last one. */
   readonly commands: readonly NativeCommand[];
-  /** The simulator cannot go on with the programs, and they are gone without an exit. The run must end as unknown. */
-  onObstacle(reason: string): void;
   /** Receives each system call. */
   onCall?(call: MadeCall): void;
-  /** The real CPU time for which a thread may make no call. Default: 20,000. */
+  /** The real CPU time for which a thread may make no call. Default: 10,000. */
   readonly computeMsMax?: number;
 }
 
@@ -40,8 +44,7 @@ export class NativeGuest implements GuestProcess {
   /** The check of leaks sees none of its descriptors. */
   readonly descriptors = [];
   readonly readBytes = 0;
-  /** No watchdog has to interrupt it, because each thread has a limit of its own. */
-  readonly isRunning = false;
+  isRunning = false;
   readonly kernel: Kernel;
   readonly #options: NativeOptions;
   readonly #executions = new WeakMap<Thread, Execution>();
@@ -104,11 +107,13 @@ export class NativeGuest implements GuestProcess {
 
   readonly #step = (thread: Thread, process: Process): void => {
     const execution = this.#executions.get(thread) ?? this.#executionOf(thread, process);
+    this.isRunning = true;
     this.#guarded(() => execution.step(), process);
+    this.isRunning = false;
   };
 
   #executionOf(thread: Thread, process: Process): Execution {
-    const { onCall, computeMsMax = 20_000 } = this.#options;
+    const { onCall, computeMsMax = 10_000 } = this.#options;
     calls ??= callTable();
     const execution = new Execution(new Caller(thread, process, this.kernel), {
       calls,
@@ -131,8 +136,8 @@ export class NativeGuest implements GuestProcess {
       if (error === ended) return;
       this.kill(true);
       if (!(error instanceof Obstacle)) throw error;
-      const { machine, onObstacle } = this.#options;
-      onObstacle(`${process === undefined ? "" : `${process.name} on `}${machine.name} ${error.text}`);
+      const { machine, giveUp } = this.#options;
+      giveUp(`${process === undefined ? "" : `${process.name} on `}${machine.name} ${error.text}`);
     }
   }
 

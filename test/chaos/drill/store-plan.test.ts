@@ -80,8 +80,6 @@ describe("a plan for a store", () => {
 
 test("a command that takes no store names the one that does", () => {
   for (const name of [...builtInStores, "./my-store.ts:a=b"]) {
-    expect(() => targetFlag(localTargets).parseArg?.(name, "")).toThrow(
-      name === "nats" || name.startsWith(".") ? "Only faultline sim and drill test" : "Only faultline drill tests",
-    );
+    expect(() => targetFlag(localTargets).parseArg?.(name, "")).toThrow("Only faultline sim and drill test");
   }
 });

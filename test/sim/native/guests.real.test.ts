@@ -9,7 +9,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import type { Machine } from "../../../sim/guest/machine/machine.ts";
-import { type LoneOptions, machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
+import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
+import { NativeGuest, type NativeOptions } from "../../../sim/guest/native/guest.ts";
 import { whyNoNativeGuests } from "../../../sim/guest/native/support.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
@@ -25,8 +26,8 @@ beforeAll(() => {
 beforeEach(({ skip }) => skip(reason !== undefined, reason));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const run = (words: readonly string[], options: Partial<LoneOptions> = {}, machine: Machine = machineWithData()) =>
-  runAlone(machine, { commands: [{ words }], ...options }, 3_600_000);
+const run = (words: readonly string[], options: Partial<NativeOptions> = {}, machine: Machine = machineWithData()) =>
+  runAlone(machine, (start) => new NativeGuest({ ...start, commands: [{ words }], ...options }), 3_600_000);
 
 test.for(["files", "locks", "mappings", "sockets", "polling", "signals", "processes", "threads"])(
   "a guest gets the results of Linux for %s",
@@ -97,7 +98,7 @@ test.for([
 test("a crash shows its signal, its address and the last calls", () => {
   const { exitCode, lines } = run([probe, "crash"]);
   expect(exitCode).toBe(139);
-  expect(lines[0]).toMatch(/^fatal signal: SIGSEGV in probe at the instruction 0x4d0\w+, for the address 16$/);
+  expect(lines[0]).toMatch(/^SIGSEGV: the end of probe, by the instruction at 0x4d0\w+ for the address 16$/);
   expect(lines.at(-1)).toMatch(/openat\(-100, .*\) "settings" = ENOENT$/);
 });
 
@@ -136,12 +137,14 @@ test("a guest reaches no socket, file or process of this test", async () => {
 test("no guest survives a supervisor that gets SIGKILL", async () => {
   const script = `
     import { machineWithData, runAlone } from "${new URL("../../../dist/sim/guest/native/alone.js", import.meta.url)}";
+    import { NativeGuest } from "${new URL("../../../dist/sim/guest/native/guest.js", import.meta.url)}";
     import { readFileSync, readSync, writeSync } from "node:fs";
     const onLine = () => {
       writeSync(1, readFileSync("/proc/thread-self/children"));
       readSync(0, Buffer.alloc(1));
     };
-    runAlone(machineWithData(), { commands: [{ words: ["sh", "-c", "sleep 9 & sleep 1; echo; wait"] }], onLine }, 5000);`;
+    const commands = [{ words: ["sh", "-c", "sleep 9 & sleep 1; echo; wait"] }];
+    runAlone(machineWithData(), (start) => new NativeGuest({ ...start, commands, onLine }), 5000);`;
   const supervisor = spawn(process.execPath, ["--input-type=module", "-e", script], {
     stdio: ["pipe", "pipe", "inherit"],
   });

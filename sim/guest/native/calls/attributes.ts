@@ -12,6 +12,8 @@ import { E, Refusal } from "../linux/errors.ts";
 import { type FileStatus, statusBytes } from "../linux/x86-64.ts";
 import { atFlags } from "./names.ts";
 
+/** 0x200 asks for the rights of the effective user, who is the real one here. */
+const accessFlags = atFlags.noFollow | atFlags.emptyPath | 0x200;
 const diskBytes = 2 ** 36;
 const [ext4, nowNs, omittedNs] = [0xef53, 2 ** 30 - 1, 2 ** 30 - 2];
 
@@ -112,7 +114,8 @@ export const attributeCalls: Calls = {
   fstatfs: (caller, descriptor, at) => caller.write(at, fileSystemBytes(entryOfDescriptor(caller, descriptor))),
   access: (caller, pathAt, wanted) => access(entryAt(caller, here, pathAt), wanted),
   faccessat: (caller, from, pathAt, wanted) => access(entryAt(caller, from, pathAt), wanted),
-  faccessat2: (caller, from, pathAt, wanted, flags) => access(entryAt(caller, from, pathAt, flags), wanted),
+  faccessat2: (caller, from, pathAt, wanted, flags) =>
+    flags & ~accessFlags ? E.INVAL : access(entryAt(caller, from, pathAt, flags), wanted),
   readlinkat: readLink,
   readlink: (caller, pathAt, at, room) => readLink(caller, here, pathAt, at, room),
   chmod: (caller, pathAt, mode) => setMode(entryAt(caller, here, pathAt), mode),

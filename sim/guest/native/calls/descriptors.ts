@@ -9,6 +9,7 @@ import { E, lack } from "../linux/errors.ts";
 import { describeInterface, interfaceList, requestBytes } from "../sockets/interfaces.ts";
 import { SocketFile } from "../sockets/socket-file.ts";
 import { lockCommands, lockRange } from "./locks.ts";
+import { settled } from "./transfers.ts";
 
 const commands = {
   ...{ copy: 0, getDescriptorFlags: 1, setDescriptorFlags: 2, getFlags: 3, setFlags: 4, setOwner: 8, getOwner: 9 },
@@ -123,10 +124,10 @@ function socketIoctl(caller: Caller, request: number, at: number): number {
 }
 
 export const descriptorCalls: Calls = {
-  close({ process: { descriptors } }, descriptor) {
-    descriptors.slot(descriptor);
-    descriptors.close(descriptor | 0);
-    return 0;
+  close(caller, descriptor) {
+    const file = caller.file(descriptor);
+    caller.process.descriptors.close(descriptor | 0);
+    return file instanceof SocketFile ? settled(caller, file, 0) : 0;
   },
   close_range({ process: { descriptors } }, first, last, flags) {
     const onlyAtExec = 4;

@@ -30,6 +30,7 @@ export function create(caller: Caller, found: Found, nodeOf: (tree: FileTree) =>
   const { volume, ...place } = placeOf(found);
   const { disk } = volume;
   const node = nodeOf(disk.tree);
+  if (found.wantsDirectory && node.type !== "directory") throw new Refusal(E.NOENT);
   caller.kernel.beforeEffect();
   const error = disk.changeAtOnce({ call: "create", path: pathOf({ place }), apply: () => disk.tree.add(place, node) });
   if (error !== 0) throw new Refusal(resultOf(error));
@@ -46,7 +47,7 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
   const { entry } = found;
   if (flags & O.temporary) return E.OPNOTSUPP;
   if (entry === undefined && !(flags & O.create)) return E.NOENT;
-  if (flags & O.create && path.endsWith("/")) return E.ISDIR;
+  if (flags & O.create && found.wantsDirectory) return E.ISDIR;
   const refusal = entry === undefined ? 0 : mustCreate ? E.EXIST : refusalOf(entry, flags);
   if (refusal !== 0) return refusal;
   const file = (entry ?? create(caller, found, (tree) => tree.newFile(permissionsOf(caller, mode)))).open(flags);
@@ -146,6 +147,7 @@ function rename(
   if (flags & ~noReplace) lack("renameat2 with an exchange");
   if (source.entry === undefined) return E.NOENT;
   if (source.name === "" || target.name === "") return E.BUSY;
+  if (target.wantsDirectory && source.entry.type !== fileType.directory) return E.NOTDIR;
   if (flags & noReplace && target.entry !== undefined) return E.EXIST;
   const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(source), placeOf(target)];
   if (volume !== other) return E.XDEV;

@@ -12,7 +12,7 @@ import { TcpSocket, UdpSocket } from "../sockets/internet.ts";
 import { type LocalNames, LocalSocket } from "../sockets/local.ts";
 import { family, option, SocketFile, type SocketKind, socketType } from "../sockets/socket-file.ts";
 import { create } from "./names.ts";
-import { gather, lengthOf, messageFlags, receive, scatter, send, vectorsAt, waitFor } from "./transfers.ts";
+import { gather, lengthOf, messageFlags, receive, scatter, send, settled, vectorsAt, waitFor } from "./transfers.ts";
 
 const protocols = { tcp: 6, udp: 17 } as const;
 const addressBytesMax = 128;
@@ -103,7 +103,7 @@ function* accept(caller: Caller, descriptor: number, at: number, lengthAt: numbe
 
 function* connect(caller: Caller, descriptor: number, at: number, length: number): Waiting {
   const [socket, address] = [socketOf(caller, descriptor), addressAt(caller, at, length)];
-  const first = socket.connect(address);
+  const first = yield* settled(caller, socket, socket.connect(address));
   if ((first !== E.INPROGRESS && first !== E.ALREADY) || socket.flags & O.nonBlocking) return first;
   const attempt = (): number => {
     const result = socket.connect(address);
@@ -196,8 +196,10 @@ export const socketCalls: Calls = {
   accept: (caller, descriptor, at, lengthAt) => accept(caller, descriptor, at, lengthAt, 0),
   accept4: accept,
   connect,
-  shutdown: (caller, descriptor, how) =>
-    how >>> 0 > 2 ? E.INVAL : socketOf(caller, descriptor).shutDown((how | 0) + 1),
+  shutdown(caller, descriptor, how) {
+    const socket = socketOf(caller, descriptor);
+    return how >>> 0 > 2 ? E.INVAL : settled(caller, socket, socket.shutDown((how | 0) + 1));
+  },
   getsockname: (caller, descriptor, at, lengthAt) =>
     giveAddress(caller, at, lengthAt, socketOf(caller, descriptor).name),
   getpeername(caller, descriptor, at, lengthAt) {

@@ -60,10 +60,13 @@ function withStalls(name: string, call: Call): Call {
   };
 }
 
-/** A site is a call in one kind of thread. The threads of a pool differ only by the digits in their names. */
+/**
+ * A site is a call in one kind of thread. The threads of a pool differ only by the digits in their names. A program has few
+ * such kinds, so each site counts as a kind of its own. Most ranges of sites would otherwise be empty.
+ */
 function stallOf({ machine, thread, process }: Caller, name: string): number {
   const { stalls, timeline } = machine;
-  const site = stalls.siteOf(name, `${process.name} ${thread.name.replace(/\d+/g, "")}`);
+  const site = stalls.siteOf(name, `${name} ${process.name} ${thread.name.replace(/\d+/g, "")}`);
   const durationNs = site === 0 ? 0 : stalls.pass(site, timeline.nowNs);
   if (durationNs >= 0) return durationNs;
   // A report shows the thread and its id where Go has a file and a line.

@@ -2,6 +2,7 @@
  * The calls that move bytes through any descriptor. Source: read(2), write(2), send(2) and recv(2).
  */
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
+import { loopbackNs } from "../../machine/flow.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { O, type OpenFile } from "../files/open-file.ts";
@@ -58,6 +59,13 @@ export function waitFor(caller: Caller, file: OpenFile, timeout: string, flags =
   return { on: [file], deadline: after(caller.machine, limitNs), onTimeout: E.AGAIN, onSignal };
 }
 
+/** On Linux, a packet within a machine arrives before its call returns, and so does a refusal. Returns that result. */
+export function* settled(caller: Caller, file: OpenFile, result: number): Waiting {
+  if (file instanceof SocketFile && file.isLoopback)
+    yield* caller.sleep({ deadline: after(caller.machine, 2 * loopbackNs) });
+  return result;
+}
+
 /** Waits for the next message of a socket. */
 export function* receive(caller: Caller, socket: SocketFile, length: number, flags: number): Waiting<Message | number> {
   if (flags & messageFlags.urgent) lack("urgent data of TCP");
@@ -97,7 +105,7 @@ export function* send(caller: Caller, file: OpenFile, message: Message, flags: n
     if (count < 0) return done || count;
     done += count;
   } while (done < bytes.length);
-  return done;
+  return yield* settled(caller, file, done);
 }
 
 /** @param offset undefined: the file's own position */

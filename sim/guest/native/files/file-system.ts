@@ -21,6 +21,8 @@ export interface Found {
   readonly name: string;
   /** Undefined if the directory has no such name. */
   readonly entry: Entry | undefined;
+  /** The path, or the link at its end, ends with a slash. */
+  readonly wantsDirectory: boolean;
 }
 
 const linksMax = 40;
@@ -79,7 +81,7 @@ export class FileSystem {
     if (path.length > pathBytesMax) throw new Refusal(E.NAMETOOLONG);
     const names = namesIn(path);
     let directory = path.startsWith("/") ? this.root : start;
-    let links = 0;
+    let [links, wantsDirectory] = [0, path.endsWith("/")];
     for (let name = names.shift(); name !== undefined; name = names.shift()) {
       if (directory.type !== fileType.directory) throw new Refusal(E.NOTDIR);
       if (!directory.allows(rights.execute)) throw new Refusal(E.ACCES);
@@ -92,15 +94,16 @@ export class FileSystem {
       if (isFollowed && entry === undefined) {
         if (++links > linksMax) throw new Refusal(E.LOOP);
         const target = child.target?.() ?? "";
+        wantsDirectory ||= names.length === 0 && target.endsWith("/");
         names.unshift(...namesIn(target));
         if (target.startsWith("/")) directory = this.root;
       } else if (names.length === 0) {
-        if (path.endsWith("/") && entry !== undefined && entry.type !== fileType.directory) throw new Refusal(E.NOTDIR);
-        return { directory, name, entry };
+        if (wantsDirectory && entry !== undefined && entry.type !== fileType.directory) throw new Refusal(E.NOTDIR);
+        return { directory, name, entry, wantsDirectory };
       } else if (entry === undefined) throw new Refusal(E.NOENT);
       else directory = entry;
     }
-    return { directory, name: "", entry: directory };
+    return { directory, name: "", entry: directory, wantsDirectory };
   }
 
   /** @throws Refusal if the path names nothing */

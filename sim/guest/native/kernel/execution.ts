@@ -40,7 +40,7 @@ export interface ExecutionOptions {
   readonly computeMsMax: number;
   /** Runs before the call. Its path and its result are filled in later. */
   onCall(call: MadeCall): void;
-  /** Runs before the thread gets that signal. */
+  /** Runs before a fault without a handler ends the process. */
   onFault(fault: Fault): void;
 }
 
@@ -100,10 +100,12 @@ export class Execution {
   #raise(fault: Fault): void {
     const { thread, process, kernel } = this.#caller;
     const { signal } = fault;
-    this.#options.onFault(fault);
-    if (effectOf(signal, process.actionOf(signal)) === "handler" && !(thread.mask & bitOf(signal)))
+    if (effectOf(signal, process.actionOf(signal)) === "handler" && !(thread.mask & bitOf(signal))) {
       this.#enterHandler(fault);
-    else kernel.end(process, signal);
+    } else {
+      this.#options.onFault(fault);
+      kernel.end(process, signal);
+    }
   }
 
   *#rest(): Waiting<undefined> {

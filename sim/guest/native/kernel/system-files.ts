@@ -52,7 +52,9 @@ export function mountSystemFiles(kernel: Kernel): void {
     "/var/run": link("/run"),
     "/etc/hosts": textEntry(() => machine.network.hostsFile),
     "/etc/hostname": fixed(machine.name),
-    "/etc/passwd": fixed(`root:x:0:0::/root:/bin/sh\n${guestName}:x:${guestUser}:${guestUser}::${homePath}:/bin/sh`),
+    "/etc/passwd": fixed(
+      `root:x:0:0::/root:/bin/sh\n${guestName}:x:${guestUser}:${guestUser}::${homePath}:/bin/sh\nnobody:x:65534:65534::/:/bin/false`,
+    ),
     "/etc/group": fixed(`root:x:0:\n${guestName}:x:${guestUser}:`),
     "/etc/nsswitch.conf": fixed("passwd: files\ngroup: files\nhosts: files\nservices: files\nprotocols: files"),
     "/etc/resolv.conf": fixed("nameserver 127.0.0.1"),

@@ -265,6 +265,17 @@ export function statusBytes({ device, inode, links, mode, owner, size, times }: 
   return padded(144, longs(device, inode, links), ints(mode, owner, owner, 0), sizes, ...times);
 }
 
+/** `struct elf_prstatus` of a core file. */
+export const threadNote = (id: number, { bytes }: Registers): Buffer =>
+  padded(336, padded(112, Buffer.alloc(32), ints(id)), bytes);
+
+/** `struct user_fpregs_struct`, with which the extended registers begin. */
+export const floatingNote = (extended: Buffer): Buffer => extended.subarray(0, legacyStateBytes);
+
+/** `struct elf_prpsinfo`. */
+export const processNote = (id: number, name: string, command: string): Buffer =>
+  padded(136, padded(40, Buffer.alloc(24), ints(id)), padded(16, cText(name)), cText(command.slice(0, 79)));
+
 /** Entries of the auxiliary vector that would show the real processor: AT_HWCAP, AT_HWCAP2 and AT_MINSIGSTKSZ. */
 export const processorFacts = [16, 0x078b_fbff, 26, 0, 51, 2_048] as const;
 

@@ -1,7 +1,7 @@
 /*
  * TCP and UDP of a native guest, on the sockets of its machine. Source: ip(7), ipv6(7), tcp(7) and udp(7).
  */
-import { type Address, anyIp, loopback6 } from "../../machine/addresses.ts";
+import { type Address, anyIp, isLoopback, loopback6 } from "../../machine/addresses.ts";
 import { DatagramSocket } from "../../machine/datagram-socket.ts";
 import { families, type GuestSocket, options } from "../../machine/guest-socket.ts";
 import type { Machine } from "../../machine/machine.ts";
@@ -28,9 +28,13 @@ export function addressBytes(ownFamily: number, { ip, port }: Address): Buffer {
 
 abstract class InternetSocket<Inner extends GuestSocket> extends SocketFile {
   protected readonly inner: Inner;
+  protected readonly machine: Machine;
+  /** Where its last datagram went. */
+  protected receiver: Address | undefined;
 
-  constructor(kind: SocketKind, flags: number, inner: Inner) {
+  constructor(machine: Machine, kind: SocketKind, flags: number, inner: Inner) {
     super(kind, flags);
+    this.machine = machine;
     this.inner = inner;
     inner.onReady = () => this.notify();
   }
@@ -41,6 +45,11 @@ abstract class InternetSocket<Inner extends GuestSocket> extends SocketFile {
 
   get peerName(): Buffer | undefined {
     return this.inner.peer && addressBytes(this.kind.family, this.inner.peer);
+  }
+
+  override get isLoopback(): boolean {
+    const ip = (this.receiver ?? this.inner.peer)?.ip;
+    return ip !== undefined && (ip === anyIp || ip === this.machine.ip || isLoopback(ip));
   }
 
   bind(bytes: Buffer): number {
@@ -86,7 +95,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   #hasToldError = false;
 
   static create(machine: Machine, kind: SocketKind, flags: number): TcpSocket {
-    return new TcpSocket(kind, flags, new StreamSocket(machine, familyOnMachine(kind)));
+    return new TcpSocket(machine, kind, flags, new StreamSocket(machine, familyOnMachine(kind)));
   }
 
   override get peerName(): Buffer | undefined {
@@ -116,7 +125,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
     if (!this.isListening) return E.INVAL;
     const accepted = this.inner.accept();
     if (typeof accepted === "number") return resultOf(accepted);
-    const socket = new TcpSocket(this.kind, flags, accepted).inherit(this);
+    const socket = new TcpSocket(this.machine, this.kind, flags, accepted).inherit(this);
     socket.#hasToldOutcome = true;
     return socket;
   }
@@ -195,7 +204,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
 
 export class UdpSocket extends InternetSocket<DatagramSocket> {
   static create(machine: Machine, kind: SocketKind, flags: number): UdpSocket {
-    return new UdpSocket(kind, flags, new DatagramSocket(machine, familyOnMachine(kind)));
+    return new UdpSocket(machine, kind, flags, new DatagramSocket(machine, familyOnMachine(kind)));
   }
 
   override get unreadBytes(): number {
@@ -230,6 +239,7 @@ export class UdpSocket extends InternetSocket<DatagramSocket> {
   send({ bytes, address }: Message): number {
     const to = address === undefined ? this.inner.peer : this.addressOf(address, E.NETUNREACH);
     if (to === undefined) return E.DESTADDRREQ;
+    this.receiver = to;
     if (isMulticast(to.ip)) lack("multicast or broadcast");
     return this.shutBits & shut.writing ? E.PIPE : countOf(this.inner.send(bytes, to));
   }

@@ -78,6 +78,11 @@ export abstract class SocketFile extends OpenFile {
     return this.peerName;
   }
 
+  /** Whether its last packet went over the network to its own machine. */
+  get isLoopback(): boolean {
+    return false;
+  }
+
   get isListening(): boolean {
     return false;
   }

@@ -1,28 +1,19 @@
 /*
- * A node that runs the command of a store file. Its log has no known format.
+ * A node that runs the commands of a store file. Its log has no known format.
  */
-import { readFileSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
-import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
-import { cachedPathOf } from "../../compile/cache.ts";
-import { describeMissing } from "../../machine/missing-call.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
-import { optimizeLate, Program } from "../../wasm/program.ts";
 import { GuestNode } from "../../world/node.ts";
 import type { LogLine, Stage } from "../../world/stage.ts";
-import { dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
+import { setUpMachine } from "./first-start.ts";
+import { ipOf, type PreparedNode } from "./preparation.ts";
+import { type Programs, startCommands } from "./programs.ts";
 
-export interface NodeCommand {
-  /** Of the build. */
-  readonly hash: string;
-  readonly words: readonly string[];
-  readonly variables: ReadonlyMap<string, string>;
-}
-
-interface NodeParts {
-  readonly command: NodeCommand;
-  readonly files: PreparedNode["files"];
+export interface NodeParts extends Pick<PreparedNode, "commands" | "files"> {
+  readonly programs: Programs;
+  /** The wall clock at the start of the run, if it is not the usual one. */
+  readonly wallMs: number | undefined;
   readonly stopMs: number | undefined;
 }
 
@@ -37,16 +28,16 @@ const neverStalls = new RegExp(
 );
 
 export class StoreNode extends GuestNode {
-  readonly #command: NodeCommand;
+  readonly #parts: NodeParts;
 
-  constructor(stage: Stage, planned: PlannedMember, { command, files, stopMs }: NodeParts) {
+  constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
     super(stage, planned, {
       ip: ipOf(stage.plan.members.indexOf(planned)),
-      stopMs,
+      stopMs: parts.stopMs,
       isOwn: (name) => !neverStalls.test(name),
     });
-    this.#command = command;
-    this.#addFiles(files);
+    this.#parts = parts;
+    setUpMachine(this.machine, parts.files, parts.wallMs);
   }
 
   /** Without `isLeader`, nothing else would end its role "paused". */
@@ -57,53 +48,13 @@ export class StoreNode extends GuestNode {
   }
 
   protected launch(options: Launch): GuestProcess {
-    const { name, stage } = this;
-    const { hash, words, variables: own } = this.#command;
-    const variables = new Map([["HOSTNAME", name], ["HOME", dataDirectory], ["PWD", "/"], ...own]);
-    return programOf(hash).start(
-      {
-        ...options,
-        invocation: { words, variables, onTest: () => undefined },
-        onMissingCall: (call) => stage.giveUp(describeMissing(name, call)),
-      },
-      0,
-    );
+    const { programs, commands } = this.#parts;
+    return startCommands(programs, commands, { ...options, giveUp: this.stage.giveUp });
   }
 
   protected read(line: string): void {
     this.stage.log(this.name, logLineOf(line));
   }
-
-  #addFiles(files: PreparedNode["files"]): void {
-    const { tree } = this.machine.disk;
-    const paths = files.map((file) => ({ ...file, path: `${dataDirectory}/${file.path}` }));
-    for (const { path, permissions, bytes } of [
-      { path: dataDirectory, permissions: 0o700, bytes: undefined },
-      ...paths,
-    ]) {
-      const [name = "", ...folders] = path.split("/").slice(1).reverse();
-      const directory = folders.reduceRight((parent: DirectoryNode, folder) => {
-        const found = nodeAt({ directory: parent, name: folder });
-        return found?.type === "directory" ? found : parent;
-      }, tree.root);
-      const node = bytes === undefined ? tree.newDirectory(permissions) : tree.newFile(permissions);
-      tree.add({ directory, name }, node);
-      if (node.type === "file" && bytes !== undefined) tree.write(node, 0, bytes);
-    }
-    tree.syncAll();
-  }
-}
-
-/** With these, Go collects garbage less often. */
-const environment = ["GOGC=400", "GOMEMLIMIT=200MiB"];
-const programs = new Map<string, Program>();
-
-/** A thread loads each build once. @throws BuildError */
-function programOf(hash: string): Program {
-  optimizeLate();
-  const program = programs.get(hash) ?? new Program(readFileSync(cachedPathOf(hash)), environment);
-  programs.set(hash, program);
-  return program;
 }
 
 const notableLine = /\b(?:warn|warning|wrn|error|err|fatal|ftl|panic|leader|snapshot)\b/i;

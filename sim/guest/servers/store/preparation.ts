@@ -16,10 +16,24 @@ export const clientsIp = 0x0a00_0101;
 export const ipOf = (position: number): number => 0x0a00_0001 + position;
 const firstPort = 7_001;
 
+/** A folder has neither bytes nor a target. */
+export interface DataFile {
+  /** Below the data directory. */
+  readonly path: string;
+  readonly permissions: number;
+  readonly bytes?: Uint8Array;
+  /** Of a symbolic link. */
+  readonly target?: string;
+}
+
+export type Commands = readonly (readonly string[])[];
+
 export interface PreparedNode {
-  /** Below the data directory, each after its folder. A folder has no bytes. */
-  readonly files: readonly { readonly path: string; readonly permissions: number; readonly bytes?: Uint8Array }[];
-  readonly commands: readonly (readonly string[])[];
+  /** Each comes after its folder. */
+  readonly files: readonly DataFile[];
+  /** These run one after the other, before the first start. */
+  readonly initialize: Commands;
+  readonly commands: Commands;
 }
 
 export function nodesOf({ nodes, ports: names }: Pick<Store, "nodes" | "ports">): StoreNodes {
@@ -38,15 +52,18 @@ export async function prepareNodes(store: Store): Promise<readonly PreparedNode[
   const nodes: StoreNodes = [inRoot(first), ...others.map(inRoot)];
   const simulated = (text: string): string =>
     nodes.reduce((changed, { directory }) => changed.replaceAll(directory, dataDirectory), text);
-  let method: "prepare" | "start" = "prepare";
+  let method: "prepare" | "initialize" | "start" = "prepare";
   try {
     for (const { directory } of nodes) mkdirSync(directory);
     for (const node of nodes) await store.prepare?.(node, nodes);
-    method = "start";
     const prepared: PreparedNode[] = [];
     for (const node of nodes) {
+      method = "initialize";
+      const initialize = storeFunctions.initialize.checked(await store.initialize?.(node, nodes), 0);
+      method = "start";
       const commands = storeFunctions.start.checked(await store.start?.(node, nodes), 0);
       prepared.push({
+        initialize: initialize.map((words) => words.map(simulated)),
         commands: commands.map((words) => words.map(simulated)),
         files: filesIn(node.directory, simulated),
       });

@@ -13,14 +13,14 @@ import { bytesText } from "../../world/repetition.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
-import { type NodeCommand, StoreNode } from "./node.ts";
-import type { PreparedNode } from "./preparation.ts";
+import { nativeHashOf } from "./native-programs.ts";
+import { type NodeParts, StoreNode } from "./node.ts";
 import { Roles } from "./roles.ts";
 import type { StoredScript } from "./store-script.ts";
 
 export interface StoreParts extends Pick<StoredScript, "target" | "facts" | "untested"> {
   readonly file: StoreSource;
-  readonly nodes: readonly { readonly command: NodeCommand; readonly files: PreparedNode["files"] }[];
+  readonly nodes: readonly Omit<NodeParts, "stopMs">[];
   readonly call: StoreCall;
 }
 
@@ -89,9 +89,10 @@ export class GuestStore extends StoreServer implements GuestServer {
 }
 
 function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] {
-  const { builds = [] } = plan;
+  const { builds = [], store } = plan;
   const versions = [...new Set(builds.map(({ version }) => version))];
-  const binary = builds.map(({ command, hash }) => `${command}, build ${hash}`).join("; ");
+  const installed = store?.native ? [`native, programs ${nativeHashOf(store.native)}`] : [];
+  const binary = [...builds.map(({ command, hash }) => `${command}, build ${hash}`), ...installed].join("; ");
   return {
     program,
     ...(versions.length > 0 && { version: versions.join(", ") }),

@@ -8,7 +8,6 @@ import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../../scenarios/program/misuse.ts";
-import { splitCommand } from "../../../../scenarios/server/store/command.ts";
 import { factsOf, problemOfVaried } from "../../../../scenarios/server/store/facts.ts";
 import type { Store } from "../../../../scenarios/server/store/store.ts";
 import {
@@ -24,8 +23,10 @@ import type { ServerKind } from "../../world/server.ts";
 import { advance, isTimeLimit } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";
 import { ClientSandbox } from "./client-sandbox.ts";
-import type { NodeCommand } from "./node.ts";
+import { firstOf, initialized, wallMsFor } from "./first-start.ts";
+import type { NodeParts } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
+import { whyNotWebAssembly } from "./programs.ts";
 import { GuestStore } from "./server.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
@@ -81,9 +82,7 @@ export class StoreRun {
   async #createWorld(options: WorldOptions): Promise<GuestWorld<GuestStore>> {
     const { stored, script: file } = this.#store;
     const store = this.#evaluate();
-    const prepared = await prepareNodes(store);
-    if ("error" in prepared) throw new BuildError(errorText(prepared.error, file));
-    const nodes = prepared.map(({ commands, files }) => ({ command: this.#commandOf(commands), files }));
+    const nodes = await this.#nodesOf(store);
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
     const parts = { ...stored, file, nodes, call };
@@ -91,7 +90,8 @@ export class StoreRun {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
       return new GuestStore(stage, parts);
     };
-    const world = new GuestWorld(this.#plan, { name: "store", create }, options);
+    const findsLeaks = options.findsLeaks === true && this.#plan.store?.native === undefined;
+    const world = new GuestWorld(this.#plan, { name: "store", create }, { ...options, findsLeaks });
     this.#world = world;
     return world;
   }
@@ -127,16 +127,21 @@ export class StoreRun {
     return new StoreCalls(store, nodesOf(store), { settle, failed }).call;
   }
 
-  #commandOf([command = [], second]: readonly (readonly string[])[]): NodeCommand {
+  async #nodesOf(store: Store): Promise<readonly Omit<NodeParts, "stopMs">[]> {
     const { stored, script } = this.#store;
-    const refusal = (problem: string) =>
-      new BuildError(`${script.name}: start: ${problem}\n${drillAdvice(stored.target)}`);
-    if (second !== undefined) throw refusal("a simulated node has only one process");
-    const { words, variables } = splitCommand(command);
-    const build = this.#plan.builds?.find((each) => each.command === words[0]);
-    if (build === undefined)
-      throw refusal(`the simulator runs only Go programs; name the package of "${words[0]}" in go`);
-    return { hash: build.hash, words, variables };
+    const own = await prepareNodes(store);
+    if ("error" in own) throw new BuildError(errorText(own.error, script));
+    const prepared = stored.keptFiles === undefined ? own : firstOf(stored.keptFiles, this.#plan.settings, own);
+    const programs = { builds: this.#plan.builds ?? [], isNative: this.#plan.store?.native !== undefined };
+    const problem = programs.isNative
+      ? undefined
+      : whyNotWebAssembly(
+          prepared,
+          programs.builds.map(({ command }) => command),
+        );
+    if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
+    const wallMs = wallMsFor(prepared);
+    return initialized(prepared, programs, script.name).map((node) => ({ ...node, programs, wallMs }));
   }
 
   async #runUntil(world: GuestWorld, isOver: () => boolean): Promise<void> {

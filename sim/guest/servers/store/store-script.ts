@@ -3,10 +3,9 @@
  * counters of ids. Threads find it in the cache by its hash, so an edit during a campaign changes nothing.
  */
 
-import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createRequire, SourceMap } from "node:module";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
@@ -15,7 +14,8 @@ import { type GivenSettings, Settings } from "../../../../scenarios/server/store
 import { type Store, store } from "../../../../scenarios/server/store/store.ts";
 import type { StoreSource } from "../../../../scenarios/server/store/store-error.ts";
 import { BuildError } from "../../compile/build-error.ts";
-import { cacheFolder, hashOf } from "../../compile/cache.ts";
+import { hashOf } from "../../compile/cache.ts";
+import { keepFile, keptPathOf } from "./kept.ts";
 
 export interface StoreCode {
   /** As the user typed it, without the settings. */
@@ -35,6 +35,8 @@ export interface StoredScript extends StoreCode {
   readonly facts: StoreFacts;
   /** What the builds of its commands lack. */
   readonly untested: readonly Untested[];
+  /** Set if `prepare` makes other certificates each time. All runs then get the files that are kept under this name. */
+  readonly keptFiles?: string;
 }
 
 const scriptName = "store-file";
@@ -81,30 +83,18 @@ export class StoreScript implements StoreSource {
   }
 }
 
-const unusedMsMax = 7 * 24 * 3_600_000;
-const folderOfScripts = (): string => join(cacheFolder(), "stores");
-
 /** The hash of a script is equal on all machines. Its name and its path are not, so they belong to the file's name. */
-const fileOf = ({ target, hash }: PlannedStore): string =>
-  join(folderOfScripts(), `${hash}-${hashOf(target.startsWith(".") ? resolve(target) : target)}.json`);
+const fileOf = ({ target, hash, native }: PlannedStore): string =>
+  `${hash}-${hashOf(target.startsWith(".") ? resolve(target) : target)}${native ? "-native" : ""}.json`;
 
-export function keepScript(planned: PlannedStore, script: StoredScript): void {
-  const folder = folderOfScripts();
-  mkdirSync(folder, { recursive: true });
-  for (const path of readdirSync(folder).map((name) => join(folder, name))) {
-    const usedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
-    if (Date.now() - usedMs > unusedMsMax) rmSync(path, { force: true });
-  }
-  const draft = join(folder, randomUUID());
-  writeFileSync(draft, JSON.stringify(script));
-  renameSync(draft, fileOf(planned));
-}
+export const keepScript = (planned: PlannedStore, script: StoredScript): void =>
+  keepFile(fileOf(planned), JSON.stringify(script));
 
 const loaded = new Map<string, { readonly stored: StoredScript; readonly script: StoreScript }>();
 
 /** A thread reads each script once. @throws BuildError */
 export function keptScript(planned: PlannedStore) {
-  const file = fileOf(planned);
+  const file = keptPathOf(fileOf(planned));
   const known = loaded.get(file);
   if (known !== undefined) return known;
   if (!existsSync(file)) throw new BuildError(`${file} was removed: start the command again`);

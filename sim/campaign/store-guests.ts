@@ -1,0 +1,101 @@
+/*
+ * Chooses the kind of guest for the nodes of a store, and compiles its Go packages for that kind.
+ * WebAssembly comes first, because only it has the stalls and stacks of goroutines, and the check of leaks.
+ */
+import { UsageError } from "../../reports/exit-code.ts";
+import type { Untested } from "../../scenarios/findings/untested.ts";
+import type { NativePrograms } from "../../scenarios/plan/plan.ts";
+import { programOf } from "../../scenarios/server/store/command.ts";
+import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { buildCommand } from "../guest/compile/build-command.ts";
+import { NoWebAssembly } from "../guest/compile/build-error.ts";
+import { findProgram } from "../guest/native/command.ts";
+import { whyNoNativeGuests } from "../guest/native/support.ts";
+import { initialized } from "../guest/servers/store/first-start.ts";
+import { nativeProgramsOf } from "../guest/servers/store/native-programs.ts";
+import type { PreparedNode } from "../guest/servers/store/preparation.ts";
+import { whyNotWebAssembly } from "../guest/servers/store/programs.ts";
+import { drillAdvice } from "../guest/servers/store/store-run.ts";
+import { leaksCheck } from "../guest/world/leaks.ts";
+import type { Build } from "../guest/world/target.ts";
+import { buildEach, nativeBuildsOf } from "./store-builds.ts";
+
+/** The values of `--guest`. */
+export const guestKinds = ["wasm", "native"] as const;
+export type GuestKind = (typeof guestKinds)[number];
+
+interface StoreOrder {
+  /** The text of `--target`, and the name of its file. */
+  readonly target: string;
+  readonly name: string;
+  readonly facts: StoreFacts;
+  readonly nodes: readonly PreparedNode[];
+}
+
+interface StoreGuests {
+  readonly builds: readonly Build[];
+  readonly untested: readonly Untested[];
+  /** Absent: the nodes run as WebAssembly. */
+  readonly native?: NativePrograms;
+}
+
+const untestedLeaks: Untested = {
+  kind: "check",
+  name: leaksCheck,
+  reason: "the simulator cannot count the goroutines or the memory of a native program",
+};
+
+const buildOf = ({ source, command, version, hash }: Required<Build>): Build => ({ source, command, version, hash });
+
+/** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
+export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefined): Promise<StoreGuests> {
+  const { target, name, facts, nodes } = order;
+  const { go = {} } = facts;
+  requireUse(order);
+  if (kind === "native") return nativeGuests(order);
+  const problem = whyNotWebAssembly(nodes, Object.keys(go));
+  if (problem !== undefined && kind === "wasm")
+    throw new UsageError(`${name} cannot run as WebAssembly: ${problem}; give --guest native`);
+  if (problem !== undefined) return nativeGuests(order, facts.go && problem);
+  try {
+    const advice =
+      kind === "wasm" ? `to run it natively, give --guest native; ${drillAdvice(target)}` : drillAdvice(target);
+    const built = await buildEach(target, go, (command, observer) => buildCommand(command, observer, advice));
+    const builds = built.map(buildOf);
+    initialized(nodes, { builds, isNative: false }, name);
+    return { builds, untested: built.flatMap((each) => each.untested) };
+  } catch (error) {
+    if (kind === "wasm" || !(error instanceof NoWebAssembly)) throw error;
+    return nativeGuests(order, error.reason);
+  }
+}
+
+/** @param why set if the file has Go packages, whose user may expect WebAssembly */
+async function nativeGuests({ target, name, facts, nodes }: StoreOrder, why?: string): Promise<StoreGuests> {
+  const { go = {}, install } = facts;
+  const lack = whyNoNativeGuests();
+  const subject = why === undefined ? name : `${name} cannot run as WebAssembly (${why}), so it`;
+  if (lack !== undefined)
+    throw new UsageError(`${subject} must run as a native guest, but ${lack}\n${drillAdvice(target)}`);
+  if (why !== undefined)
+    process.stderr.write(`${subject} runs natively, without the stalls of goroutines and the check of leaks\n`);
+  const programs = nodes.flatMap(({ initialize, commands }) => [...initialize, ...commands].map(programOf));
+  const missing = programs.find((program) => !Object.hasOwn(go, program) && findProgram(program) === undefined);
+  if (missing !== undefined) {
+    const remedy =
+      install === undefined ? "install it, give its whole path, or name its Go package in go" : `run: ${install}`;
+    throw new UsageError(`${name}: the program ${missing} is not installed; ${remedy}`);
+  }
+  const builds = facts.go === undefined ? [] : (await nativeBuildsOf(target, go)).map(buildOf);
+  return { builds, untested: [untestedLeaks], native: nativeProgramsOf(nodes, builds, name) };
+}
+
+/** An installed program of a similar name must not be tested in place of the compiled one. @throws UsageError */
+function requireUse({ name, facts: { go = {} }, nodes }: StoreOrder): void {
+  const commands = nodes.flatMap((node) => node.commands);
+  const [names, words] = [Object.keys(go), commands.flat().flatMap((word) => word.split(/[\s;&|]+/))];
+  if (names.length === 0 || names.some((each) => words.includes(each))) return;
+  throw new UsageError(
+    `${name}: start runs "${programOf(commands[0] ?? [])}", but go names only ${names.join(", ")}; use the same name in both`,
+  );
+}

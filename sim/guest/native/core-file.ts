@@ -1,0 +1,121 @@
+/*
+ * Writes the state of a native process as a core file, which gdb and Delve read. A debugger cannot take over the process
+ * itself, because only the simulator knows its descriptors and its signals. Source: core(5) and elf(5).
+ */
+import { closeSync, ftruncateSync, mkdirSync, openSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import type { Kernel } from "./kernel/kernel.ts";
+import type { Process } from "./kernel/process.ts";
+import { type RealMapping, realMappingsOf } from "./kernel/system-files.ts";
+import type { Thread } from "./kernel/thread.ts";
+import { cText, get64, ints, longs, padded, pageBytes, roundUp } from "./linux/bytes.ts";
+import { Refusal } from "./linux/errors.ts";
+import { elfHeader, floatingNote, processNote, type Segment, threadNote } from "./linux/x86-64.ts";
+
+/** A core file, and the real path of its program. */
+export interface CoreFile {
+  readonly path: string;
+  readonly program: string;
+}
+
+const noteTypes = { thread: 1, floating: 2, process: 3, auxiliary: 6, files: 0x4649_4c45 } as const;
+const [coreType, noteSegment, loadSegment] = [4, 4, 1];
+const zeros = Buffer.alloc(64 * pageBytes);
+
+/** Writes one file for each running process into that directory. */
+export function writeCoreFiles({ processes }: Kernel, directory: string): readonly CoreFile[] {
+  mkdirSync(directory, { recursive: true });
+  return [...processes.values()].flatMap((process) => {
+    const [thread] = process.liveThreads;
+    if (thread === undefined) return [];
+    const [path, mappings] = [join(directory, `${process.name}-${process.id}.core`), realMappingsOf(thread)];
+    writeCore(path, thread, mappings, notesOf(process, mappings));
+    // The vector begins with the address of the program's headers.
+    const headersAt = get64(process.auxiliaryVector, 8);
+    return {
+      path,
+      program: mappings.find(({ at, end }) => at <= headersAt && headersAt < end)?.path ?? process.image.path,
+    };
+  });
+}
+
+const isOfFile = ({ path }: RealMapping): boolean => path.startsWith("/") && !path.endsWith(" (deleted)");
+
+function notesOf({ id, name, image, liveThreads, auxiliaryVector }: Process, mappings: readonly RealMapping[]): Buffer {
+  const note = (type: number, body: Buffer): Buffer =>
+    Buffer.concat([ints(5, body.length, type), padded(8, cText("CORE")), padded(roundUp(body.length, 4), body)]);
+  const files = mappings.filter(isOfFile);
+  const ranges = files.map(({ at, end, offset }) => longs(at, end, offset / pageBytes));
+  return Buffer.concat([
+    note(noteTypes.process, processNote(id, name, image.words.join(" "))),
+    note(noteTypes.auxiliary, auxiliaryVector),
+    note(
+      noteTypes.files,
+      Buffer.concat([longs(files.length, pageBytes), ...ranges, ...files.map(({ path }) => cText(path))]),
+    ),
+    ...liveThreads.flatMap(({ id: threadId, tracee }) => [
+      note(noteTypes.thread, threadNote(threadId, tracee.registers)),
+      note(noteTypes.floating, floatingNote(tracee.extended)),
+    ]),
+  ]);
+}
+
+/** The debugger reads code from its files. Zeros become holes, so large empty heaps take no space. */
+function writeCore(path: string, thread: Thread, mappings: readonly RealMapping[], notes: Buffer): void {
+  const saved = mappings.filter(
+    (each) => each.rights.startsWith("r") && !(isOfFile(each) && each.rights.includes("x")),
+  );
+  const notesAt = roundUp(64 * (saved.length + 2));
+  const segments: Segment[] = [
+    { type: noteSegment, flags: 0, offset: notesAt, at: 0, fileBytes: notes.length, sizeBytes: 0 },
+  ];
+  const file = openSync(path, "w");
+  try {
+    let offset = roundUp(notesAt + notes.length);
+    for (const { at, end, rights } of saved) {
+      const fileBytes = copyMemory(thread, { at, end }, (bytes, from) =>
+        writeSync(file, bytes, 0, bytes.length, offset + from),
+      );
+      segments.push({
+        type: loadSegment,
+        flags: rights.includes("w") ? 6 : 4,
+        offset,
+        at,
+        fileBytes,
+        sizeBytes: fileBytes,
+      });
+      offset += fileBytes;
+    }
+    ftruncateSync(file, offset);
+    writeSync(
+      file,
+      Buffer.concat([padded(notesAt, elfHeader(coreType, 0, segments)), notes]),
+      0,
+      notesAt + notes.length,
+      0,
+    );
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Returns the number of readable bytes. A mapping may reach beyond the end of its file. */
+function copyMemory(
+  { tracee }: Thread,
+  { at, end }: Pick<RealMapping, "at" | "end">,
+  write: (bytes: Buffer, from: number) => void,
+): number {
+  let done = 0;
+  for (let stepBytes = zeros.length; at + done < end; ) {
+    try {
+      const bytes = tracee.read(at + done, Math.min(stepBytes, end - at - done));
+      if (!bytes.equals(zeros.subarray(0, bytes.length))) write(bytes, done);
+      done += bytes.length;
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      if (stepBytes === pageBytes) break;
+      stepBytes = pageBytes;
+    }
+  }
+  return done;
+}

@@ -1,0 +1,165 @@
+/*
+ * Gives a node's machine what it has before its first start: the prepared files, those of the commands of `initialize`,
+ * and a date on which its certificates are valid.
+ */
+import { X509Certificate } from "node:crypto";
+import { statSync } from "node:fs";
+import { shellWord } from "../../../../core/text.ts";
+import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { SimRandom } from "../../../random.ts";
+import { BuildError } from "../../compile/build-error.ts";
+import { hashOf } from "../../compile/cache.ts";
+import { firstWallUs } from "../../machine/clock.ts";
+import type { Machine } from "../../machine/machine.ts";
+import { type LoneOutcome, machineWithData, runAlone } from "../../native/alone.ts";
+import { keep, kept } from "./kept.ts";
+import { type Commands, type DataFile, dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
+import { type Programs, startCommands } from "./programs.ts";
+
+/** A node whose commands of `initialize` have run. */
+export interface InitializedNode extends PreparedNode {
+  /** The files of this computer that those commands have read, each with its size and time. */
+  readonly sources: ReadonlyMap<string, string>;
+}
+
+const initializeMsMax = 600_000;
+const shownLinesMax = 15;
+/** A fault may set a clock back, so a run begins well after the start of a certificate. */
+const certificateAgeMs = 12 * 3_600_000;
+
+/** The files count as synced. */
+export function setUpMachine({ disk: { tree }, clock }: Machine, files: readonly DataFile[], wallMs?: number): void {
+  const below = files.map((file) => ({ ...file, path: `${dataDirectory}/${file.path}` }));
+  const all: readonly DataFile[] = [{ path: dataDirectory, permissions: 0o700 }, ...below];
+  if (wallMs !== undefined) clock.jump(wallMs - firstWallUs / 1_000);
+  for (const { path, permissions, bytes, target } of all) {
+    const [name = "", ...folders] = path.split("/").slice(1).reverse();
+    const directory = folders.reduceRight((parent: DirectoryNode, folder) => {
+      const found = nodeAt({ directory: parent, name: folder });
+      return found?.type === "directory" ? found : parent;
+    }, tree.root);
+    const node = bytes ? tree.newFile(permissions) : target ? tree.newSymlink(target) : tree.newDirectory(permissions);
+    tree.add({ directory, name }, node);
+    if (node.type === "file" && bytes !== undefined) tree.write(node, 0, bytes);
+  }
+  tree.syncAll();
+}
+
+const certificatesOf = (nodes: readonly PreparedNode[]): readonly string[] =>
+  nodes
+    .flatMap(({ files }) => files)
+    .flatMap(
+      ({ bytes }) =>
+        Buffer.from(bytes ?? [])
+          .toString("latin1")
+          .match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [],
+    );
+
+/** Whether `prepare` has written a certificate in the format PEM. */
+export const hasCertificates = (nodes: readonly PreparedNode[]): boolean => certificatesOf(nodes).length > 0;
+
+/** Returns what `prepare` has made the first time with these settings. @param name as in `StoredScript.keptFiles` */
+export function firstOf(
+  name: string,
+  settings: Plan["settings"],
+  nodes: readonly PreparedNode[],
+): readonly PreparedNode[] {
+  const key = `${name}-${hashOf(JSON.stringify(settings ?? {}))}`;
+  return kept(key) ?? keep(key, nodes);
+}
+
+/** The wall clock at the start of a run. Undefined: no certificate is newer than the usual date. */
+export function wallMsFor(nodes: readonly PreparedNode[]): number | undefined {
+  const [newest] = certificatesOf(nodes)
+    .flatMap(validityOf)
+    .sort((a, b) => b.fromMs - a.fromMs);
+  if (newest === undefined || newest.fromMs <= firstWallUs / 1_000) return undefined;
+  return newest.fromMs + Math.min(certificateAgeMs, (newest.toMs - newest.fromMs) / 2);
+}
+
+/** A file may test what its server does with a damaged certificate. */
+function validityOf(text: string): readonly { readonly fromMs: number; readonly toMs: number }[] {
+  try {
+    const { validFrom, validTo } = new X509Certificate(text);
+    return [{ fromMs: Date.parse(validFrom), toMs: Date.parse(validTo) }];
+  } catch (error) {
+    if (!`${Object(error).code}`.startsWith("ERR_OSSL")) throw error;
+    return [];
+  }
+}
+
+/** Runs commands on a copy of that node's machine, which reaches no other one. */
+export function runOnNode(
+  programs: Programs,
+  position: number,
+  files: readonly DataFile[],
+  wallMs: number | undefined,
+) {
+  const machine = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) });
+  setUpMachine(machine, files, wallMs);
+  const run = (commands: Commands, limitMs: number): LoneOutcome =>
+    runAlone(
+      machine,
+      (start) => startCommands(programs, commands, { ...start, random: new SimRandom(position) }),
+      limitMs,
+    );
+  return { machine, run };
+}
+
+const stampOf = (path: string): string => {
+  const { size, mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? {};
+  return `${size} ${mtimeMs}`;
+};
+
+/**
+ * The cache keeps the result while the inputs stay the same. So the commands run once for a search, and not for a replay.
+ *
+ * @param fileName of the store file, for errors
+ * @throws BuildError
+ */
+export function initialized(
+  nodes: readonly PreparedNode[],
+  programs: Programs,
+  fileName: string,
+): readonly InitializedNode[] {
+  return nodes.map((node, position) => {
+    if (node.initialize.length === 0) return { ...node, sources: new Map() };
+    const inputs = node.files.map(({ bytes, ...file }) => [file, bytes && hashOf(bytes)]);
+    const wallMs = wallMsFor(nodes);
+    const name = `initialized-${hashOf(JSON.stringify([position, node.initialize, inputs, wallMs, programs.isNative, programs.builds.map(({ hash }) => hash)]))}`;
+    const known = kept<Pick<InitializedNode, "files" | "sources">>(name);
+    const isCurrent = known !== undefined && [...known.sources].every(([path, stamp]) => stampOf(path) === stamp);
+    return {
+      ...node,
+      ...(isCurrent
+        ? known
+        : keep(name, initialize(node, runOnNode(programs, position, node.files, wallMs), fileName))),
+    };
+  });
+}
+
+function initialize(node: PreparedNode, { machine, run }: ReturnType<typeof runOnNode>, fileName: string) {
+  const sources = new Map<string, string>();
+  for (const command of node.initialize) {
+    const { exitCode, obstacle, lines, hostFiles } = run([command], initializeMsMax);
+    for (const path of hostFiles) sources.set(path, stampOf(path));
+    if (exitCode === 0) continue;
+    const end =
+      exitCode === undefined ? `does not end within ${initializeMsMax} ms` : `ends with exit code ${exitCode}`;
+    const problem = obstacle ?? `${command.map(shellWord).join(" ")} ${end} on ${machine.name}`;
+    throw new BuildError([`${fileName}: initialize: ${problem}`, ...lines.slice(-shownLinesMax)].join("\n"));
+  }
+  const data = machine.disk.tree.root.entries.get(dataDirectory.slice(1));
+  return { files: data?.type === "directory" ? filesBelow(data, "") : [], sources };
+}
+
+function filesBelow(directory: DirectoryNode, prefix: string): DataFile[] {
+  return [...directory.entries].flatMap(([name, node]) => {
+    const file = { path: `${prefix}${name}`, permissions: node.permissions };
+    if (node.type === "directory") return [file, ...filesBelow(node, `${file.path}/`)];
+    return node.type === "file"
+      ? { ...file, bytes: node.content.read(0, node.content.size) }
+      : { ...file, target: node.target };
+  });
+}

@@ -1,0 +1,47 @@
+/*
+ * Keeps in the cache what the threads and the commands of one store share. A week without a change removes it.
+ */
+import { randomUUID } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { deserialize, serialize } from "node:v8";
+import { cacheFolder } from "../../compile/cache.ts";
+
+const unusedMsMax = 7 * 24 * 3_600_000;
+const folder = (): string => join(cacheFolder(), "stores");
+/** What this thread has read or written. */
+const loaded = new Map<string, unknown>();
+
+/** The path of a kept file. */
+export const keptPathOf = (name: string): string => join(folder(), name);
+
+/** Writes the file completely or not at all, and removes old ones. */
+export function keepFile(name: string, content: string | Uint8Array): void {
+  mkdirSync(folder(), { recursive: true });
+  const draft = keptPathOf(randomUUID());
+  writeFileSync(draft, content);
+  // The sandbox of a client replaces the clock, but not the times of files.
+  const nowMs = statSync(draft).mtimeMs;
+  renameSync(draft, keptPathOf(name));
+  for (const path of readdirSync(folder()).map(keptPathOf)) {
+    const changedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? nowMs;
+    if (nowMs - changedMs > unusedMsMax) rmSync(path, { force: true });
+  }
+}
+
+/** Each major version of Node has its own format. */
+const fileOf = (name: string): string => `${name}-${Number.parseInt(process.versions.node, 10)}.v8`;
+
+/** Returns the value. */
+export function keep<Value>(name: string, value: Value): Value {
+  keepFile(fileOf(name), serialize(value));
+  loaded.set(keptPathOf(fileOf(name)), value);
+  return value;
+}
+
+/** Returns what `keep` has got under that name, if the cache still has it. A thread reads it once. */
+export function kept<Value>(name: string): Value | undefined {
+  const path = keptPathOf(fileOf(name));
+  if (!loaded.has(path) && existsSync(path)) loaded.set(path, deserialize(readFileSync(path)));
+  return loaded.get(path) as Value | undefined;
+}

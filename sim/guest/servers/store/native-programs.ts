@@ -1,0 +1,45 @@
+/*
+ * Records what the runs of native guests depend on, so that a replay on another computer can name the differences.
+ */
+import { readFileSync } from "node:fs";
+import { cpus } from "node:os";
+import { basename } from "node:path";
+import type { NativePrograms } from "../../../../scenarios/plan/plan.ts";
+import { programOf } from "../../../../scenarios/server/store/command.ts";
+import { cacheFolder, hashOf } from "../../compile/cache.ts";
+import { initialized, runOnNode, wallMsFor } from "./first-start.ts";
+import type { PreparedNode } from "./preparation.ts";
+import type { Programs } from "./programs.ts";
+
+/** A server has loaded its libraries after this virtual time. */
+const loadingMs = 500;
+
+/**
+ * Starts one node of each program alone, and hashes the code that it loads. A script may start anything, so the commands
+ * alone would not tell.
+ *
+ * @throws BuildError if a command of `initialize` fails
+ */
+export function nativeProgramsOf(
+  prepared: readonly PreparedNode[],
+  builds: Programs["builds"],
+  fileName: string,
+): NativePrograms {
+  const programs = { builds, isNative: true };
+  const nodes = initialized(prepared, programs, fileName);
+  const kinds = nodes.map(({ commands }) => commands.map(programOf).join());
+  const paths = nodes.flatMap(({ files, commands }, position) => {
+    if (kinds.indexOf(kinds[position] ?? "") < position) return [];
+    return [...runOnNode(programs, position, files, wallMsFor(prepared)).run(commands, loadingMs).hostFiles];
+  });
+  const named = new Set(nodes.flatMap(({ commands }) => commands.flat().map((word) => basename(word))));
+  const files = [...new Set(paths)].flatMap((path) => {
+    const bytes = path.startsWith(cacheFolder()) ? Buffer.alloc(0) : readFileSync(path);
+    const isCode = ["\x7fELF", "PK\x03\x04"].includes(bytes.toString("latin1", 0, 4)) || named.has(basename(path));
+    return isCode && bytes.length > 0 ? { name: basename(path), hash: hashOf(bytes) } : [];
+  });
+  return { files, processor: cpus()[0]?.model.trim() || "unknown" };
+}
+
+/** Equal for the same programs and libraries, on any processor. */
+export const nativeHashOf = ({ files }: NativePrograms): string => hashOf(files.map(({ hash }) => hash).join());

@@ -1,0 +1,80 @@
+/*
+ * Store files whose nodes are native guests, under `faultline sim` and `faultline replay`.
+ */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { whyNoRedis } from "../../kit/redis.ts";
+import { run } from "../../kit/run-command.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { whyNotNative } from "./native.ts";
+
+const reason = whyNotNative() ?? whyNoRedis();
+const faultline = (words: readonly string[]) => printedBy(() => run(words));
+
+/** The first calls of the trial, with these faults. */
+async function shortPlan(target: string, faults: Plan["faults"] = []): Promise<Plan> {
+  const subject = subjectOf((await guestOfTarget(target)) ?? expect.unreachable("a store is a guest"));
+  return { ...(subject.trial?.().plans[0] ?? expect.unreachable("a store has a trial")), faults };
+}
+
+/** The built-in Redis with further fields. `redis` and the modules of Node below are in scope. */
+function redisWith(fields: string): string {
+  const example = join(import.meta.dirname, "../../../chaos/drill/targets/store/examples/redis.ts");
+  const code = `
+    import { execFileSync } from "node:child_process";
+    import redis from ${JSON.stringify(example)};
+    const after = (script) => (node) => ["sh", "-c", script + ' && exec "$@"', "sh", ...redis.start(node)];
+    export default { ...redis, ${fields} };`;
+  return join(temporaryFolder({ "store.mjs": code }), "store.mjs");
+}
+
+const logOf = async (plan: Plan): Promise<readonly string[]> =>
+  ((await guestScope.explain(plan)).trace ?? []).flatMap(({ lane, text }) => (lane === "n1" ? text : []));
+
+describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
+  test("only a server that syncs survives a power loss, the run repeats, and leaks are not tested", async () => {
+    const faults = [at(300).powerLoss("n1"), at(350).restart("n1")];
+    const plan = await shortPlan("redis", faults);
+    const [first, again] = [await guestScope.run(plan), await guestScope.run(plan)];
+    expect([first.verdict, first.digest]).toEqual(["holds", again.digest]);
+    expect(first.checks.map(({ name }) => name)).not.toContain("leaks");
+    expect(first.untested).toContainEqual(expect.objectContaining({ kind: "check", name: "leaks" }));
+    expect((await guestScope.run(await shortPlan("redis:appendfsync=no", faults))).verdict).toBe("violated");
+  });
+
+  test("a node has the files of initialize and several processes", async () => {
+    const file = redisWith(`
+      initialize: () => [["sh", "-c", "mkdir made && echo once >made/file"], ["ln", "-s", "made/file", "link"]],
+      start: (node) => [redis.start(node), ["sh", "-c", "cat link; sleep 1000"]]`);
+    expect(await logOf(await shortPlan(file))).toContain("once");
+  });
+
+  test("a new certificate is valid, and each run gets the same one", async () => {
+    const file = redisWith(`
+      prepare: ({ directory }) => execFileSync("openssl", "req -x509 -newkey ed25519 -nodes -subj /CN=n1 -days 1 -keyout key -out own.pem".split(" "), { cwd: directory, stdio: "ignore" }),
+      start: after("openssl verify -CAfile own.pem own.pem && cksum key")`);
+    const [first, again] = [await logOf(await shortPlan(file)), await logOf(await shortPlan(file))];
+    expect(first).toContain("own.pem: OK");
+    expect(again).toEqual(first);
+  });
+
+  test.for([
+    ['start: () => ["no-such-server"]', [], /the program no-such-server is not installed; run: apt-get install redis/],
+    [
+      'initialize: () => ["sh", "-c", "echo broken; exit 3"]',
+      [],
+      /initialize: sh .* ends with exit code 3 on n1\nbroken/,
+    ],
+    ["", ["--guest", "wasm"], /cannot run as WebAssembly: the file names no Go package for redis-server; give --guest/],
+    ['start: after("ipcmk -Q")', [], /ipcmk on n1 needs msgget, which the simulator lacks/],
+  ] as const)("{ %s } %j ends the command", async ([fields, flags, message]) => {
+    const words = ["sim", "--jobs", "1", "--target", redisWith(fields), ...flags, "--out", temporaryFolder()];
+    expect(await faultline(words)).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
+  });
+});
