@@ -19,6 +19,7 @@ const long = "test/**/*.long.test.ts";
 const isolated = [
   "test/sim/program/*",
   "test/sim/guest/{go-packages,client-sandbox,stores}",
+  "test/sim/native/stores",
   "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
   "test/planted/reproductions",
   "test/server/idle-load",

@@ -10,14 +10,16 @@ import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/co
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { exitCodeOfVerdict, jsonOfRun, linesOfRun } from "../../reports/explain/verdict.ts";
-import { isWithin } from "../../reports/files/output.ts";
+import { isWithin, requireWritableDirectory } from "../../reports/files/output.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
+import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
+import type { TraceOptions } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
 import { requireNewDirectory, writeMemberFiles } from "./member-files.ts";
@@ -27,6 +29,7 @@ interface Flags {
   readonly target?: string;
   readonly build?: "current" | "recorded";
   readonly goroutines?: string;
+  readonly debug?: string;
   readonly files?: string;
   readonly verify?: true;
   readonly trace?: true;
@@ -55,6 +58,7 @@ export function run(argv: readonly string[]): Promise<number> {
       wholeNumber({ min: 0, max: 2 ** 40 }),
     )
     .option("--goroutines <member>", "with --until-ms: also print the stacks of this Go process")
+    .option("--debug <member>", "with --until-ms: write core files of this native node, for gdb or Delve")
     .option("--files <dir>", "with --until-ms: write the files of each Go server to this new directory")
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
@@ -77,6 +81,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const mode = { verify: flags.verify === true, invariants: flags.withoutInvariants !== true };
   const { untilMs, trace, goroutines: stacksOf, files } = flags;
   if (stacksOf !== undefined) requireGoroutines(plan, stacksOf, untilMs);
+  const debug = flags.debug === undefined ? undefined : debugOf(plan, flags.debug, flags);
   if (files !== undefined) requireFiles(plan, files, untilMs);
   if (untilMs !== undefined && scope.isSmall) {
     throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
@@ -87,7 +92,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
       if (files !== undefined) writeMemberFiles(files, roots);
     };
     const eventsMax = trace ? undefined : shownEvents;
-    const code = printTrace(await scope.trace(plan, { ...mode, untilMs, stacksOf, onDisks, eventsMax }));
+    const code = printTrace(await scope.trace(plan, { ...mode, untilMs, stacksOf, debug, onDisks, eventsMax }));
     if (files !== undefined) process.stderr.write(`files    ${files}\n`);
     return code;
   }
@@ -96,8 +101,11 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const budget = isShrunk ? shrinkLimitsOf(flags).cause : noBudget;
   const progress = new Progress();
   progress.show("running the plan");
+  const runOf = async (each: AnyPlan) => scope.run(each, mode);
+  const isElsewhere = flags.target === undefined && differencesOf(given, plan).length > 0;
+  const ran = await (isElsewhere ? runFurtherSchedules(plan, runOf, (line) => progress.print([line])) : runOf(plan));
   const result = {
-    ...withRecordedCause(await scope.run(plan, mode), path),
+    ...withRecordedCause(ran, path),
     repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
   };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
@@ -125,6 +133,16 @@ function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | unde
   if (names.length === 0) throw new UsageError("--goroutines needs a Go server: add --target etcd@RELEASE");
   if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
+}
+
+function debugOf(plan: AnyPlan, member: string, { untilMs, out }: Flags): TraceOptions["debug"] {
+  const names = isGuestPlan(plan) && plan.store?.native ? plan.members.map(({ name }) => name) : [];
+  if (names.length === 0)
+    throw new UsageError("--debug needs the plan of native guests; for WebAssembly, use --goroutines");
+  if (!names.includes(member)) throw new UsageError(`--debug ${member}: give one of ${names.join(", ")}`);
+  if (untilMs === undefined) throw new UsageError("--debug needs a time: add --until-ms");
+  requireWritableDirectory("--out", out);
+  return { member, directory: join(out, `debug-${member}-${untilMs}`) };
 }
 
 function requireFiles(plan: AnyPlan, directory: string, untilMs: number | undefined): void {

@@ -1,6 +1,7 @@
 /*
  * Store files whose nodes are native guests, under `faultline sim` and `faultline replay`.
  */
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -76,5 +77,18 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
   ] as const)("{ %s } %j ends the command", async ([fields, flags, message]) => {
     const words = ["sim", "--jobs", "1", "--target", redisWith(fields), ...flags, "--out", temporaryFolder()];
     expect(await faultline(words)).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
+  });
+
+  test("a replay names what differs from the system of the plan, and writes a core file", async () => {
+    const plan = await shortPlan("redis");
+    const { store = expect.unreachable() } = plan;
+    const files = store.native?.files.map((file) => (file.name === "libc.so.6" ? { ...file, hash: "0" } : file));
+    const out = temporaryFolder();
+    const path = join(out, "plan.json");
+    writeFileSync(path, JSON.stringify({ ...plan, store: { ...store, native: { files, processor: "Z80" } } }));
+    const { stdout, stderr } = await faultline(["replay", path, "--until-ms", "50", "--debug", "n1", "--out", out]);
+    expect(stderr).toMatch(/may differ: libc\.so\.6 differs; the processor is .*, not Z80\n/);
+    const [, core = ""] = /^ {2}gdb \S*redis\S* (\S+)$/m.exec(stdout) ?? expect.unreachable(stdout);
+    expect(readFileSync(core).includes("*3\r\n$3\r\nset\r\n")).toBe(true);
   });
 });
