@@ -6,6 +6,7 @@
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { machinesText } from "../../scenarios/plan/hazards.ts";
 import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
@@ -113,6 +114,8 @@ function storyOf(
     checks.flatMap(({ violations }) => violations).find(({ steps }) => steps !== undefined)?.steps ?? [];
   const unrecorded = violation.steps ?? ofExercise.filter(({ atMs }) => atMs <= endedAtMs);
   const steps = [...recorded, ...unrecorded].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
+  const machines = plan !== undefined && "faults" in plan ? machinesText(plan) : undefined;
+  if (machines !== undefined) steps.unshift({ kind: "step", text: machines });
   return lastStep === undefined ? steps : [...steps, lastStep];
 }
 

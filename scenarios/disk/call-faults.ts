@@ -138,6 +138,11 @@ export class CallFaults {
     this.#onUse?.(member, "changedAtMs");
   }
 
+  /** A full disk has taken only a part of a write. A program may stop after that, as after an error. */
+  noteShortWrite(member: string): void {
+    this.#onUse?.(member, "failedAtMs");
+  }
+
   /** Counts the call. Returns the trap that it springs, and removes that trap. One call springs at most one. */
   springTrap(call: FileCall, when: Trap["when"]): Trap | undefined {
     if (!this.#of(call.member).isAttached) return undefined;

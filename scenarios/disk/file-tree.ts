@@ -6,15 +6,8 @@
  * Different files are independent. Reordered writes within a file are not simulated.
  */
 import type { Random } from "../../core/index.ts";
+import type { FileSystemKind } from "../plan/hazards.ts";
 import { FileContent } from "./file-content.ts";
-
-/**
- * Which sync makes a created, renamed or removed name durable. "posix": only a sync of its directory. "ext4": each sync
- * that commits the journal, which all names share. Only fdatasync(2) after mere overwrites does not. Under "ext4", a
- * rename that replaces a file also takes the content with it (`auto_da_alloc` in ext4(5)).
- */
-export const fileSystemKinds = ["posix", "ext4"] as const;
-export type FileSystemKind = (typeof fileSystemKinds)[number];
 
 /** The size of a block of ext4. */
 export const usualBlockBytes = 4_096;

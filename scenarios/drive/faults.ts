@@ -228,6 +228,13 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
       return ready({ members: [from, to], detail: `${from} → ${to} has a delay of ${fault.delayMs} ms` });
     }),
   ),
+  lagConnections: ifLinked(
+    onMember(function* (name, { percent }, { machines }) {
+      if (machines.own.lagConnections === undefined) return yield* lacking();
+      machines.own.lagConnections(name, percent);
+      return `${percent} % of its open connections hold their data back`;
+    }),
+  ),
   silenceConnections: ifLinked(
     onMember((name, _, { machines }) => machines.own.silenceConnections?.(name) ?? lacking()),
   ),

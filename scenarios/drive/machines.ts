@@ -116,6 +116,7 @@ export interface Operations {
 /** A fault without a result records its results itself. */
 export interface OwnFaults {
   delayLink?(link: Link, delayMs: number): void;
+  lagConnections?(name: string, percent: number): void;
   stall?(name: string, fault: FaultOf<"stall">): void;
   failpoint?(name: string, fault: FaultOf<"failpoint">): Work<FaultResult | undefined>;
   silenceConnections?(name: string): Work<FaultResult>;

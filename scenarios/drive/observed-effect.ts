@@ -43,7 +43,7 @@ export interface Lack {
   readonly isIgnored?: boolean;
 }
 
-const cuts: readonly FaultName[] = ["isolate", "cutOneWay", "partition"];
+const cuts: readonly FaultName[] = ["isolate", "cutOneWay", "partition", "lagConnections"];
 const heals: readonly FaultName[] = ["healAll", "healCore"];
 const stops: readonly FaultName[] = ["kill", "killAll", "terminate", "shutDown", "pause"];
 /** These may start or resume a process. A paused member is resumed for its shutdown. */
@@ -123,6 +123,10 @@ function unmet({ fault, members, signs: before }: MadeFault, after: Signs | unde
     case "cutOneWay":
     case "partition":
       return after.stoppedData > before.stoppedData ? undefined : { reason: "no data was sent over the cut links" };
+    case "lagConnections":
+      return after.stoppedData > before.stoppedData
+        ? undefined
+        : { reason: "no data was sent over a lagging connection" };
     case "slowDisk":
     case "slowFile":
       return fault.byMs === 0

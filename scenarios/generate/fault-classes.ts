@@ -82,6 +82,7 @@ const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = 
   wipeDisk: ofStateLoss,
   damageLog: ofStateLoss,
   damageDisk: "a store file names the kinds of damage; see disk-damage.ts",
+  lagConnections: "only the search of stores has it; see store-topics.ts",
   operation: "a store file names its operations",
   changeRelease: ofReleases,
   enableDowngrade: ofReleases,

@@ -101,6 +101,15 @@ export const oneWayDelays: FaultClass = {
   },
 };
 
+/** The old requests on these connections arrive after the newer ones that have replaced them. */
+export const laggingConnections: FaultClass = {
+  name: "laggingConnections",
+  generate: ({ fromMs, untilMs }, context) => [
+    at(fromMs).lagConnections(anyMember(context), { percent: oneOf(context.random, [25, 50, 100]) }),
+    at(untilMs).healNetwork(),
+  ],
+};
+
 /**
  * Delays one link of the leader, and later its other links. Unlike a cut, a delay still delivers the messages in flight.
  * So the leader receives old answers while the other members elect its successor.

@@ -59,7 +59,11 @@ const rows = {
     on: "none",
     because: "only the simulator sees single messages; a drill interrupts at moments of the log and the disk",
   },
-  oneWayDelay: { title: "one-way delay", on: "none", because: "only the simulator of stock etcd delays one direction" },
+  oneWayDelay: {
+    title: "one-way delay",
+    on: "none",
+    because: "only the simulator of Go servers delays one direction or one connection",
+  },
   goroutines: { title: "goroutines", on: "none", because: "only the simulator of stock etcd schedules goroutines" },
 } as const satisfies { readonly [name: string]: AbilityRow };
 

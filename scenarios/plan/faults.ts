@@ -429,6 +429,15 @@ const rows = {
     needs: "oneWayDelay",
     repair: "healNetwork",
   }),
+  /** Only simulated Go servers have it. Each direction of a connection lags with the probability `percent`. */
+  lagConnections: row({
+    meaning: "Open connections between a member and its peers hold their data back. New connections work.",
+    fields: { target, percent: wholeNumber({ min: 1, max: 100 }) },
+    phrase: ({ members, percent = 100 }) =>
+      `${percent < 100 ? "some" : "all"} open connections of ${members} hold their data back, while new ones work`,
+    needs: "oneWayDelay",
+    repair: "healNetwork",
+  }),
   /** Only simulated etcd members have it. A history has one event for each site at which a goroutine has stalled. */
   stall: row({
     meaning: "Goroutines of a member sleep before the locks, sends and selects of some functions.",

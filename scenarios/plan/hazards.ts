@@ -1,22 +1,50 @@
 /*
- * The legal behaviours of a real machine that a plan switches on for a simulated Go server. They are no faults: they
- * last for the whole run, and a correct server tolerates each. A plan without them keeps its earlier behaviour.
+ * The legal behaviours of a real machine that a plan switches on for a simulated server. They are no faults: they
+ * last for the whole run, and a correct server tolerates each. A plan without them keeps its earlier behaviour. A plan
+ * also names its file system.
  */
 import type { Random } from "../../core/index.ts";
 
+/**
+ * Which sync makes a created, renamed or removed name durable. "posix": only a sync of its directory. "ext4": each sync
+ * that commits the journal, which all names share. Only fdatasync(2) after mere overwrites does not. Under "ext4", a
+ * rename that replaces a file also takes the content with it (`auto_da_alloc` in ext4(5)).
+ */
+export const fileSystemKinds = ["posix", "ext4"] as const;
+export type FileSystemKind = (typeof fileSystemKinds)[number];
+
 /** In the order in which plans list them. */
-export const hazardNames = ["shortReads", "silentPowerLoss", "lateBytes", "tornAppends", "narrowSyncs"] as const;
+export const hazardNames = [
+  "shortReads",
+  "silentPowerLoss",
+  "lateBytes",
+  "tornAppends",
+  "narrowSyncs",
+  "hashedListings",
+] as const;
 export type Hazard = (typeof hazardNames)[number];
 
-/** What each one does, for reports. */
-export const hazardTexts: { readonly [Name in Hazard]: string } = {
-  shortReads: "TCP delivers some writes in two parts",
-  silentPowerLoss: "a machine without power answers no packet",
-  lateBytes: "bytes that were sent during a cut arrive after it",
-  tornAppends: "a full disk stores the part of a write that fits",
-  narrowSyncs: "fdatasync after an overwrite makes no names durable",
+/** `percent` of the new plans have it. Not all do, because it can hide what a run without it would show. */
+const hazards: { readonly [Name in Hazard]: { readonly text: string; readonly percent: number } } = {
+  shortReads: { text: "TCP delivers some writes in two parts", percent: 50 },
+  silentPowerLoss: { text: "a machine without power answers no packet", percent: 50 },
+  // A follower that gets its missed entries late needs no snapshot.
+  lateBytes: { text: "bytes that were sent during a cut arrive after it", percent: 33 },
+  tornAppends: { text: "a full disk stores the part of a write that fits", percent: 50 },
+  narrowSyncs: { text: "fdatasync after an overwrite makes no names durable", percent: 100 },
+  hashedListings: { text: "a directory lists its names in no useful order", percent: 100 },
 };
 
-/** Each run gets about two thirds of them, because one can hide what another would show. */
+/** The hazards of a new plan. */
 export const someHazards = (random: Random): readonly Hazard[] =>
-  hazardNames.filter((name) => random.fork(name).below(3) > 0);
+  hazardNames.filter((name) => random.fork(name).below(100) < hazards[name].percent);
+
+/** Describes the machines of a plan for a report. Undefined: they have no hazard, and the usual file system. */
+export function machinesText(plan: {
+  readonly hazards?: readonly Hazard[];
+  readonly fileSystem?: FileSystemKind;
+}): string | undefined {
+  const texts = (plan.hazards ?? []).map((name) => hazards[name].text);
+  if (plan.fileSystem === "posix") texts.push("only a sync of its directory makes a name durable");
+  return texts.length === 0 ? undefined : `in this run, ${texts.join("; ")}`;
+}

@@ -25,6 +25,7 @@ import { checkNames } from "./checks.ts";
 import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
+import { fileSystemKinds, hazardNames } from "./hazards.ts";
 import { auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";
 import { situations } from "./situations.ts";
 
@@ -244,6 +245,8 @@ export const planShape = objectOf(
         native: objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }),
       },
     ),
+    hazards: listOf(oneOfTexts(hazardNames)),
+    fileSystem: oneOfTexts(fileSystemKinds),
     schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     settings: namedTexts,
     features: listOf(name),

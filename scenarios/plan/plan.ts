@@ -13,6 +13,7 @@ import type {
 import { isOffered, storeWorkloads, workloadOf } from "../workload/index.ts";
 import type { PlannedExercises } from "./exercises.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
+import type { FileSystemKind, Hazard } from "./hazards.ts";
 import type { Situation } from "./situations.ts";
 
 export const planFormat = "faultline-plan";
@@ -198,6 +199,10 @@ export interface Plan {
   readonly store?: PlannedStore;
   /** The values that a search has chosen for settings of the store file. Absent: the defaults. */
   readonly settings?: { readonly [name: string]: string };
+  /** Of simulated machines that run real programs. Absent: none. */
+  readonly hazards?: readonly Hazard[];
+  /** Decides what a power loss keeps. Absent: ext4, or the default of a drill's target. */
+  readonly fileSystem?: FileSystemKind;
   /** Gives a simulated Go server other random numbers for its restarts and power losses. Only shrinking sets it. */
   readonly schedule?: number;
   /** The names of the features that the run combines. They describe the plan, and have no effect. */

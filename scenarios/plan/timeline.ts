@@ -72,6 +72,9 @@ function methodsAt(atMs: number) {
       planned({ fault: "slowLinks", target, delayMs: 0, bytesPerSecond: 0, ...how }),
     silenceConnections: (target: FaultTarget) => planned({ fault: "silenceConnections", target }),
     delayLink: (link: Omit<FaultOf<"delayLink">, "fault">) => planned({ fault: "delayLink", ...link }),
+    /** By default all of them. */
+    lagConnections: (target: FaultTarget, how: Options<"lagConnections"> = {}) =>
+      planned({ fault: "lagConnections", target, percent: 100, ...how }),
     /** By default at every site, each time, and for one second. */
     stall: (target: FaultTarget | "all", how: Options<"stall", "byMs">) =>
       planned({

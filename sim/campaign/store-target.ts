@@ -26,7 +26,10 @@ interface Evaluated {
 }
 
 /** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
-export async function storeTargetOf(text: string, kind?: GuestKind): Promise<Required<GuestTarget>> {
+export async function storeTargetOf(
+  text: string,
+  kind?: GuestKind,
+): Promise<Required<Pick<GuestTarget, "builds" | "store">>> {
   const named = readStoreName(text);
   if ("problem" in named) throw new UsageError(named.problem);
   const { name, settings } = named;

@@ -189,6 +189,7 @@ function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "var
   const builtIn = scopes[scope].isSmall ? ["--scope", scope] : [scenario];
   const source = file === undefined ? builtIn : ["--from", file.path];
   const target = guest === undefined ? [] : ["--target", subjectOf(guest).name];
+  if (guest?.fileSystem !== undefined) target.push("--file-system", guest.fileSystem);
   const repeat = faultlineLine(["sim", ...source, "--seed", String(seed), ...target, ...flagsOfMode(mode)]);
   return repeat === repeatLine({ scenario, seed, world: "sim", target: "faultline" }) ? {} : { repeat };
 }

@@ -23,6 +23,7 @@ import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import { loadScenarioFiles, type ScenarioFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
 import { simulatedScenarios } from "../../scenarios/catalog/index.ts";
 import { combined } from "../../scenarios/catalog/search/combined.ts";
+import type { FileSystemKind } from "../../scenarios/plan/hazards.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { type ScopeName, scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { namesStore } from "../../scenarios/server/store/store-name.ts";
@@ -65,6 +66,7 @@ export interface CampaignFlags {
   /** False with --no-shrink. */
   readonly shrink?: boolean;
   readonly drills?: number;
+  readonly fileSystem?: FileSystemKind;
   readonly seed?: number;
   readonly seeds?: SeedRange;
   readonly jobs?: number;
@@ -143,7 +145,8 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
   }
   // Reports a mistake in these flags before a build takes minutes.
   const range = seedsOf(flags);
-  const guest = await guestOfTarget(flags.target, flags.guest);
+  const programs = await guestOfTarget(flags.target, flags.guest);
+  const guest = programs && { ...programs, ...(flags.fileSystem && { fileSystem: flags.fileSystem }) };
   const subject = guest && subjectOf(guest);
   const named = namedWith(subject?.searched);
   const scenarios = named.length > 0 ? named : (subject?.scenarios() ?? simulatedScenarios);
@@ -194,8 +197,9 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   if (ofCore !== undefined && isGuestTarget(flags)) {
     throw new UsageError(`${ofCore} applies only to Faultline's own core: leave it or --target ${flags.target} out`);
   }
-  if (flags.drills !== undefined && !isGuestTarget(flags)) {
-    throw new UsageError("--drills applies only to a Go server: add --target, or leave it out");
+  const ofGuest = flags.drills === undefined ? flags.fileSystem && "--file-system" : "--drills";
+  if (ofGuest !== undefined && !isGuestTarget(flags)) {
+    throw new UsageError(`${ofGuest} applies only to a Go server: add --target, or leave it out`);
   }
   const [name, directory] = flags.excuse === undefined ? ["--known", flags.known] : ["--excuse", flags.excuse];
   if (directory !== undefined && resolve(directory) === resolve(flags.out ?? defaultOut)) {
@@ -291,6 +295,7 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),
     ...(flags.searchRuns === undefined ? [] : [`--search-runs ${flags.searchRuns}`]),
+    ...(flags.fileSystem === undefined ? [] : [`--file-system ${flags.fileSystem}`]),
     ...(flags.verify ? ["--verify"] : []),
     ...(flags.withoutInvariants ? ["--without-invariants"] : []),
   ].join(" ");

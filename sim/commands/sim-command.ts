@@ -7,6 +7,7 @@ import { asksFullHelp, newCommand, runVerb, wholeNumber } from "../../reports/cl
 import { defaultOut, flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
+import { fileSystemKinds } from "../../scenarios/plan/hazards.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
 import { guestKinds } from "../campaign/store-guests.ts";
 import {
@@ -76,6 +77,11 @@ export function run(argv: readonly string[]): Promise<number> {
         "--guest <kind>",
         "how the nodes of a store file run (default: wasm for Go packages that compile to it)",
       ).choices(guestKinds),
+    )
+    .addOption(
+      new Option("--file-system <kind>", "on another server: which sync makes a name durable (default: ext4)").choices(
+        fileSystemKinds,
+      ),
     )
     .option(
       "--drills <n>",

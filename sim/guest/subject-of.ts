@@ -2,10 +2,20 @@
  * Finds the description of the server that a target or a plan names.
  */
 
+import { someHazards } from "../../scenarios/plan/hazards.ts";
+import { SimRandom } from "../random.ts";
 import { etcdSubject } from "./servers/etcd/subject.ts";
 import { storeSubject } from "./servers/store/subject.ts";
 import type { GuestSubject } from "./servers/subject.ts";
 import type { GuestTarget } from "./world/target.ts";
 
-export const subjectOf = ({ builds, store }: GuestTarget): GuestSubject =>
-  store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
+/** The new plans of a store get hazards. Those of etcd get none, because its topics are tuned to machines without them. */
+export function subjectOf({ builds, store, fileSystem }: GuestTarget): GuestSubject {
+  const subject = store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
+  const planOf: GuestSubject["planOf"] = (scenario, seed) => ({
+    ...subject.planOf(scenario, seed),
+    ...(store && { hazards: someHazards(new SimRandom(seed).fork("hazards")) }),
+    ...(fileSystem && { fileSystem }),
+  });
+  return { ...subject, planOf };
+}

@@ -75,7 +75,9 @@ describe("the plans of a store", () => {
   });
 
   test("keep the faults that only the simulator has", () => {
-    expect(namesOf(simulated)).toEqual(expect.arrayContaining(["stall", "interrupt", "delayLink", "clockDrift"]));
+    expect(namesOf(simulated)).toEqual(
+      expect.arrayContaining(["stall", "interrupt", "delayLink", "lagConnections", "clockDrift"]),
+    );
   });
 
   test("have faults in each run", () => {

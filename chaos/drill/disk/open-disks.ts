@@ -3,7 +3,7 @@
  * longer and all files are in memory.
  */
 
-import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
+import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
 import { type Ability, type Machine, whyNot } from "../machine/abilities.ts";
 import type { Disks } from "./disks.ts";
 import type { FaultPointFiles } from "./fault-point-files.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
-import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
+import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
 import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
 import { problemOf, ToolError } from "../machine/tools.ts";

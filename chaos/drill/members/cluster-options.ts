@@ -11,6 +11,8 @@ import type { Machine } from "../machine/abilities.ts";
 export interface ClusterOptions {
   readonly planned: readonly PlannedMember[];
   readonly settings?: Plan["settings"];
+  /** That of the plan. The target's own comes first. */
+  readonly fileSystem?: Plan["fileSystem"];
   /** Users that authenticate by certificates, including root. With any, the cluster uses TLS. */
   readonly users?: readonly string[];
   readonly random: Random;

@@ -9,13 +9,13 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
-import type { FileSystemKind } from "../../../scenarios/disk/file-tree.ts";
 import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/crash-log.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
 import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
 import { type EndedProcess, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
+import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
@@ -124,7 +124,7 @@ export class MemberProcesses extends LocalMembers {
   /** Creates disks, addresses and clocks. Starts no process. @throws ToolError when this machine does not allow it */
   async prepare(): Promise<void> {
     const { names, directory, points } = this;
-    const { hasFaultPoints: isOurs = false, fileSystem, tls } = this.setup;
+    const { hasFaultPoints: isOurs = false, fileSystem = this.#options.fileSystem, tls } = this.setup;
     const { machine, planned, users = [] } = this.#options;
     const uses = (ability: Ability) =>
       machine?.needs.has(ability) && whyNot(machine.capabilities[ability]) === undefined;

@@ -2,7 +2,7 @@
  * Turns `--target` and the options of its members into a target: Faultline's own member, a stock etcd binary, another
  * server that a command starts, a store without etcd's API, an operator's nodes, or the endpoints of a running cluster.
  */
-import { fileSystemKinds } from "../../../scenarios/disk/file-tree.ts";
+import { fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 import { builtInStores, namesStore } from "../../../scenarios/server/store/store-name.ts";
 import { issueText } from "../../../scenarios/shape.ts";

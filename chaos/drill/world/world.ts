@@ -81,6 +81,7 @@ export async function runDrill(options: DrillOptions): Promise<RunResult> {
       ...options,
       planned: plan.members,
       settings: plan.settings,
+      fileSystem: plan.fileSystem,
       users: usersOf(plan),
       machine: { network, capabilities, needs: needsOf(options) },
       onStart: (name) => world?.noteStart(name),

@@ -4,6 +4,7 @@
 
 import { firstDifference } from "../../model/first-difference.ts";
 import { damageKinds, promisedFaults } from "../../plan/fault-fields.ts";
+import { fileSystemKinds } from "../../plan/hazards.ts";
 import type { Plan } from "../../plan/plan.ts";
 import {
   aFunction,
@@ -91,6 +92,7 @@ const storeShape = objectOf(
   {
     needsAllNodes: trueOrFalse,
     needsRestartAfterDiskError: trueOrFalse,
+    fileSystem: oneOfTexts(fileSystemKinds),
     readsAt: oneOfTexts(["each", "leader"]),
     exceptFaults: listOf(oneOfTexts(promisedFaults)),
     survivesDamage: listOf(oneOfTexts(damageKinds)),

@@ -24,6 +24,7 @@ const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {
   ...{ clockJump: "clockJump", clockDrift: "clockJump" },
   ...{ isolate: "partition", cutOneWay: "partition", partition: "partition" },
   ...{ linkLaw: "slowLinks", slowLinks: "slowLinks", clogLinks: "slowLinks", delayLink: "slowLinks" },
+  lagConnections: "slowLinks",
   ...{ slowDisk: "slowDisk", slowFile: "slowDisk" },
   ...{ failSync: "failingDisk", failFile: "failingDisk", fillDisk: "failingDisk" },
   ...{ restart: "repair", resume: "repair", healNetwork: "repair", mendDisk: "repair", healAll: "repair" },
@@ -63,11 +64,14 @@ export function planOnStore(
   const { format, version, scenario, seed, link, syncMs, phases, features, builds, schedule } = plan;
   const { safetyMs, awaitsRestarts, faultsMs } = phases;
   const { checks } = load;
+  const { fileSystem = store.fileSystem } = plan;
   return {
     ...{ format, version, scenario, seed, link, syncMs, faults, watches: [] },
     ...(features && { features }),
     ...(plan.settings && { settings: plan.settings }),
     ...(plan.audits && { audits: plan.audits }),
+    ...(plan.hazards && { hazards: plan.hazards }),
+    ...(fileSystem && { fileSystem }),
     ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),

@@ -9,7 +9,7 @@ import {
   sequenceClasses,
   singleClasses,
 } from "../../generate/fault-classes.ts";
-import { lastingStalls, rareStalls } from "../../generate/host-faults.ts";
+import { laggingConnections, lastingStalls, rareStalls } from "../../generate/host-faults.ts";
 import { laggingMembers, type Outage, outageOf, overlapping } from "../../generate/outages.ts";
 import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../generate/recipe.ts";
 import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
@@ -32,10 +32,12 @@ export const survives = ({ exceptFaults = [] }: StoreFacts, kind: StoreFault): b
 export const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
   survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
 
+const lagConnections: ClassRow = { kind: "slowLinks", needs: "oneWayDelay", weight: 2, faults: laggingConnections };
+
 /** The rows of the common table that apply, and those for the damage and the operations that the file names. */
 export function classRowsOf(store: StoreFacts): ClassRows {
   const { survivesDamage = [], operations = [] } = store;
-  const common = Object.entries({ ...singleClasses, ...sequenceClasses }).filter(
+  const common = Object.entries({ ...singleClasses, ...sequenceClasses, lagConnections }).filter(
     ([, { kind }]) => kind !== undefined && canHave(store, kind),
   );
   const outages = common.flatMap(([, { outage }]) => outage ?? []);

@@ -50,6 +50,8 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   readonly exceptFaults?: readonly StoreFault[];
   /** True: after an error of its disk, a node may refuse its work until it is restarted. The repair then restarts it. */
   readonly needsRestartAfterDiskError?: boolean;
+  /** "posix": a new name survives a power loss only after a sync of its directory. Default: "ext4", where most syncs do. */
+  readonly fileSystem?: "posix" | "ext4";
   /** The damage to the files of a minority of the nodes that loses no data. A damaged node may refuse to run. */
   readonly survivesDamage?: readonly DamageKind[];
   /** About how long the store needs to replace a failed node. Faults and time limits grow with it. Default: 1,000. */

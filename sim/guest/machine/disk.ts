@@ -6,7 +6,6 @@ import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../.
 import {
   type DirectoryNode,
   type FileNode,
-  type FileSystemKind,
   FileTree,
   type Place,
   pathOf,
@@ -14,7 +13,7 @@ import {
   type TreeNode,
   usualBlockBytes,
 } from "../../../scenarios/disk/file-tree.ts";
-import type { Hazard } from "../../../scenarios/plan/hazards.ts";
+import type { FileSystemKind, Hazard } from "../../../scenarios/plan/hazards.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
@@ -111,6 +110,14 @@ export class Disk {
     return file.content.readInto(target, offset);
   }
 
+  /** In the order of their creation. With the hazard `hashedListings`, in that of a hash, as on ext4. */
+  entriesOf({ entries }: DirectoryNode): readonly (readonly [string, TreeNode])[] {
+    const { hazards, random } = this.#options;
+    if (!hazards?.includes("hashedListings")) return [...entries];
+    const hashed = [...entries].map((entry) => ({ entry, hash: random.fork(`name/${entry[0]}`).below(2 ** 30) }));
+    return hashed.sort((a, b) => a.hash - b.hash).map(({ entry }) => entry);
+  }
+
   /** The number of these bytes that a write takes now, unless it fails. */
   fittingBytes(file: FileNode, offset: number, length: number): number {
     return this.#options.hazards?.includes("tornAppends") ? this.tree.fittingBytes(file, offset, length) : length;
@@ -190,6 +197,11 @@ export class Disk {
     const { timeline, faults, name } = this.#options;
     timeline.note(`${call} ${name} ${path}`);
     return this.#resultOf(faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: apply }));
+  }
+
+  /** Call it for a write of which only a part fits, because a program may stop after that. */
+  noteShortWrite(): void {
+    this.#options.faults.noteShortWrite(this.#options.name);
   }
 
   #resultOf(error: DiskError | TreeError | undefined): number {

@@ -73,7 +73,7 @@ export class FileCalls {
       fd_readdir: (fd: number, at: number, length: number, cookie: bigint, countAt: number) =>
         this.#withFile(fd, (open) => {
           if (open.node.type === "directory") this.#disk.underlay?.beforeListing(open.node);
-          return memory.setCount(countAt, list(open, Number(cookie), memory.bytes(at, length)));
+          return memory.setCount(countAt, list(this.#disk, open, Number(cookie), memory.bytes(at, length)));
         }),
       ...this.#paths.wasi,
     };
@@ -145,6 +145,7 @@ export class FileCalls {
     if (bytes.length < view.length) {
       // A ticket cannot carry a count, so a short write takes no time.
       this.#guest.beforeEffect();
+      this.#disk.noteShortWrite();
       return (
         this.#disk.changeAtOnce({ call: "write", path: pathOf(node), apply }) || memory.set32(countAt, bytes.length)
       );
@@ -182,9 +183,9 @@ export class FileCalls {
 const isOffset = (position: number): boolean => position >= 0 && position <= Number.MAX_SAFE_INTEGER;
 
 /** Writes the entries from position `first` on, as many bytes as fit. Returns their number, or a negative error number. */
-function list(open: OpenFile, first: number, target: Buffer): number {
+function list(disk: Disk, open: OpenFile, first: number, target: Buffer): number {
   if (open.node.type !== "directory") return -errno.ENOTDIR;
-  if (first === 0 || open.listing === undefined) open.listing = [...open.node.entries];
+  if (first === 0 || open.listing === undefined) open.listing = disk.entriesOf(open.node);
   const records = open.listing.slice(first).flatMap(([name, node], position) => {
     const header = Buffer.alloc(24);
     header.writeBigUInt64LE(BigInt(first + position + 1), 0);

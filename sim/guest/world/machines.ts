@@ -193,6 +193,7 @@ export class GuestMachines implements Machines {
 
   readonly own: OwnFaults = {
     delayLink: ({ from, to }, delayMs) => this.#links.delay((a, b) => a === from && b === to, delayMs),
+    lagConnections: (name, percent) => this.#links.lag(linksOf([name]), percent),
     stall: (name, fault) => {
       const idle = { fault, name };
       this.#idleStalls.add(idle);

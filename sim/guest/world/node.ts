@@ -79,7 +79,16 @@ export abstract class GuestNode {
     clock.skew(stage.random.fork(`clock/${name}`), ip);
     network.addHost(name, ip);
     const random = stage.random.fork(`disk/${name}`);
-    const disk = new Disk({ timeline, clock, name, faults, syncMs: plan.syncMs, random });
+    const disk = new Disk({
+      timeline,
+      clock,
+      name,
+      faults,
+      syncMs: plan.syncMs,
+      random,
+      hazards: plan.hazards,
+      fileSystem: plan.fileSystem,
+    });
     this.machine = { name, ip, timeline, network, clock, disk, stalls: new Stalls(isOwn) };
     this.resetDrift();
   }
@@ -141,6 +150,7 @@ export abstract class GuestNode {
     });
     this.#files = this.files;
     this.times.started();
+    stage.network.setPower(this.machine.ip, true);
     this.#lines = [];
     stage.started(name);
     this.process = this.launch({
@@ -184,6 +194,7 @@ export abstract class GuestNode {
       this.#ended(killedBy(powerLoss ? "power lost" : "SIGKILL"));
     }
     if (!powerLoss) return undefined;
+    this.stage.network.setPower(this.machine.ip, false);
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
     return describeLoss(this.machine.disk.tree.losePower(random));
   }

@@ -122,7 +122,7 @@ class GuestShrinking {
     );
     // A store may lack the calls into which others would be simplified.
     const ofEtcd = smallest.plan.store === undefined ? [resetOptions, simplifyCalls] : [];
-    yield* smallest.repeat(mergeClients, simplifyLinks, ...ofEtcd);
+    yield* smallest.repeat(mergeClients, simplifyLinks, dropHazards, ...ofEtcd);
   }
 
   keepsProbes({ clients }: Plan): boolean {
@@ -316,5 +316,15 @@ function* narrowStalls(smallest: SmallestPlan<Plan>, failure: () => Failure): At
       else if (yield* smallest.offer(planOf(sites.slice(0, -cut)))) sites = sites.slice(0, -cut);
       else cut >>= 1;
     }
+  }
+}
+
+/** The report names the hazards that stay. */
+function* dropHazards(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  const { hazards: all = [], ...plain } = smallest.plan;
+  if (all.length === 0 || (yield* smallest.offer(plain)) || all.length === 1) return;
+  for (const name of all) {
+    const { hazards = [] } = smallest.plan;
+    yield* smallest.offer({ ...smallest.plan, hazards: hazards.filter((other) => other !== name) });
   }
 }

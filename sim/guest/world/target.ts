@@ -7,7 +7,7 @@ import type { Plan, PlannedBuild, PlannedStore } from "../../../scenarios/plan/p
 export type Build = Omit<PlannedBuild, "members">;
 
 /** Plain data, so that it can be sent to a thread. The cache has the files that its hashes name. */
-export interface GuestTarget {
+export interface GuestTarget extends Pick<Plan, "fileSystem"> {
   readonly builds: readonly Build[];
   /** Absent: the builds are etcd. */
   readonly store?: PlannedStore;

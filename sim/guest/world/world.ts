@@ -98,7 +98,13 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const historyLength = (): number => this.run.recorder.history.length;
     this.trace = isRecorded ? new TraceRecorder(() => ({ atMs: nowMs(), historyLength: historyLength() })) : undefined;
     const random = new SimRandom(plan.seed).fork(kind.name);
-    const network = new Network({ timeline, random: random.fork("links"), settings: clientLink, tapsOf: this.#tapsOf });
+    const network = new Network({
+      timeline,
+      random: random.fork("links"),
+      settings: clientLink,
+      hazards: plan.hazards,
+      tapsOf: this.#tapsOf,
+    });
     const diskUses = new DiskUses();
     const diskFaults = new CallFaults(
       timeline.later,

@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { FileContent } from "../../../scenarios/disk/file-content.ts";
-import { type FileNode, type FileSystemKind, FileTree } from "../../../scenarios/disk/file-tree.ts";
+import { type FileNode, FileTree } from "../../../scenarios/disk/file-tree.ts";
+import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { logDiskSuite } from "../../contract/log-disk.suite.ts";
 

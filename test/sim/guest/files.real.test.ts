@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { CallFaults, ruleOf } from "../../../scenarios/disk/call-faults.ts";
 import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
-import { Disk } from "../../../sim/guest/machine/disk.ts";
+import { Disk, type DiskOptions } from "../../../sim/guest/machine/disk.ts";
 import type { Machine } from "../../../sim/guest/machine/machine.ts";
 import { describeMissing } from "../../../sim/guest/machine/missing-call.ts";
 import { loneMachine } from "../../../sim/guest/wasm/program.ts";
@@ -18,6 +18,15 @@ function textsOn({ disk }: Machine): Record<string, string> {
     node.type === "file" ? [[name, Buffer.from(node.content.read(0, 9)).toString()]] : [],
   );
   return Object.fromEntries(files);
+}
+
+function machineWith(options: Pick<DiskOptions, "hazards" | "fileSystem">): Machine {
+  const lone = loneMachine(0);
+  const faults = new CallFaults(lone.timeline.later, () => undefined);
+  return {
+    ...lone,
+    disk: new Disk({ ...lone, faults, syncMs: { min: 0, max: 0 }, random: new SimRandom(1), ...options }),
+  };
 }
 
 const noGo = whyNoGo();
@@ -61,6 +70,33 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, () => {
     const disk = new Disk({ ...lone, faults, syncMs: { min: 1, max: 2 }, random: new SimRandom(1) });
     expect(start(topic, { ...lone, disk }, "/tmp").run()).toEqual(start(topic, loneMachine(0), "/tmp").run());
     expect(lone.timeline.nowMs).toBeGreaterThan(100);
+  });
+
+  test.for([
+    { hazards: [], line: "appended: 0 true 4000" },
+    { hazards: ["tornAppends"], line: "appended: 96 true 4096" },
+  ] as const)("with the hazards $hazards, a full disk gives $line", ({ hazards, line }) => {
+    const machine = machineWith({ hazards });
+    const guest = start("appends to a full disk", machine);
+    guest.run("created:");
+    machine.disk.tree.freeBytes = 0;
+    expect(guest.run().at(-1)).toBe(line);
+  });
+
+  test.for([
+    { disk: {}, names: ["db", "new"] },
+    { disk: { hazards: ["narrowSyncs"] }, names: ["old", "db"] },
+    { disk: { fileSystem: "posix" }, names: [] },
+  ] as const)("on a disk with $disk, a missing sync of the directory leaves $names", ({ disk, names }) => {
+    const machine = machineWith(disk);
+    start("renames and overwrites", machine).run();
+    machine.disk.tree.losePower({ below: () => 0 });
+    expect(Object.keys(textsOn(machine))).toEqual(names);
+  });
+
+  test("only the hazard hashedListings reveals a missing sort of a directory's names", () => {
+    const machines = [machineWith({}), machineWith({ hazards: ["hashedListings"] })];
+    expect(machines.flatMap((it) => start("lists names", it).run())).toEqual(["sorted: true 8", "sorted: false 8"]);
   });
 
   test("the standard streams have paths", () => {

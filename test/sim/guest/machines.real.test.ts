@@ -3,6 +3,7 @@
  */
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
+import type { Hazard } from "../../../scenarios/plan/hazards.ts";
 import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
 import { Clock } from "../../../sim/guest/machine/clock.ts";
 import type { Machine } from "../../../sim/guest/machine/machine.ts";
@@ -14,11 +15,11 @@ import { SimRandom } from "../../../sim/random.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 import { compiled, LoneGuest } from "./lone-guest.ts";
 
-function twoMachines(sharesLoopback = false): readonly [Machine, Machine] {
+function twoMachines(sharesLoopback = false, hazards: readonly Hazard[] = []): readonly [Machine, Machine] {
   const [lone, random] = [loneMachine(0), new SimRandom(1)];
   const { timeline } = lone;
   const settings = { minDelayNs: 50_000, maxDelayNs: 300_000, lossPpm: 0, bytesPerSecond: 0 };
-  const network = new Network({ timeline, random, settings, sharesLoopback });
+  const network = new Network({ timeline, random, settings, sharesLoopback, hazards });
   const machineOf = (number: number): Machine => {
     const [name, ip, clock] = [`n${number}`, 0x0a00_0000 + number, new Clock(timeline)];
     network.addHost(name, ip);
@@ -37,6 +38,19 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, () => {
   beforeAll(async () => {
     built = await compiled(join(import.meta.dirname, "probe"));
   }, buildMsMax);
+
+  test("after a silent power loss, only a connection with keep-alive learns of its end", () => {
+    const [first, { network, ip, timeline }] = twoMachines(false, ["silentPowerLoss"]);
+    const listener = network.listen(ip, { ip: 0, port: 80 });
+    const guest = start("reads with and without keep-alive", first);
+    guest.run("connected:");
+    network.setPower(ip, false);
+    if (typeof listener !== "number") listener.close(true);
+    timeline.later(60_000, () => network.setPower(ip, true));
+    guest.run("default: true false");
+    expect(Math.round(timeline.nowMs / 1_000)).toBe(60);
+    expect(guest.run().at(-1)).toBe("off: false true");
+  });
 
   test("a listener accepts at the addresses that it has bound", () => {
     expect(start("wildcards").run()).toEqual([

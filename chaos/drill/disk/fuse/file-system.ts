@@ -7,7 +7,6 @@ import { type CallFaults, type FileCall, fileKindOf } from "../../../../scenario
 import {
   type DirectoryNode,
   type FileNode,
-  type FileSystemKind,
   FileTree,
   type Place,
   pathOf,
@@ -15,6 +14,7 @@ import {
   type TreeNode,
   usualBlockBytes,
 } from "../../../../scenarios/disk/file-tree.ts";
+import type { FileSystemKind } from "../../../../scenarios/plan/hazards.ts";
 import * as protocol from "./protocol.ts";
 
 type ErrorCode = keyof typeof constants.errno;
@@ -173,6 +173,7 @@ export class FileSystem {
     let length = 0;
     await this.#call(known, "write", file, () => {
       length = known.tree.fittingBytes(file, offset, bytes.length);
+      if (length < bytes.length) this.#faults.noteShortWrite(known.member);
       return known.tree.write(file, offset, bytes.subarray(0, length));
     });
     return length;

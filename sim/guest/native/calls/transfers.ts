@@ -144,6 +144,7 @@ function* writeToDisk(caller: Caller, file: DiskFile, bytes: Buffer, offset: num
   const apply = () => {
     const start = startOf();
     written = bytes.subarray(0, disk.fittingBytes(node, start, bytes.length));
+    if (written.length < bytes.length) disk.noteShortWrite();
     caller.machine.timeline.note(`at ${start}`, written);
     const error = disk.write(node, start, written);
     if (error === undefined && offset === undefined) file.position = start + written.length;

@@ -100,7 +100,7 @@ export class DiskEntry implements Entry {
   }
 
   names(): readonly string[] {
-    return this.node.type === "directory" ? [...this.node.entries.keys()] : [];
+    return this.node.type === "directory" ? this.volume.disk.entriesOf(this.node).map(([name]) => name) : [];
   }
 
   target(): string {

@@ -85,6 +85,14 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
     await writeFile(join(data, "file"), "x");
   });
 
+  test("tears an append while it is full, and notes that as a failure", async () => {
+    await writeFile(join(data, "log"), Buffer.alloc(4_000));
+    await disks.fill("n1");
+    const log = await open(join(data, "log"), "a");
+    const { bytesWritten } = await log.write(Buffer.alloc(1_000)).finally(() => log.close());
+    expect([bytesWritten, (await disks.useOf("n1")).failedAtMs]).toEqual([96, expect.any(Number)]);
+  });
+
   test("holds the second rename, which has no effect if its process is killed then", async () => {
     await writeFile(join(data, "a"), "");
     await disks.setTrap(
