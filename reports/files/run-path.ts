@@ -11,11 +11,15 @@ import { isRecord } from "../../scenarios/shape.ts";
 import { writingTo } from "./output.ts";
 import { fileNameOf } from "./run-directory.ts";
 
-type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target">;
+type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target" | "digest">;
 
 /** The name of the directory of a simulated run. It names the target, unless that is Faultline's own core. */
-export const runNameOf = (run: NamedRun): string =>
-  isOwnTarget(run.target) ? nameWithoutTarget(run) : `${nameWithoutTarget(run)}-${targetWordOf(run.target)}`;
+export function runNameOf(run: NamedRun): string {
+  if (isOwnTarget(run.target)) return nameWithoutTarget(run);
+  // Several branches of one seed can fail, each in its own way.
+  const branch = run.varied && run.digest !== undefined ? `-${run.digest.slice(0, 6)}` : "";
+  return `${nameWithoutTarget(run)}${branch}-${targetWordOf(run.target)}`;
+}
 
 /** Earlier releases gave this name to the runs of all targets. */
 export const nameWithoutTarget = ({ scenario, seed, known, varied }: NamedRun): string =>

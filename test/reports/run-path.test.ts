@@ -70,3 +70,10 @@ test("a passing run of sim gets the usual name, and keeps the failed run beside 
     ["mine-1-failed", "violated"],
   ]);
 });
+
+test("two branches of one seed on a server have different directories", () => {
+  const branch = { scenario: "store-faults", seed: 17, target: "nats", varied: true } as const;
+  expect(runNameOf({ ...branch, digest: "0123456789abcdef" })).not.toBe(
+    runNameOf({ ...branch, digest: "f".repeat(16) }),
+  );
+});
