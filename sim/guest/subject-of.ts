@@ -2,7 +2,9 @@
  * Finds the description of the server that a target or a plan names.
  */
 
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { someHazards } from "../../scenarios/plan/hazards.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { SimRandom } from "../random.ts";
 import { etcdSubject } from "./servers/etcd/subject.ts";
 import { storeSubject } from "./servers/store/subject.ts";
@@ -12,10 +14,12 @@ import type { GuestTarget } from "./world/target.ts";
 /** The new plans of a store get hazards. Those of etcd get none, because its topics are tuned to machines without them. */
 export function subjectOf({ builds, store, fileSystem }: GuestTarget): GuestSubject {
   const subject = store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
-  const planOf: GuestSubject["planOf"] = (scenario, seed) => ({
-    ...subject.planOf(scenario, seed),
-    ...(store && { hazards: someHazards(new SimRandom(seed).fork("hazards")) }),
+  const complete = (generated: Plan): Plan => ({
+    ...subject.complete(generated),
+    ...(store && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")) }),
     ...(fileSystem && { fileSystem }),
   });
-  return { ...subject, planOf };
+  const planOf: GuestSubject["planOf"] = (scenario, seed) =>
+    complete(generatePlan(scenario, { seed, random: new SimRandom(seed), world: subject.profile }));
+  return { ...subject, complete, planOf };
 }

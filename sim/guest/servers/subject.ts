@@ -21,7 +21,7 @@ export interface GuestSubject {
   scenarios(): readonly Scenario[];
   /** The plan that a seed generates. @throws BuildError */
   planOf(scenario: Scenario, seed: number): Plan;
-  /** Does to a plan that was generated for `profile` what `planOf` does. @throws BuildError */
+  /** Adds the server and its machines to a plan that was generated for `profile`. @throws BuildError */
   complete(generated: Plan): Plan;
   /** Returns the plan of another target for this one. @throws BuildError */
   adopt(plan: Plan): Plan;

@@ -12,12 +12,11 @@ import type { GuestSubject } from "../subject.ts";
 import { completedPlan, etcdPlanOf, targetNameOf, withBuilds } from "./builds.ts";
 import { etcd } from "./server.ts";
 
-export const etcdSubject = (builds: readonly Build[]): GuestSubject => ({
+export const etcdSubject = (builds: readonly Build[]): Omit<GuestSubject, "planOf"> => ({
   name: targetNameOf({ builds }),
   profile: etcdProfile,
   searched: combined,
   scenarios: () => scenarios.filter(runsCompletely),
-  planOf: (scenario, seed) => etcdPlanOf(scenario, seed, builds),
   complete: (plan) => completedPlan(plan, builds),
   adopt: (plan) => withBuilds(plan, builds),
   run(plan, options, look) {

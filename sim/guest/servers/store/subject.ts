@@ -2,7 +2,6 @@
  * A simulated store as commands see it.
  */
 
-import { generatePlan } from "../../../../scenarios/generate/generate-plan.ts";
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
 import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
@@ -20,7 +19,7 @@ const profile = profileWith("diskDamage", "operations");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
 /** @throws BuildError */
-export function storeSubject(store: PlannedStore, builds: readonly Build[]): GuestSubject {
+export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omit<GuestSubject, "planOf"> {
   const { stored, script } = keptScript(store);
   const { facts, name } = stored;
   const scenario = storeScenario(facts, BuildError);
@@ -42,7 +41,6 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Gue
       const { plans, judge } = trialOf({ ...facts, file: { name } }, randomOf);
       return { plans: [withTarget(plans[0]), withTarget(plans[1])], judge };
     },
-    planOf: (given, seed) => adopt(generatePlan(given, { seed, random: new SimRandom(seed), world: profile })),
     complete: adopt,
     adopt,
     run: (plan, options, look) => new StoreRun({ stored, script }, plan).run(options, look),
