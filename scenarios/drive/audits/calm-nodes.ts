@@ -47,6 +47,7 @@ function lasts(fault: Fault, failoverMs: number): boolean {
     case "linkLaw":
       return fault.law.lossPpm > 0 || !isSlight(fault.law.maxDelayMs);
     default:
+      // Every other fault lasts, unless it only stops a process.
       return (
         !isRepair(fault) && !["restart", "resume"].includes(repairOf(fault)?.fault ?? "") && fault.fault !== "killAll"
       );
