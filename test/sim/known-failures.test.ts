@@ -1,5 +1,5 @@
 import { execSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { UsageError } from "../../reports/exit-code.ts";
@@ -127,8 +127,16 @@ test("a cause fails sim --excuse once, and then neither sim nor the merge of its
 });
 
 test("an excused run in which no call was answered is unknown", async () => {
-  const { causes, sim } = excusing(failingScenario);
-  await sim("--excuse", causes);
+  const { causes, out, sim } = excusing(failingScenario);
+  await sim();
+  // Only the files of earlier releases excuse a silent cluster.
+  for (const [name, cause] of ["final-reads: final-read-missing", "progress: no-progress"].entries()) {
+    cpSync(join(out, "mine-1", "plan.json"), join(causes, `${name}`, "plan.json"));
+    writeFileSync(
+      join(causes, `${name}`, "cause.json"),
+      JSON.stringify({ format: "faultline-cause", version: 3, cause }),
+    );
+  }
   expect(await sim("--excuse", causes)).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/^unknown .*its unknown check linearizable: no call was answered/m),

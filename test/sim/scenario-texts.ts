@@ -13,7 +13,7 @@ const deadLinks = "link: { minDelayMs: 1, maxDelayMs: 1, lossPpm: 1_000_000, dup
 /** All messages between members are lost, so every seed fails. */
 export const failingScenario = scenarioText(deadLinks);
 
-/** The same, but the members answer serializable reads. */
+/** Reads are answered, and every write is refused. Unlike silence, that error gives a cause that can be excused. */
 export const failingWithAnswers = scenarioText(
-  `${deadLinks}, workload: workload({ clients: 4, operationsPerSecond: 20, watchers: 0, operations: { put: 1, serializableGet: 1 } })`,
+  "cluster: { voters: 1, swarm: false, config: { requestBytesMax: 1 } }, workload: workload({ clients: 4, operationsPerSecond: 20, watchers: 0, operations: { put: 1, serializableGet: 1 } })",
 );

@@ -63,11 +63,14 @@ test("a campaign mixes the scopes and reports its coverage, and still gives one 
 });
 
 test("a search in runs names its first seed, and makes the same runs on any number of threads", async () => {
+  const out = temporaryFolder({});
   const search = async (jobs: number) =>
-    (await faultline(`sim --scope raft --search-runs 195 --seed 5 --jobs ${jobs} --points`)).stderr;
+    (await faultline(`sim --scope raft --search-runs 195 --seed 5 --jobs ${jobs} --points --out ${out}`)).stderr;
   const [alone, parallel] = [await search(1), await search(2)];
-  expect(alone).toMatch(/^world +simulated, faultline, from seed 5, a search of 195 runs\n195 runs, 0 failed/);
-  const withoutTimes = (text: string) => text.replace(/^195 runs.*/m, "");
+  expect(alone).toMatch(
+    /^world +simulated, faultline, from seed 5, a search of 195 runs\n.*^holds +195 runs, 0 failed/ms,
+  );
+  const withoutTimes = (text: string) => text.replace(/^holds +195 runs.*/m, "");
   expect(withoutTimes(parallel)).toBe(withoutTimes(alone));
 });
 
