@@ -114,7 +114,8 @@ function storyOf(
     checks.flatMap(({ violations }) => violations).find(({ steps }) => steps !== undefined)?.steps ?? [];
   const unrecorded = violation.steps ?? ofExercise.filter(({ atMs }) => atMs <= endedAtMs);
   const steps = [...recorded, ...unrecorded].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
-  const machines = plan !== undefined && "faults" in plan ? machinesText(plan) : undefined;
+  const isSimulated = history[0]?.type === "meta" && history[0].world === "sim";
+  const machines = isSimulated && plan !== undefined && "builds" in plan ? machinesText(plan) : undefined;
   if (machines !== undefined) steps.unshift({ kind: "step", text: machines });
   return lastStep === undefined ? steps : [...steps, lastStep];
 }

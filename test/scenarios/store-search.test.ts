@@ -181,3 +181,11 @@ test.for([
 ] as const)("a setting with the choices %j and the options %j is refused", ([choices, options, remedy]) => {
   expect(() => Reflect.apply(new Settings([]).setting, undefined, ["batch", choices, options])).toThrow(remedy);
 });
+
+test("a plan keeps its hazards and its file system, and otherwise gets that of the store", () => {
+  const [plan = expect.fail("one plan was asked for")] = plansOf(1, { fileSystem: "posix" });
+  const own = { hazards: ["lateBytes"], fileSystem: "ext4" } as const;
+  expect([plan.fileSystem, plansOf(1)[0]?.fileSystem]).toEqual(["posix", undefined]);
+  const refitted = fitted({ ...plan, ...own }, { ...facts, fileSystem: "posix" });
+  expect(checkPlan(refitted)).toMatchObject({ ok: true, plan: own });
+});

@@ -3,12 +3,14 @@
  */
 import { expect, test } from "vitest";
 import { spending } from "../../../reports/campaign/budget.ts";
+import { violationOf } from "../../../reports/explain/explanation.ts";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
 import { asMade, withRevisionsKept } from "../../../scenarios/findings/made-plan.ts";
 import { callsOf, sizeOf } from "../../../scenarios/findings/shrink-plan.ts";
 import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/simpler-faults.ts";
 import { withoutBeginning, withPromptInterrupt } from "../../../scenarios/findings/time-cuts.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { hazardNames } from "../../../scenarios/plan/hazards.ts";
 import { criticalMoments } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
@@ -229,4 +231,25 @@ test("an interrupt becomes the fault that it has made, and one that has waited i
     [5, 800].map((atMs) => ({ atMs, fault: { ...fault } })),
   );
   expect(withTimedInterrupts(plan, history)?.faults).toEqual([at(702).kill("n2"), at(711).restart("n2")]);
+});
+
+test("only the hazard that a failure needs stays, and only the steps of a simulated run name it", async () => {
+  const bug: Bug = ({ hazards }) => (hazards?.includes("tornAppends") ? {} : undefined);
+  const { plan, run } = await shrink({ ...putsPlan(builds, []), hazards: hazardNames }, bug, 200);
+  expect(plan).toMatchObject({ hazards: ["tornAppends"] });
+  const firstStepIn = (world: "sim" | "real") => {
+    const meta = {
+      type: "meta",
+      format: 1,
+      scenario: "puts",
+      seed: 1,
+      world,
+      target: "",
+      members: [],
+      startRevision: 1,
+    } as const;
+    return violationOf({ plan, checks: run?.checks ?? [], history: [meta] })?.steps[0]?.text ?? "";
+  };
+  expect(firstStepIn("sim")).toBe("in this run, a full disk stores the part of a write that fits");
+  expect(firstStepIn("real")).not.toContain("full disk");
 });

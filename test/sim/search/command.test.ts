@@ -44,6 +44,7 @@ describe.each(smallScopeNames)("--scope %s", (scope) => {
 });
 
 test.each([
+  ["--file-system posix", "--file-system applies only to"],
   ["--scope raft steady", "--scope raft has no scenarios"],
   ["--scope store --without-invariants", "needs its invariants"],
   ["--out /dev/null/runs", "give a directory that can be written"],
