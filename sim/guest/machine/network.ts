@@ -8,7 +8,7 @@ import { errno } from "./errno.ts";
 import { Flow, loopbackNs, type Tap } from "./flow.ts";
 import { Link, type LinkSettings } from "./link.ts";
 import { LocalNames } from "./local-names.ts";
-import { type End, readable, Socket } from "./socket.ts";
+import { type End, type Listener, readable, Socket } from "./socket.ts";
 import type { Timeline } from "./timeline.ts";
 
 export type { Blockage, Link, LinkSettings } from "./link.ts";
@@ -21,14 +21,6 @@ export interface Datagram {
   readonly from: Address;
   readonly to: Address;
   readonly bytes: Uint8Array;
-}
-
-export interface Listener {
-  readonly type: "listener";
-  readonly address: Address;
-  readonly backlog: Socket[];
-  onReady: (mode: number) => void;
-  close(isSilent?: boolean): void;
 }
 
 export interface NetworkOptions {

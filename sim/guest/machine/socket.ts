@@ -32,6 +32,15 @@ export interface Channel {
   close(isSilent?: boolean): void;
 }
 
+/** A port that accepts connections. */
+export interface Listener {
+  readonly type: "listener";
+  readonly address: Address;
+  readonly backlog: Socket[];
+  onReady: (mode: number) => void;
+  close(isSilent?: boolean): void;
+}
+
 /** Handles a packet at its receiver. Returns true if it delivered bytes to an open socket. */
 export type Arrival = () => unknown;
 /**

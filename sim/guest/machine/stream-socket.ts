@@ -5,8 +5,7 @@
 import type { Address, Binding } from "./addresses.ts";
 import { errno } from "./errno.ts";
 import { families, GuestSocket, options } from "./guest-socket.ts";
-import type { Listener } from "./network.ts";
-import { readable, type Socket, writable } from "./socket.ts";
+import { type Listener, readable, type Socket, writable } from "./socket.ts";
 
 /** As in WASI. */
 const shutDown = { reading: 1, writing: 2 } as const;

@@ -13,7 +13,7 @@ import {
 } from "../../../scenarios/program/calls/transport.ts";
 import { byteSocketOf } from "../machine/byte-socket.ts";
 import type { Machine } from "../machine/machine.ts";
-import type { Listener } from "../machine/network.ts";
+import type { Listener } from "../machine/socket.ts";
 import { readable, type Socket } from "../machine/socket.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 
