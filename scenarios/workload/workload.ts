@@ -175,6 +175,8 @@ export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Me
   promised?(request: Request, store: Offer): Request;
   /** Returns a problem if the file lacks what a plan's request names. */
   misfitOf?(request: Request, store: Offer): string | undefined;
+  /** Its bugs need calls that overlap, even more than faults. A search adds such calls to each run. */
+  readonly needsContention?: true;
   /** It never writes, so it gets slots only if the store has no other workload. */
   readonly onlyObserves?: true;
   writes(item: Request | Answer): boolean;

@@ -126,6 +126,17 @@ export const floods = aimed((moments, context, shape) =>
   someOf(context.random, moments, 2).flatMap((moment) => flood(moment, context, shape)),
 );
 
+/** Rounds of calls that overlap on few keys: at the start, and at some faults. */
+export const contention = aimed((moments, { random }) =>
+  [0, ...someOf(random, moments, 2).map(({ atMs }) => atMs)].flatMap((atMs) => {
+    const [calls, roundMs, spreadMs] = [8, oneOf(random, [5, 20, 50]), oneOf(random, [1, 4, 16])];
+    return several(8, () => {
+      const fromMs = atMs + upTo(random, spreadMs);
+      return { fromMs, untilMs: fromMs + calls * roundMs, calls, sources: [writes(4), gets(1)] };
+    });
+  }),
+);
+
 /** Lasting faults begin with the run, and have no moment. */
 function momentsOf({ faults = [], safetyMs }: GenerationContext): Moment[] {
   const timesMs = [...new Set(faults.map(({ atMs }) => atMs))].filter((ms) => ms > 0);

@@ -16,7 +16,8 @@ import type { Plan, PlannedClient } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import type { Scenario, Workload } from "../../plan/scenario.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
-import { type AimedLoad, floods, nearFaults, nearOperations, opening } from "./aimed-load.ts";
+import { isOffered, storeWorkloads } from "../../workload/index.ts";
+import { type AimedLoad, contention, floods, nearFaults, nearOperations, opening } from "./aimed-load.ts";
 import type { StoreFacts } from "./facts.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
 import { classRowsOf, storeFeatures, storeTopics } from "./store-topics.ts";
@@ -145,6 +146,8 @@ const workloadOf =
   (given) => {
     const context = { ...given, callsUntilMs: given.safetyMs + recoveryMsOf(store) };
     const clients: PlannedClient[] = [];
-    for (const part of parts) clients.push(...part(clients, context, shape));
+    const needsContention = storeWorkloads.some((it) => it.needsContention && isOffered(it, store));
+    for (const part of [...parts, ...(needsContention ? [contention] : [])])
+      clients.push(...part(clients, context, shape));
     return { clients, watches: [] };
   };

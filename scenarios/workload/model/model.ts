@@ -68,6 +68,7 @@ export const model = {
   name: "model",
   writers: ["model"],
   needs: "model",
+  needsContention: true,
   promises: [],
   fields: {
     model: objectOf(

@@ -35,6 +35,7 @@ export const transactions = {
   name: "transactions",
   writers: ["transact"],
   needs: "transact",
+  needsContention: true,
   promises: isolationLevels,
   problemOf: ({ has, promises }) =>
     has.includes("transact") && !isolationLevels.some((level) => promises.includes(level))
