@@ -68,7 +68,7 @@ export default store({
   start: ({ id, host, ports, directory }, [primary]) =>
     shell(
       `until [ -e "$1/pg/global/pg_control" ]; do
-         $user pg_basebackup --pgdata="$1/pg" --dbname="$2" --checkpoint=fast --write-recovery-conf --create-slot --slot=standby || sleep 0.2
+         $user pg_basebackup --pgdata="$1/pg" --dbname="$2" --checkpoint=fast --no-sync --write-recovery-conf --create-slot --slot=standby || sleep 0.2
        done
        data=$1/pg; shift 2
        exec $user postgres -D "$data" $memory "$@"`,
