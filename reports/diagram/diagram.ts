@@ -25,8 +25,8 @@ export interface Lane {
   readonly summary: readonly string[];
 }
 
-/** A member has a role. A client is "waiting" during a call that the diagram shows. */
-export type LaneState = Belief["role"] | "waiting";
+/** A member has a role, or is "running" if that is not known. A client is "waiting" during a call that the diagram shows. */
+export type LaneState = Belief["role"] | "running" | "waiting";
 
 export interface Row {
   readonly event: RunEvent;
@@ -99,7 +99,8 @@ class LaneTracker {
     const { kind, lane, to, belief, summary, fault } = event;
     const client = clientOf(event);
     if (isShown && client !== undefined) this.#clients.add(client);
-    for (const name of [lane, to]) if (name && name !== client && (isShown || belief)) this.#members.add(name);
+    for (const name of [lane, to])
+      if (name && name !== client && (isShown || belief || event.isRoleUnknown)) this.#members.add(name);
     if (isShown && client !== undefined && event.call !== undefined) {
       if (kind === "request") this.#states.set(client, "waiting");
       else this.#states.delete(client);
@@ -107,6 +108,10 @@ class LaneTracker {
     if (belief !== undefined) {
       this.#states.set(lane, belief.role);
       this.#roles.set(lane, roleText(belief));
+    }
+    if (event.isRoleUnknown) {
+      this.#states.set(lane, "running");
+      this.#roles.delete(lane);
     }
     if (summary !== undefined || belief?.role === "down") this.#summaries.set(lane, summary ?? []);
     if (fault !== undefined) this.#faults.note(fault, 0);

@@ -4,10 +4,13 @@
  */
 
 import { roleText } from "../../scenarios/history/beliefs.ts";
+import type { HistoryMeta, RoleEvent } from "../../scenarios/history/history.ts";
 import { watchText } from "../../scenarios/history/operation-text.ts";
 import type { Belief, TraceEvent } from "../../scenarios/history/trace.ts";
 import { faultText } from "../../scenarios/plan/fault-text.ts";
+import { endOfProgram } from "../../scenarios/program/program-failure.ts";
 import { idleFaultsOf } from "../explain/history/idle-faults.ts";
+import { isPolled, startsAsFollower } from "../explain/history/polled-roles.ts";
 import { callerOf, programText, type ShownEvent, watcherOf, watchReplyText } from "../explain/history/shown-history.ts";
 
 export interface RunEvent extends TraceEvent {
@@ -16,6 +19,8 @@ export interface RunEvent extends TraceEvent {
   readonly watch?: number;
   /** The revisions that a reply reports. */
   readonly revisions?: readonly number[];
+  /** From here on, the member runs in a role that is not known. */
+  readonly isRoleUnknown?: true;
   /** Its lane is a process of a program under test, and it has this position among the events of all of them. */
   readonly programEvent?: number;
 }
@@ -24,15 +29,15 @@ type Described = Omit<RunEvent, "position">;
 /** @returns events in the order in which they happened */
 export function runEventsOf(history: readonly ShownEvent[], trace: readonly TraceEvent[] = []): RunEvent[] {
   const events: RunEvent[] = [];
-  const describer = new HistoryDescriber();
+  const describer = new HistoryDescriber(history);
   const idle = idleFaultsOf(history);
   let described = 0;
   let position = 0;
   const describeUntil = (length: number): void => {
     for (const event of history.slice(described, length)) {
       if (event.type === "fault" && idle.has(event)) continue;
-      const one = describer.describe(event);
-      if (one !== undefined && event.type !== "meta") events.push({ position, atMs: event.atMs, ...one });
+      if (event.type === "meta") continue;
+      for (const one of [describer.describe(event) ?? []].flat()) events.push({ position, atMs: event.atMs, ...one });
     }
     described = Math.max(described, length);
   };
@@ -51,6 +56,9 @@ interface Connection {
   readonly member: string;
 }
 
+/** A watch that is created later than this has waited for a fault. */
+const watchDelayMsMax = 50;
+
 const phaseTexts = { liveness: "the faults end; writes must succeed again", final: "final reads" } as const;
 
 class HistoryDescriber {
@@ -61,9 +69,20 @@ class HistoryDescriber {
   readonly #answers = new Map<string, string>();
   #programEvents = 0;
   readonly #paused = new Set<string>();
+  readonly #meta: HistoryMeta | undefined;
+  /** When each watch was created. */
+  readonly #createdMs = new Map<number, number>();
+  /** The requests of watches that are still on their way. */
+  readonly #delayed = new Map<number, Described>();
+
+  constructor(history: readonly ShownEvent[]) {
+    this.#meta = history.find((event) => event.type === "meta");
+    for (const event of history)
+      if (event.type === "watchReply" && event.created) this.#createdMs.set(event.watch, event.atMs);
+  }
 
   /** @returns undefined for an event that tells the reader nothing new */
-  describe(event: ShownEvent): Described | undefined {
+  describe(event: ShownEvent): Described | Described[] | undefined {
     switch (event.type) {
       case "call": {
         const client = callerOf(event);
@@ -80,14 +99,24 @@ class HistoryDescriber {
         const client = watcherOf(event);
         this.#watches.set(event.watch, { client, member: event.member });
         const text = watchText(event).replace(/^watch/, `watch ${event.watch}:`);
-        return { kind: "request", lane: client, to: event.member, text, watch: event.watch };
+        const request = { kind: "request", lane: client, to: event.member, text, watch: event.watch } as const;
+        if ((this.#createdMs.get(event.watch) ?? 0) - event.atMs <= watchDelayMsMax) return request;
+        // An arrow at this time would say that the member has missed the writes before the creation.
+        this.#delayed.set(event.watch, request);
+        return { kind: "note", lane: client, text: `sends watch ${event.watch}, which is delayed`, watch: event.watch };
+      }
+      case "watchReply": {
+        const request = this.#delayed.get(event.watch) ?? [];
+        this.#delayed.delete(event.watch);
+        return [request, this.#describeWatch(event)].flat();
       }
       case "watchAsk":
-      case "watchReply":
       case "watchEnd":
         return this.#describeWatch(event);
       case "fault": {
         const { fault: name, members, result } = event;
+        if (result === "skipped" && name === "operation")
+          return { kind: "fault", lane: "", text: `${members.join(", ")}: ${event.detail}` };
         if (result === "skipped")
           return { kind: "note", lane: "", text: `${name} is skipped: ${event.detail}`, isRoutine: true };
         if (name === "pause") for (const member of members) this.#paused.add(member);
@@ -102,8 +131,10 @@ class HistoryDescriber {
         };
       }
       case "role":
+        if (isPolled(event, this.#meta)) return this.#describePoll(event);
         return this.#describeRole(event.member, { role: event.role, term: event.term });
       case "life":
+        if (event.event === "started" && !startsAsFollower(this.#meta)) return this.#describeStart(event.member);
         if (event.event === "started") return this.#describeRole(event.member, { role: "follower", term: 0 }, "starts");
         return this.#describeRole(event.member, { role: "down", term: 0 }, `down: ${event.detail}`);
       case "phase":
@@ -130,10 +161,41 @@ class HistoryDescriber {
   #describeWatch(event: Extract<ShownEvent, { type: "watchAsk" | "watchReply" | "watchEnd" }>): Described {
     const { watch } = event;
     const { client, member } = this.#watches.get(watch) ?? { client: "", member: "" };
-    if (event.type === "watchEnd") return { kind: "note", lane: client, text: `watch ends: ${event.reason}`, watch };
+    if (event.type === "watchEnd")
+      return {
+        kind: "note",
+        lane: client,
+        text: `watch ends: ${event.reason}`,
+        watch,
+        ...(event.reason === endOfProgram && { isRoutine: true }),
+      };
     if (event.type === "watchAsk") return { kind: "request", lane: client, to: member, text: "progress?", watch };
     const revisions = event.events.length === 0 ? [event.revision] : event.events.map(({ kv }) => kv.modRevision);
     return { kind: "reply", lane: member, to: client, text: watchReplyText(event), watch, revisions };
+  }
+
+  /** A drill can record the first role of a process before its start. */
+  #describeStart(lane: string): Described | undefined {
+    const before = this.#roles.get(lane);
+    if (before !== undefined && before !== "down") return undefined;
+    this.#roles.set(lane, "running");
+    return {
+      kind: "state",
+      lane,
+      text: "starts",
+      isRoleUnknown: true,
+      ...(before === undefined && { isRoutine: true }),
+    };
+  }
+
+  /** Only the beginning and the end of a leader's claim are news. */
+  #describePoll(event: RoleEvent): Described {
+    const { member: lane, role } = event;
+    const isNews = (role === "leader") !== (this.#answers.get(lane)?.startsWith("leader") ?? false);
+    this.#answers.set(lane, role);
+    this.#roles.set(lane, "running");
+    const text = isNews || role === "leader" ? `${roleText(event)} when asked` : "runs";
+    return { kind: "state", lane, text, isRoleUnknown: true, ...(!isNews && { isRoutine: true }) };
   }
 
   #describeRole(lane: string, belief: Belief, text = roleText(belief)): Described | undefined {

@@ -16,6 +16,7 @@ import {
   explanationOf,
   firstViolationOf,
   shortened,
+  withShortLeases,
 } from "../explain/explanation.ts";
 import { groupBy } from "../explain/groups.ts";
 import { type ShownEvent, shownHistoryOf } from "../explain/history/shown-history.ts";
@@ -60,6 +61,7 @@ export function verdictHeading(run: PicturedRun, heading: "h1" | "h3"): Child {
     element("div", { class: "head" }, verdictBadge(run.verdict), element(heading, { class: "promise" }, name), rule),
     element("p", { class: "sentence" }, sentence),
     explanation?.origin !== undefined && element("p", { class: "finding" }, explanation.origin),
+    explanation?.advice !== undefined && element("p", { class: "finding" }, explanation.advice),
     stack !== undefined && element("pre", { class: "stack" }, stack),
   ];
 }
@@ -85,7 +87,9 @@ function outcomeOf({ checks, operations, scope, limit }: PicturedRun): Pick<Expl
 export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
   const explanation = explanationOf(run);
   const violation = firstViolationOf(run);
-  const events = runEventsOf(run.shownHistory ?? shownHistoryOf(run.history), run.trace);
+  const history = run.shownHistory ?? shownHistoryOf(run.history);
+  const recorded = runEventsOf(isOfProgram(explanation) ? withoutFinalReads(history) : history, run.trace);
+  const events = withEventsOfSteps(recorded, explanation?.steps ?? [], violation);
   const diagram = fittingDiagram(events, violation, explanation, rowsMax);
   const figure = element(
     "figure",
@@ -103,6 +107,31 @@ export function pictureOf(run: PicturedRun, { rowsMax = 30 } = {}): Markup {
     order && orderList(order, steps.length),
   ];
   return element("div", { class: "picture" }, figure, explanation !== undefined && element("aside", {}, beside));
+}
+
+/** Faultline makes them after the program has ended, so they explain none of its errors. Only its own calls have no caller. */
+function withoutFinalReads(history: readonly ShownEvent[]): ShownEvent[] {
+  const own = new Set(
+    history.flatMap((event) => (event.type === "call" && event.caller === undefined ? event.id : [])),
+  );
+  return history.filter((event) => !("id" in event && own.has(event.id)));
+}
+
+/** Neither the history nor the trace has an event for the expiry of a lease, or for a broken assertion. */
+function withEventsOfSteps(
+  events: readonly RunEvent[],
+  steps: readonly StoryStep[],
+  violation: Violation | undefined,
+): RunEvent[] {
+  const all = [...events];
+  for (const { kind, atMs, actor: lane = "", text, isEvidence } of steps) {
+    const isAlarm = kind === "member" && isEvidence && atMs === violation?.atMs;
+    if (atMs === undefined || (kind !== "lease" && !isAlarm)) continue;
+    const next = all.findIndex((event) => (event.atMs ?? 0) >= atMs);
+    const position = all.at(next)?.position ?? 0;
+    all.splice(next < 0 ? all.length : next, 0, { kind: "note", position, atMs, lane, text });
+  }
+  return all;
 }
 
 function fittingDiagram(
@@ -132,7 +161,8 @@ function besideStep(row: Row, step: StoryStep | undefined): Row {
   // The numbers of the plan's steps would be confused with those of the list.
   if (row.event.atMs === undefined) return { ...row, when: "" };
   // A step knows the values of its fault, which the history lacks.
-  return step?.kind === "fault" ? { ...row, event: { ...row.event, text: step.text } } : row;
+  const text = withShortLeases(step?.kind === "fault" ? step.text : row.event.text);
+  return { ...row, event: { ...row.event, text } };
 }
 
 /** Names only what the diagram shows. */
@@ -152,6 +182,7 @@ function legendOf({ rows }: Diagram, explanation: Explanation | undefined): Mark
     "figcaption",
     { class: "legend" },
     roles.map((role) => swatch(role, role)),
+    states.has("running") && swatch("unseen", "role not known"),
     rows.some(({ after }) => after.impaired.size > 0) && swatch("shade", "fault lasts"),
     rows.some(({ isEvidence }) => isEvidence) && swatch("evidence", evidence),
     notes.map((note) => note && element("span", {}, `${note} `)),
@@ -172,7 +203,7 @@ function stepsOf(explanation: Explanation | undefined): StoryStep[] {
 function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
   const rankOf = (at: number): number => {
     const { atMs, isEvidence, kind } = steps[at] ?? {};
-    return atMs === undefined ? 0 : isEvidence || kind === "error" ? 2 : Number(kind === "fault");
+    return atMs === undefined ? 0 : isEvidence || kind === "error" ? 2 : Number(kind === "fault" || kind === "log");
   };
   const count = steps.length > stepsShownMax + 1 ? steps.length - stepsShownMax : 0;
   return new Set([...steps.keys()].sort((a, b) => rankOf(a) - rankOf(b)).slice(0, count));

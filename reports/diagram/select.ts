@@ -4,6 +4,7 @@
  */
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { TraceKind } from "../../scenarios/history/trace.ts";
+import { logLineOf } from "../../scenarios/log/lines.ts";
 import { operatorCaller } from "../../scenarios/program/program-failure.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import type { RunEvent } from "./events.ts";
@@ -59,7 +60,11 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   // The steps also mark where members began to differ, which the violation does not know.
   for (const [index, number] of stepNumbers) {
     const { isEvidence, kind, call } = steps[number - 1] ?? {};
-    const isDrawable = kind === "call" || kind === "watch" || violation?.endedAtMs !== undefined;
+    const isDrawable =
+      kind === "call" ||
+      kind === "watch" ||
+      kind === "lease" ||
+      (violation?.endedAtMs ?? violation?.atMs) !== undefined;
     if (!isEvidence || !isDrawable || events[index]?.atMs === undefined) continue;
     for (const own of call === undefined ? [index] : eventsOfCalls(events, [call])) evidence.add(own);
   }
@@ -69,10 +74,17 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   const add = (indexes: Iterable<number>, weight: number): void => {
     for (const index of indexes) weighed[index] = (weighed[index] ?? 0) + weight;
   };
-  const ordered = eventsOfCalls(earlier, violation?.order?.last.map(({ call }) => call) ?? []);
+  const ordered = eventsOfCalls(earlier, [
+    ...(violation?.order?.last.map(({ call }) => call) ?? []),
+    ...(violation?.openCalls ?? []),
+  ]);
   add(evidence, weights.evidence);
   add(ordered, weights.step);
   add(stepNumbers.keys(), weights.step);
+  add(
+    [...stepNumbers.keys()].filter((index) => events[index]?.isRoutine),
+    -weights.routine,
+  );
   const untoldStalls = [...earlier.keys()].filter((at) => earlier[at]?.fault?.name === "stall" && !stepNumbers.has(at));
   add(untoldStalls, weights.routine);
   if (violation === undefined) return { shown: heaviest(events, weighed, rowsMax), evidence, stepNumbers };
@@ -110,11 +122,12 @@ function evidenceOf(events: readonly RunEvent[], violation: Violation | undefine
   if (violation === undefined) return new Set();
   const evidence = new Set(eventsOfCalls(events, violation.calls.slice(-12)));
   for (const watch of violation.watches.slice(0, 3)) {
-    const own = [...events.keys()].filter((index) => events[index]?.watch === watch);
+    const own = [...events.keys()].filter((index) => events[index]?.watch === watch && !events[index]?.isRoutine);
     const replies = own.filter((index) =>
       events[index]?.revisions?.some((revision) => revision === violation.revision),
     );
-    for (const index of [...own.slice(0, 1), ...(replies.length > 0 ? replies.slice(0, 4) : own.slice(-1))]) {
+    const request = own.filter((index) => events[index]?.kind === "request").slice(0, 1);
+    for (const index of [...request, ...(replies.length > 0 ? replies.slice(0, 4) : own.slice(-1))]) {
       evidence.add(index);
     }
   }
@@ -129,7 +142,8 @@ function stepNumbersOf(events: readonly RunEvent[], steps: readonly StoryStep[])
   const ended = endedMessages(events);
   for (const [position, step] of steps.entries()) {
     const index = events.findIndex(
-      (event, at) => !event.isRoutine && tellsOf(step, event) && !numbers.has(at) && isDrawn(event, ended),
+      (event, at) =>
+        (!event.isRoutine || step.kind === "log") && tellsOf(step, event) && !numbers.has(at) && isDrawn(event, ended),
     );
     if (index >= 0) numbers.set(index, position + 1);
   }
@@ -145,7 +159,9 @@ function tellsOf(step: StoryStep, event: RunEvent): boolean {
   if (step.watch !== undefined) return event.watch === step.watch && event.atMs === step.atMs;
   if (step.kind === "fault")
     return event.kind === "fault" && (event.fault?.name !== "stall" || event.atMs === step.atMs);
-  return (event.belief !== undefined || event.kind === "note") && event.lane === step.actor;
+  if (event.lane !== (step.actor ?? "")) return false;
+  if (step.kind === "log") return event.isLog === true && step.text.endsWith(logLineOf(event.text).message);
+  return event.kind === "state" || event.belief !== undefined || event.kind === "note";
 }
 
 /** The messages that arrive or are lost. */

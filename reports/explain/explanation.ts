@@ -11,10 +11,11 @@ import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
 import { countText, secondsText } from "../html.ts";
+import { adviceOf } from "./advice.ts";
 import { divergenceText } from "./divergence.ts";
 import type { DrillTrial } from "./drill-trial.ts";
 import { harmOf } from "./harm.ts";
-import { type Origin, storyOfHistory } from "./history-story.ts";
+import { type Background, storyOfHistory } from "./history-story.ts";
 import { lossesText } from "./losses.ts";
 import { repeatLine } from "./repeat-line.ts";
 
@@ -33,6 +34,8 @@ export interface Explanation {
    * writes: when they were acknowledged, and the fault that they belong to.
    */
   readonly origin?: string;
+  /** What the user can do. */
+  readonly advice?: string;
   /** In the order in which they happened. */
   readonly steps: readonly StoryStep[];
   /** The command that repeats exactly this run. */
@@ -57,7 +60,7 @@ export type ExplainableRun = Omit<ExplainedSummary, "tool"> & {
 /** The plan of a small scope can have hundreds of steps before it is shrunk. */
 const stepsMax = 30;
 const sentenceLengthMax = 500;
-const stepLengthMax = 220;
+const stepLengthMax = 300;
 const valueLengthMax = 40;
 
 /** Undefined if no check is violated. The steps are fewest if the run is that of a shrunk plan. */
@@ -71,7 +74,10 @@ export function explanationOf(run: ExplainableRun): Explanation | undefined {
 export const firstViolationOf = ({ checks }: Pick<RunResult, "checks">): Violation | undefined =>
   checks.find(({ verdict }) => verdict === "violated")?.violations[0];
 
-type CheckedHistory = Pick<ExplainableRun, "checks" | "history" | "plan" | "story" | "lastStep" | "tests">;
+type CheckedHistory = Pick<
+  ExplainableRun,
+  "checks" | "history" | "plan" | "story" | "lastStep" | "tests" | "trace" | "shrinking"
+>;
 
 /** As {@link explanationOf}, for a history that no command can repeat. */
 export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | undefined {
@@ -82,17 +88,25 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
   const { name, divergence } = harmOf(violation, run.history ?? [], run.checks);
   const { losses, text } = violation;
   const [test] = check.name === programCheck ? failedTestsIn(run.tests ?? []) : [];
+  const place =
+    check.name === programCheck && violation.place?.match(/:\d+:\d+$/)
+      ? ` (at ${violation.place.replace(/.*\//, "")})`
+      : "";
   const loss =
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
   const origin = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
-  const steps = lastSteps(run.story ?? storyOf(run, violation, { divergence, loss }));
+  const steps = lastSteps(
+    run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined }),
+  );
+  const advice = adviceOf(violation, run.history ?? []);
   return {
     cause,
     check: check.name,
     rule: check.violations[0]?.rule ?? "violated",
     name: test === undefined ? name : `${test.name} failed`,
-    sentence: shortened(losses?.isFirst && losses.total > 1 ? `the first: ${text}` : text, sentenceLengthMax),
+    sentence: `${shortened(losses?.isFirst && losses.total > 1 ? `the first: ${text}` : text)}${place}`,
     ...(origin !== undefined && { origin: shortened(origin) }),
+    ...(advice !== undefined && { advice }),
     steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),
   };
 }
@@ -100,13 +114,13 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
 function storyOf(
   { history = [], plan, lastStep, checks }: CheckedHistory,
   violation: Violation,
-  origin: Origin,
+  background: Background,
 ): readonly StoryStep[] {
   const recorded = storyOfHistory(
     history,
     violation,
     plan !== undefined && "faults" in plan ? plan.faults : [],
-    origin,
+    background,
   );
   // The request of an exercise may also be the reason for a crash.
   const { endedAtMs = Number.NEGATIVE_INFINITY } = violation;
@@ -120,9 +134,13 @@ function storyOf(
   return lastStep === undefined ? steps : [...steps, lastStep];
 }
 
+/** The faults of a history always stay. */
 function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
-  if (steps.length <= stepsMax + 1) return steps;
-  return [{ kind: "step", text: `… ${countText(steps.length - stepsMax)} earlier steps` }, ...steps.slice(-stepsMax)];
+  const stays = ({ kind, atMs }: StoryStep, at: number) =>
+    at >= steps.length - stepsMax || (kind === "fault" && atMs !== undefined);
+  const kept = steps.filter(stays);
+  const left = steps.length - kept.length;
+  return left <= 1 ? steps : [{ kind: "step", text: `… ${countText(left)} earlier steps` }, ...kept];
 }
 
 /**
@@ -139,10 +157,18 @@ export function shortened(text: string, lengthMax = sentenceLengthMax): string {
   return line.length <= lengthMax ? line : `${line.slice(0, lengthMax * 0.6)} … ${line.slice(-lengthMax * 0.35)}`;
 }
 
+/** The last digits of a lease id are enough to tell the leases of a few steps apart. */
+export const withShortLeases = (text: string): string => text.replace(/(?<=lease )\d{8,}(?=\d{4}\b)/g, "…");
+
 /** The broken promise and the steps, indented for a terminal. */
-export function linesOfExplanation({ name, check, rule, sentence, origin, steps }: Explanation): string[] {
+export function linesOfExplanation({ name, check, rule, sentence, origin, advice, steps }: Explanation): string[] {
   const promise = name === rule.replaceAll("-", " ") ? rule : `${name} (${rule})`;
-  return [`  violated ${check}: ${promise}: ${sentence}`, ...linesOfOrigin(origin), ...linesOfSteps(steps)];
+  return [
+    `  violated ${check}: ${promise}: ${sentence}`,
+    ...linesOfOrigin(origin),
+    ...linesOfSteps(steps),
+    ...(advice === undefined ? [] : [`  advice   ${advice}`]),
+  ];
 }
 
 export const linesOfOrigin = (origin: string | undefined): string[] =>

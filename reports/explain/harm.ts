@@ -7,6 +7,7 @@ import { lostWritesText } from "../../scenarios/check/guarantees/lost-writes.ts"
 import type { CheckResult, Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
+import { printable } from "../../scenarios/log/identity.ts";
 import { amountText } from "../html.ts";
 import { type Divergence, divergenceOf } from "./divergence.ts";
 import { groupBy } from "./groups.ts";
@@ -26,6 +27,8 @@ const storeRules = [
 
 export function harmOf(violation: Violation, history: readonly HistoryEvent[], checks: readonly CheckResult[]): Harm {
   const { rule, calls } = violation;
+  if (rule === "always" || rule === "unreachable")
+    return { name: `broken assertion: ${violation.identity ?? printable(violation.message ?? "")}` };
   const lost = violation.losses && lostWritesText(violation.losses.total);
   if (lost !== undefined && violation.revision === undefined) return { name: lost };
   if (!storeRules.includes(rule)) return { name: harmOfRule(rule) };

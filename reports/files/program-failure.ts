@@ -13,7 +13,7 @@ import { type ProgramFailure, programCheck, seedVariable } from "../../scenarios
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 import { assignments } from "../command-line.ts";
 import { UsageError } from "../exit-code.ts";
-import { linesOfSteps } from "../explain/explanation.ts";
+import { linesOfSteps, withShortLeases } from "../explain/explanation.ts";
 import { currentTest, type TestName } from "../explain/program/current-test.ts";
 import { eventSteps, nearbySteps, untilQuoted } from "../explain/program/event-steps.ts";
 import { faultSteps } from "../explain/program/fault-steps.ts";
@@ -140,15 +140,28 @@ function storyOf(failure: ProgramFailure): readonly StoryStep[] {
   events.sort((a, b) => (a.programEvent ?? 0) - (b.programEvent ?? 0));
   const before = run.tests === undefined ? run : { ...run, history: untilQuoted(run.history, text) };
   const operations = concern === undefined ? operationSteps(before, endedMs).slice(0, room - events.length) : evidence;
-  const steps = [...events, ...faultSteps(made, run.history), ...withPlaces(operations, failure.places)];
+  const steps = [...faultSteps(made, run.history), ...events, ...withPlaces(operations, failure.places)];
   if (run.checks[0]?.name === programCheck) {
     const error = breaksRule(failure) ? concern?.text : undefined;
     steps.push({ atMs: endedMs, kind: "error", text: error ?? text.replace(/\n.*/s, " …") });
   }
-  // The last digits of a lease id are enough to tell the leases of a few steps apart.
+  const ofProgram = run.history.filter((event) => event.type === "program");
+  // Steps of the same time have the order of the diagram. The expiry of a lease has no event, and comes first.
+  const positionOf = ({ kind, atMs, call, watch, programEvent = -1 }: StoryStep): number =>
+    kind === "error"
+      ? run.history.length
+      : run.history.findIndex((event) => {
+          if (event.type === "meta" || event.atMs !== atMs) return false;
+          if (event.type === "fault") return kind === "fault";
+          return event.type === "call"
+            ? event.id === call
+            : "watch" in event
+              ? event.watch === watch
+              : event === ofProgram[programEvent];
+        });
   return steps
-    .map((step) => ({ ...step, text: step.text.replace(/(?<=lease )\d{8,}(?=\d{4}\b)/g, "…") }))
-    .sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
+    .map((step) => ({ ...step, text: withShortLeases(step.text) }))
+    .sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0) || positionOf(a) - positionOf(b));
 }
 
 function headingOf({ run, faults, made, faultsBefore, shrinking, aimed }: ProgramFailure): string {

@@ -24,7 +24,8 @@ export interface CauseParts {
   readonly sections: string;
 }
 
-export function causePartsOf(run: PicturedRun): CauseParts {
+/** @param hasShrunk the top of the page shows another run than this one */
+export function causePartsOf(run: PicturedRun, hasShrunk: boolean): CauseParts {
   const plan = run.plan !== undefined && "watches" in run.plan ? run.plan : undefined;
   const findings = run.history.length === 0 ? [] : findingsOf({ ...run, plan });
   const top = findings.find(({ violation }) => violation === firstViolationOf(run));
@@ -34,11 +35,16 @@ export function causePartsOf(run: PicturedRun): CauseParts {
   return {
     topAnchor: top && causeAnchor(top.cause),
     note: [
-      top?.circumstance ? quietNote(`Cause: ${top.cause}`) : "",
+      top?.circumstance || top?.violation.identity ? quietNote(`Cause: ${top.cause}`) : "",
       known.length === 0 ? "" : `<p class="finding"><b>Known, and so excused:</b> ${known.join(" · ")}</p>`,
-      links.length === 0 ? "" : `<p class="finding"><b>This run also shows:</b> ${links.join(" · ")}</p>`,
+      links.length === 0
+        ? ""
+        : `<p class="finding"><b>${hasShrunk ? "The whole" : "This"} run also shows:</b> ${links.join(" · ")}</p>`,
     ].join(""),
-    sections: others.map((finding, position) => sectionOf(run, finding, position < picturesMax)).join("\n"),
+    sections: [
+      hasShrunk && others.length > 0 ? "<h2>Further causes of the whole run</h2>" : "",
+      ...others.map((finding, position) => sectionOf(run, finding, position < picturesMax)),
+    ].join("\n"),
   };
 }
 

@@ -14,12 +14,19 @@ import { amountText, countText, escapeHtml, htmlTable, secondsText } from "../ht
 const violationsShownMax = 20;
 const evidenceShownMax = 40;
 
-/** @param told the violation whose text stands at the top of the page already */
-export function checkSection(checks: readonly CheckResult[], history: readonly ShownEvent[], told?: string): string {
+/**
+ * @param page.told the violation whose text stands at the top of the page already
+ * @param page.label says which run the heading is about, if the page has two
+ */
+export function checkSection(
+  checks: readonly CheckResult[],
+  history: readonly ShownEvent[],
+  { told, label }: { readonly told: string | undefined; readonly label: string },
+): string {
   const withVerdict = (word: CheckResult["verdict"]) => checks.filter(({ verdict }) => verdict === word);
   const isCutShort = checks.length === 1 && withVerdict("violated").length === 1 && history.length > 0;
   return [
-    '<h2 id="verdicts">Checks</h2>',
+    `<h2 id="verdicts">Checks${label}</h2>`,
     checks.length === 0 ? "<p>No check has a result, so this run proves nothing.</p>" : "",
     ...withVerdict("violated").map((check) => violatedBlock(check, history, told)),
     isCutShort && /^(?:invariants|crashes)$/.test(checks[0]?.name ?? "")

@@ -1,21 +1,36 @@
 /*
  * report.md: the shrunk failure of a simulated Go server as a text that its owner can file as an issue.
  */
+import { shortened } from "../../scenarios/drive/crash-log.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { faultlineLine } from "../command-line.ts";
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { type ExplainedSummary, firstViolationOf, linesOfSteps } from "../explain/explanation.ts";
+import { groupBy } from "../explain/groups.ts";
+import { logLinesOf } from "../explain/history/log-steps.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { codeBlock, lightMarkdownText } from "../markdown.ts";
+
+const logLinesMax = 12;
 
 /** Undefined unless the run of a Go server has a violation. */
 export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {
   const { explanation, drill, tool } = summary;
   if (explanation === undefined || !("builds" in shrunk.plan)) return undefined;
-  const { name, sentence, origin, steps, cause } = explanation;
+  const { name, sentence, origin, advice, steps, cause } = explanation;
   const stacks = [firstViolationOf(shrunk)?.stack, shrunk.goroutines].filter((it) => it !== undefined);
+  const endMs = Math.max(...steps.map(({ atMs = 0 }) => atMs));
+  const logs = groupBy(logLinesOf(shrunk.trace ?? [], endMs), ({ member }) => member).flatMap(([member, lines]) => [
+    `${member}:`,
+    codeBlock(
+      lines
+        .slice(-logLinesMax)
+        .map(({ text }) => shortened(text))
+        .join("\n"),
+    ),
+  ]);
   const facts = {
     Tested: testedText(testedOf(shrunk)),
     "Found by": `${tool}, in a simulation`,
@@ -24,7 +39,7 @@ export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan
   };
   return `${[
     `# ${lightMarkdownText(name.replace(/^./, (letter) => letter.toUpperCase()))}`,
-    ...[sentence, origin].flatMap((it) => (it === undefined ? [] : lightMarkdownText(it))),
+    ...[sentence, origin, advice].flatMap((it) => (it === undefined ? [] : lightMarkdownText(it))),
     Object.entries(facts)
       .map(([label, text]) => `- **${label}:** ${lightMarkdownText(text)}`)
       .join("\n"),
@@ -32,6 +47,7 @@ export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan
     "`>` marks the evidence. Parentheses show the state of the members.",
     codeBlock(linesOfSteps(steps).join("\n")),
     ...(stacks.length === 0 ? [] : ["## Stacks", ...stacks.map(codeBlock)]),
+    ...(logs.length === 0 ? [] : ["## Logs", "The last lines of each member up to the last step.", ...logs]),
     "## Repeat it",
     "The first command repeats these steps from `shrunk.json`; attach that file. The second repeats the whole run.",
     codeBlock([faultlineLine(["replay", "shrunk.json", "--target", shrunk.target]), repeatLine(summary)].join("\n")),

@@ -12,7 +12,7 @@ import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.
 import { drillTrialText } from "../explain/drill-trial.ts";
 import { explanationOf, firstViolationOf } from "../explain/explanation.ts";
 import { pairOperations } from "../explain/history/pairs.ts";
-import { type ShownEvent, shownHistoryOf } from "../explain/history/shown-history.ts";
+import { shownHistoryOf } from "../explain/history/shown-history.ts";
 import { timelineOf } from "../explain/history/timeline.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
 import { countText, escapeHtml } from "../html.ts";
@@ -58,19 +58,15 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
   const pictured = extras.shrunk ?? { ...run, shownHistory: history };
   const explanation = explanationOf(pictured);
   const buttons = extras.simulator === undefined ? [] : replayButtons(run, extras.shrunk);
-  const told = extras.shrunk === undefined ? firstViolationOf(run)?.text : undefined;
   const sections = [
     buttons.length === 0 ? "" : replaySection(buttons),
     testSection([run]),
-    ...historySections(run, history, extras),
-    checkSection(run.checks, history, told?.includes(explanation?.sentence ?? "") ? told : undefined),
-    untestedSection(run.untested),
-    faultSection(history.filter((event) => event.type === "fault")),
+    ...detailSections({ ...run, shownHistory: history }, extras),
     extras.file === undefined ? aboutSection(run) : "",
     extras.steps === undefined ? "" : eventSection(extras.steps),
   ].join("\n");
   const origin = extras.file?.origin ?? originOf(run, pictured);
-  const causes = causePartsOf({ ...run, shownHistory: history });
+  const causes = causePartsOf({ ...run, shownHistory: history }, extras.shrunk !== undefined);
   const body = [
     `<div class="origin"${causes.topAnchor === undefined ? "" : ` id="${causes.topAnchor}"`}><span>${escapeHtml(origin)}</span>${navigationOf(sections)}</div>`,
     markupText(verdictHeading(pictured, "h1")),
@@ -164,18 +160,26 @@ function replayablePlanOf({ world, target, scope, story, plan }: PicturedRun): A
   return simulatesOwnCore({ world, target }) && !isProgram ? plan : undefined;
 }
 
-/** Shows the shrunk run if it has the members' logs, because the whole run then lacks them. */
-function timelineSection(run: PicturedRun, history: readonly ShownEvent[], shrunk: PicturedRun | undefined): string {
-  if (shrunk === undefined) return timeSection(timelineOf(history, run.checks, run.trace), "Timeline");
-  return shrunk.trace?.some(({ isLog }) => isLog)
-    ? timeSection(timelineOf(shownHistoryOf(shrunk.history), shrunk.checks, shrunk.trace), "Timeline of the shrunk run")
-    : timeSection(timelineOf(history, run.checks), "Timeline of the whole run");
-}
-
-function historySections(run: PicturedRun, history: readonly ShownEvent[], { shrunk, file }: PageExtras): string[] {
-  if (history.every(({ type }) => type === "meta")) return [];
+/**
+ * The sections below the picture, all about one run. That is the shrunk run if it has the members' logs, because the whole
+ * run then lacks them.
+ */
+function detailSections(run: PicturedRun, { shrunk, file }: PageExtras): string[] {
+  const shown = shrunk?.trace?.some(({ isLog }) => isLog) ? shrunk : run;
+  const label = shrunk === undefined ? "" : ` of the ${shown === run ? "whole" : "shrunk"} run`;
+  const history = shown.shownHistory ?? shownHistoryOf(shown.history);
+  const hasEvents = history.some(({ type }) => type !== "meta");
+  const trace = shrunk !== undefined && shown === run ? undefined : shown.trace;
+  const first = shrunk === undefined || shown === shrunk ? firstViolationOf(shown)?.text : undefined;
+  const told = first?.includes(explanationOf(shown)?.sentence ?? "") ? first : undefined;
   return [
-    timelineSection(run, history, shrunk),
-    file?.hasTimes === false ? "" : operationSection(pairOperations(history)),
+    hasEvents ? timeSection(timelineOf(history, shown.checks, trace), `Timeline${label}`) : "",
+    hasEvents && file?.hasTimes !== false ? operationSection(pairOperations(history), label) : "",
+    checkSection(shown.checks, history, { told, label }),
+    faultSection(
+      history.filter((event) => event.type === "fault"),
+      label,
+    ),
+    untestedSection(run.untested, shrunk === undefined ? "" : " in the whole run"),
   ];
 }

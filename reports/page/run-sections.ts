@@ -56,7 +56,8 @@ function legendOf({ members, watches, faults }: Timeline): string {
   return `<div class="legend">${swatches.join("")}</div>`;
 }
 
-export function faultSection(faults: readonly FaultEvent[]): string {
+/** @param label says which run the heading is about, if the page has two */
+export function faultSection(faults: readonly FaultEvent[], label: string): string {
   if (faults.length === 0) return "";
   const skipped = faults.filter(({ result }) => result === "skipped").length;
   const columns = { at: "number", fault: "name", members: "name", result: "name", detail: "text" } as const;
@@ -74,7 +75,7 @@ export function faultSection(faults: readonly FaultEvent[]): string {
     ];
   });
   return [
-    `<h2 id="faults">Faults</h2><p>${countText(faults.length - skipped)} done, ${countText(skipped)} skipped.</p>`,
+    `<h2 id="faults">Faults${label}</h2><p>${countText(faults.length - skipped)} done, ${countText(skipped)} skipped.</p>`,
     htmlTable(columns, rows),
     faults.length > faultsShownMax
       ? `<p class="quiet">${countText(faults.length - faultsShownMax)} more are in history.jsonl.</p>`
@@ -82,7 +83,7 @@ export function faultSection(faults: readonly FaultEvent[]): string {
   ].join("\n");
 }
 
-export function operationSection(pairs: readonly ShownPair[]): string {
+export function operationSection(pairs: readonly ShownPair[], label: string): string {
   const time = (ms: number | undefined) => (ms === undefined ? "–" : latencyText(ms));
   const numbers = numberColumns("accepted", "refused", "unknown", "p50", "p99", "longest");
   const columns = { operation: "text", ...numbers } as const;
@@ -92,7 +93,7 @@ export function operationSection(pairs: readonly ShownPair[]): string {
     ...[p50Ms, p99Ms, maxMs].map(time),
   ]);
   return [
-    '<h2 id="operations">Latency and throughput</h2>',
+    `<h2 id="operations">Latency and throughput${label}</h2>`,
     '<p class="quiet">The charts follow the zoom of the timeline. Shaded: a fault lasts.</p>',
     '<h3>Slowest accepted call of each kind</h3><div id="latency"></div>',
     '<h3>Calls a second</h3><div id="throughput"></div>',

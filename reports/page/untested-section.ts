@@ -9,7 +9,7 @@ import { countText, escapeHtml } from "../html.ts";
 const shownMax = 20;
 
 /** Empty if everything was tested. The required entries come first. */
-export function untestedSection(untested: readonly Untested[] = []): string {
+export function untestedSection(untested: readonly Untested[] = [], label = ""): string {
   if (untested.length === 0) return "";
   const items = untested
     .toSorted((a, b) => Number(b.isRequired === true) - Number(a.isRequired === true))
@@ -19,7 +19,7 @@ export function untestedSection(untested: readonly Untested[] = []): string {
     });
   const more = items.slice(shownMax);
   return [
-    `<h2 id="untested">Not tested</h2><ul>${items.slice(0, shownMax).join("")}</ul>`,
+    `<h2 id="untested">Not tested${label}</h2><ul>${items.slice(0, shownMax).join("")}</ul>`,
     more.length === 0
       ? ""
       : `<details><summary>${countText(more.length)} more</summary><ul>${more.join("")}</ul></details>`,

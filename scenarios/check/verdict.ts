@@ -47,7 +47,7 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels">
   readonly isVague?: true;
   /** When a member broke an assertion or recovered from a panic. */
   readonly atMs?: number;
-  /** For a halt: the last error in the log of each member. */
+  /** The reason of a crash; for a halt, the first and the last error in the log of each member. */
   readonly logged?: readonly { readonly member: string; readonly text: string; readonly atMs?: number }[];
   /** For a leak: the identity of a leak of goroutines that grows at the same rate, and so may hold these resources. */
   readonly heldBy?: string;
@@ -63,6 +63,8 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels">
   readonly isLate?: true;
   /** For a crash: an error of the disk would excuse it, if the process had ended sooner. */
   readonly followsDiskError?: true;
+  /** The last writes of the same key whose outcome is unknown. No result of theirs would explain the evidence. */
+  readonly openCalls?: readonly number[];
   /** For the first violation of linearizability, unless the search for it reaches its limit. */
   readonly order?: LongestOrder;
   /** For an exercise: the steps that led to it. */

@@ -71,9 +71,10 @@ export interface TreeOptions {
 }
 
 export interface PowerLoss {
-  readonly lostBytes: number;
-  /** Creations, renames and removals that were undone. */
-  readonly lostNames: number;
+  /** By the path of each file that has lost some. */
+  readonly lostBytes: ReadonlyMap<string, number>;
+  /** The paths whose creation, renaming or removal was undone. */
+  readonly lostNames: readonly string[];
 }
 
 export class FileTree {
@@ -247,20 +248,33 @@ export class FileTree {
     const unsynced = this.#unsyncedNames.splice(0);
     const kept = unsynced.slice(0, losesAll ? 0 : random.below(unsynced.length + 1));
     for (const change of kept) makeDurable(change);
-    let lostBytes = 0;
+    const undone = unsynced.slice(kept.length).flatMap(({ names }) => names.map((place) => pathOf({ place })));
+    const lostBytes = new Map<string, number>();
     const found = new Set<TreeNode>();
     for (const node of nodesBelow(this.root)) {
       node.links = found.has(node) ? node.links + 1 : 1;
       found.add(node);
       if (node.type === "directory") restoreNames(node);
-      else if (node.type === "file" && node.links === 1) lostBytes += node.content.losePower(random, { losesAll });
+      const bytes = node.type === "file" && node.links === 1 ? node.content.losePower(random, { losesAll }) : 0;
+      if (bytes > 0) lostBytes.set(pathOf(node), bytes);
     }
-    return { lostBytes, lostNames: unsynced.length - kept.length };
+    return { lostBytes, lostNames: [...new Set(undone)] };
   }
 }
 
-export const describeLoss = ({ lostBytes, lostNames }: PowerLoss): string =>
-  `${lostBytes} unsynced bytes and ${lostNames} unsynced changes of names are lost`;
+const pathsShownMax = 3;
+
+/** For example "120 unsynced bytes of /data/log are lost". */
+export function describeLoss({ lostBytes, lostNames }: PowerLoss): string {
+  const listOf = (texts: readonly string[]): string =>
+    [
+      ...texts.slice(0, pathsShownMax),
+      ...(texts.length > pathsShownMax ? [`${texts.length - pathsShownMax} more`] : []),
+    ].join(", ");
+  const bytes = listOf([...lostBytes].map(([path, count]) => `${count} unsynced bytes of ${path}`));
+  const names = lostNames.length === 0 ? "" : `the unsynced changes of the names ${listOf(lostNames)}`;
+  return bytes === "" && names === "" ? "no file changes" : `${[bytes, names].filter(Boolean).join(" and ")} are lost`;
+}
 
 /** The path of a node below the root of its tree, for example /member/wal/0.tmp. */
 export function pathOf({ place }: { readonly place?: Place }): string {

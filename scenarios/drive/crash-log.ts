@@ -51,6 +51,7 @@ export function crashViolation(
     watches: [],
     member,
     endedAtMs,
+    logged: (found === undefined ? [] : [found.reason, ...found.others]).map((it) => ({ member, text: quoted(it) })),
     ...lastWordsOf(log),
     ...(found === undefined ? { identity: `${how} without a logged reason`, isVague: true } : identityOfEnd(found)),
     ...(stack && { stack }),

@@ -5,8 +5,9 @@
 import { haltChecks } from "../check/further-checks.ts";
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
+import { compareText } from "../history/operations.ts";
 import { isOfNetwork, mayReportError, reportsError, saysNothing } from "../log/end-reason.ts";
-import { entriesIn, type LogEntry } from "../log/entries.ts";
+import { entriesIn, isStackLine, type LogEntry } from "../log/entries.ts";
 import { identityOf } from "../log/identity.ts";
 import { logLineOf } from "../log/lines.ts";
 import { Assertions, type Circumstances, diskError, isAssertionLine } from "./assertions.ts";
@@ -19,7 +20,6 @@ const panicLine =
 /** The words around the value of a panic. They differ by library, and contain the client's address. */
 const beforeValue =
   /^.*?(?:panic serving \S+|panic recovered|recovered (?:from )?(?:a )?panic|caught (?:a )?panic):? */i;
-const goFrame = /^(?:\S+\([^()]*\)|\S+)$/;
 /** Enough for the stack of one goroutine. */
 const panicLinesMax = 100;
 
@@ -28,14 +28,16 @@ interface Panic extends Circumstances {
   readonly lines: string[];
 }
 
+type LoggedError = NonNullable<Violation["logged"]>[number] & { readonly message: string };
+
 export class NodeLogs {
   readonly assertions = new Assertions();
   /** By node: the panic whose stack may still continue. */
   readonly #open = new Map<string, Panic>();
   readonly #alarms = new Map<string, Violation>();
   readonly #setAside = new Set<string>();
-  /** By node: the last error of its present process. */
-  readonly #errors = new Map<string, { readonly message: string; readonly atMs: number | undefined }>();
+  /** By node: the first and the last error of its present process. */
+  readonly #errors = new Map<string, { readonly first: LoggedError; readonly last: LoggedError }>();
   readonly #nodes = new Set<string>();
 
   /** Call it before the first line of each process. */
@@ -81,12 +83,14 @@ export class NodeLogs {
   explainHalts(checks: readonly CheckResult[], blockedIn?: (node: string) => readonly string[]): CheckResult[] {
     const explained = (violation: Violation): Violation => {
       const nodes = violation.member === undefined ? [...this.#nodes] : [violation.member];
-      const logged = nodes.flatMap((member) => {
-        const { message, atMs } = this.#errors.get(member) ?? {};
-        return message === undefined ? [] : { member, text: shortened(message), ...(atMs !== undefined && { atMs }) };
-      });
-      const errors = logged.map(({ member }) => identityOf(this.#errors.get(member)?.message ?? ""));
-      if (errors.length > 0) return { ...violation, logged, signs: `the log says: ${listOf(errors, "; ")}` };
+      const errors = nodes.flatMap((node) => this.#errors.get(node) ?? []);
+      const logged = errors
+        .flatMap(({ first, last }) =>
+          identityOf(first.message) === identityOf(last.message) ? [first] : [first, last],
+        )
+        .map(({ message: _, ...error }) => error);
+      const words = errors.map(({ last }) => identityOf(last.message));
+      if (errors.length > 0) return { ...violation, logged, signs: `the log says: ${listOf(words, "; ")}` };
       const blocked = nodes.flatMap((node) => blockedIn?.(node) ?? []);
       return blocked.length === 0 ? violation : { ...violation, signs: `blocked in ${listOf(blocked, ", ")}` };
     };
@@ -100,10 +104,12 @@ export class NodeLogs {
     if (isPanic || this.#open.get(node)?.lines.length === panicLinesMax) this.#close(node);
     if (isPanic) this.#open.set(node, { node, lines: [], ...circumstances });
     this.#open.get(node)?.lines.push(line);
-    if (/^\s/.test(line) || !mayReportError(line) || goFrame.test(line)) return;
+    if (!mayReportError(line) || isStackLine(line)) return;
     const entry = logLineOf(line);
     if (!reportsError(entry) || isOfNetwork(entry) || saysNothing(entry)) return;
-    this.#errors.set(node, { message: entry.message, atMs: circumstances.atMs });
+    const [{ message }, { atMs }] = [entry, circumstances];
+    const last = { member: node, message, text: shortened(message), ...(atMs !== undefined && { atMs }) };
+    this.#errors.set(node, { first: this.#errors.get(node)?.first ?? last, last });
   }
 
   #closeAll(): void {
@@ -122,7 +128,8 @@ export class NodeLogs {
   }
 }
 
-const listOf = (texts: readonly string[], separator: string): string => [...new Set(texts)].sort().join(separator);
+const listOf = (texts: readonly string[], separator: string): string =>
+  [...new Set(texts)].sort(compareText).join(separator);
 
 const panicValueOf = ({ message }: LogEntry): string => message.replace(beforeValue, "") || message;
 

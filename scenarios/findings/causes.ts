@@ -103,6 +103,8 @@ export function harmsOf(origin: string, runs: readonly (readonly ToldCause[])[])
 
 function circumstanceOf(run: CheckedRun, check: string, violation: Violation): Omit<Evidence, "check" | "violation"> {
   if (check === "watch") return { circumstance: watchCircumstanceOf(run, violation) };
+  // The kill that ends a hanging shutdown leaves no sign of where it hung.
+  if (violation.rule === "shutdown-late") return { circumstance: "", isVague: true };
   const [lastCall] = violation.calls;
   if (haltChecks.includes(check) && (check !== "final-reads" || lastCall === undefined)) {
     return { ...haltEvidenceOf(run.history, violation), earlierCircumstance: "" };
@@ -110,7 +112,10 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   if (check !== "final-reads" || lastCall === undefined) return { circumstance: "" };
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
-  return circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.circumstance ?? "");
+  const ofFaults = circumstancesIn(run.history)(
+    (faults) => faults.ofLosses({ ...violation, losses })?.circumstance ?? "",
+  );
+  return violation.signs === undefined ? ofFaults : { ...ofFaults, circumstance: `(${violation.signs})` };
 }
 
 /**

@@ -6,7 +6,6 @@ import type { FaultEvent, HistoryEvent } from "../history/history.ts";
 import { answerWrote } from "../history/operations.ts";
 import { isRole } from "../plan/fault-fields.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
-import { criticalMoments } from "../plan/moments.ts";
 import type { Plan, PlannedCall, PlannedClient } from "../plan/plan.ts";
 import { callsOf } from "./shrink-plan.ts";
 
@@ -34,25 +33,23 @@ export function asMade(plan: Plan, history: readonly HistoryEvent[]): Plan {
   return { ...plan, clients: plan.clients.map(timed), faults: plan.faults.map(aimed) };
 }
 
-/**
- * The event of each fault that the run has made; for an interrupt, the event of its moment. A history does not refer to its
- * plan, so they are matched by kind and order, which can be wrong.
- */
+/** The event of each fault that the run has made; for an interrupt, that of its moment, and for a stall, of its first sleep. */
 export function eventsOfFaults({ faults }: Plan, history: readonly HistoryEvent[]): Map<Fault, FaultEvent> {
-  const left = history.filter((it) => it.type === "fault").filter((it) => !it.withdraws);
-  const events = new Map<Fault, FaultEvent>();
-  for (const { atMs, fault } of faults.toSorted((a, b) => a.atMs - b.atMs)) {
-    const position = left.findIndex((it) => it.fault === fault.fault && it.atMs >= atMs && fits(fault, it));
-    const [event] = position < 0 ? [] : left.splice(position, 1);
-    if (event?.result === "done") events.set(fault, event);
-  }
-  return events;
+  const made = history.filter((it) => it.type === "fault").filter(({ result }) => result === "done");
+  return new Map(
+    faults.flatMap(({ atMs, fault }, position) => {
+      const event =
+        fault.fault === "stall"
+          ? made.find((it) => it.atMs >= atMs && isSleepOf(fault, it))
+          : made.findLast(({ planned }) => planned === position);
+      return event === undefined ? [] : [[fault, event]];
+    }),
+  );
 }
 
-function fits(fault: Fault, { detail, site = 0 }: FaultEvent): boolean {
-  if (fault.fault === "stall") return site >= fault.firstSite && site <= fault.lastSite;
-  return fault.fault !== "interrupt" || detail.startsWith(`it ${criticalMoments[fault.after]}`);
-}
+/** Whether the event says that a goroutine sleeps because of this fault. */
+export const isSleepOf = (fault: Fault, { site = 0 }: FaultEvent): boolean =>
+  fault.fault === "stall" && fault.firstSite <= site && site <= fault.lastSite;
 
 /** The revision that each successful write has made, by the id of its call. */
 export const writtenRevisionsOf = (history: readonly HistoryEvent[]): Map<number, number> =>

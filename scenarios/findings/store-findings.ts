@@ -97,6 +97,10 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
           ask((faults) => faults.ofAnswer({ right: it.calls[0], wrong: it.calls.at(-1) })),
         ),
       )
+      // Lost writes cause wrong answers too. Their excuse must not cover a store that only gives wrong answers.
+      .map((it) =>
+        episodesOf(run).length === 0 ? it : { ...it, circumstance: `${it.circumstance} beside lost writes`.trim() },
+      )
       // An earlier release may have recorded one of the stale reads under the same rule.
       .map((finding) => (stale.length === 0 ? finding : { ...finding, recordedAs: [] })),
     ...circumstances

@@ -1,7 +1,7 @@
 /*
  * What the members believe about themselves at one moment, as one line.
  */
-import type { HistoryEvent, RoleEvent } from "./history.ts";
+import type { RoleEvent } from "./history.ts";
 
 /** Members that believe the same are named together: `n1: leader in term 2 · n2 n3: follower in term 3`. */
 export function beliefsText(beliefs: Iterable<readonly [member: string, belief: string]>): string {
@@ -15,12 +15,4 @@ export function roleText({ role, term }: Pick<RoleEvent, "role" | "term">): stri
   return term === 0 || role === "down" || role === "paused" || role === "unreachable"
     ? name
     : `${name} in term ${term}`;
-}
-
-/** Undefined if the history records no role up to that time. */
-export function beliefsAt(history: readonly HistoryEvent[], atMs: number): string | undefined {
-  const roles = new Map<string, string>();
-  for (const event of history)
-    if (event.type === "role" && event.atMs <= atMs) roles.set(event.member, roleText(event));
-  return roles.size === 0 ? undefined : beliefsText([...roles].sort(([a], [b]) => (a < b ? -1 : 1)));
 }

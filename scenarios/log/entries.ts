@@ -61,6 +61,10 @@ export function entriesIn(log: readonly string[]): LogEntry[] {
 const laterLine =
   /^(?:$|\s|}$|goroutine \d|created by |\[signal |Caused by:|note: |stack backtrace:|Node\.js v|During handling of|The above exception)/;
 
+/** Whether the line belongs to a stack, and is no message of its own. */
+export const isStackLine = (line: string): boolean =>
+  laterLine.test(line) || /^[\w./-]+\.\S+\(.*\)$|^panic\(/.test(line);
+
 function continues(block: readonly string[], line: string, next: string): boolean {
   const [head = ""] = block;
   if (laterLine.test(line) || (/^\t\S+\.(?:go|s):\d+/.test(next) && !goHead.test(line))) return true;
@@ -160,7 +164,7 @@ function exceptionOf({ level = "error", message }: LogLine, stack: readonly stri
     ...(origin < 0 ? [] : [stack[origin]?.replace("Caused by: ", "")]),
   ];
   const names = stack.slice(origin + 1).flatMap((line) => {
-    const [, name] = /^\s+at (?:async |new |\S+\/)?([\w$.<>]+) ?\((?!node:)/.exec(line) ?? [];
+    const [, name] = /^\s+at (?:[a-z]+ (?!\()|\S+\/)?([\w$.<>]+) ?\((?!node:)/.exec(line) ?? [];
     if (name === undefined || /^(?:javax?|jdk|sun)\./.test(name)) return [];
     return name
       .replace(/lambda\$|\$\d+/g, "")

@@ -85,7 +85,7 @@ function lineOfFields(outer: Fields): LogLine | undefined {
 }
 
 const date = String.raw`\d{4}[-/]\d\d[-/]\d\d|(?:[A-Z][a-z]{2} )?[A-Z][a-z]{2} +\d\d?(?= \d\d:)|\d\d? [A-Z][a-z]{2} \d{4}`;
-const time = String.raw`T?\d\d?:\d\d(?::\d\d)?(?:[.,]\d+)?(?:[AP]M|Z| ?[+-]\d\d:?\d\d)?(?: UTC)?|\d\.?\d{9}[\d.e+]*`;
+const time = String.raw`T?\d\d?:\d\d(?::\d\d)?(?:[.,]\d+)?(?:[AP]M|Z| ?[+-]\d\d:?\d\d)?(?: UTC)?|\d\.?\d{9}[\d.e+]*|\d+\.\d{3} s\b`;
 const upperLevel = [...levels.keys()]
   .filter((word) => /^\D{3}/.test(word))
   .join("|")

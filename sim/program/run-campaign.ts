@@ -12,6 +12,7 @@ import type { Transport } from "../../scenarios/program/calls/transport.ts";
 import { CalmComparison } from "../../scenarios/program/calm-comparison.ts";
 import { Campaign, type FinishedRun, type Stage } from "../../scenarios/program/campaign.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
+import { CallPlaces } from "../../scenarios/program/go/call-places.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import type { AimedRunName } from "../../scenarios/program/program-checks.ts";
 import { type ProgramFailure, seedVariable } from "../../scenarios/program/program-failure.ts";
@@ -22,6 +23,7 @@ import type { Failure, TrialRequest, TrialResult } from "../../scenarios/program
 import type { Users } from "../../scenarios/program/users.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
+import { followPromises } from "./client/call-origins.ts";
 import { SimulationFailure } from "./errors.ts";
 import { describeThrown } from "./failure.ts";
 import { compilePackage, UnbuiltPackage } from "./go/packages.ts";
@@ -98,6 +100,8 @@ export class SimulationRunner<Result> {
   readonly #runs: SimulatedRun<Result>[] = [];
   /** The rules and checks that have given a warning. Each is printed once. */
   readonly #warned = new Set<string | undefined>();
+  /** By the history of their run. */
+  readonly #requests = new WeakMap<object, TrialRequest>();
   #hasEndedDuringFaults = false;
 
   constructor(options: RunnerOptions<Result>) {
@@ -129,7 +133,7 @@ export class SimulationRunner<Result> {
     const runs = this.#runs;
     const judgement = judge({ runs: failure === undefined ? runs : [...runs, failure.run], ...work });
     const { verdict, untested } = judgement;
-    if (failure !== undefined) throw await this.#errorOf({ ...failure, run: { ...failure.run, untested } });
+    if (failure !== undefined) throw await this.#errorOf(failure);
     if (verdict !== "holds") {
       const [first] = untested.filter(({ isRequired }) => isRequired);
       const reason = `the verdict is unknown: ${judgement.problems[0]?.text ?? first?.reason}`;
@@ -159,7 +163,7 @@ export class SimulationRunner<Result> {
     }
   }
 
-  async #execute(request: TrialRequest): Promise<TrialResult<Result>> {
+  async #execute(request: TrialRequest & Pick<Trial<Result>, "withPlaces">): Promise<TrialResult<Result>> {
     const { environment, code, real, settings } = this.#options;
     const { limitMs, signal } = settings;
     const { withServices, release } = environment;
@@ -169,6 +173,7 @@ export class SimulationRunner<Result> {
     signal?.throwIfAborted();
     const error = "error" in done.outcome ? done.outcome.error : undefined;
     if (error instanceof HostError) throw error;
+    this.#requests.set(done.run.history, request);
     if (!(error instanceof UnbuiltPackage)) return done;
     await compilePackage(error.path, signal);
     return this.#execute(request);
@@ -193,9 +198,28 @@ export class SimulationRunner<Result> {
     this.#runs.push({ ...run, history, result: outcome.result, faults, warnings, ...more });
   }
 
+  /** Following all promises would slow each run down. So a failure that shrinking has shown to repeat runs once more. */
+  async #placesOf({ run, shrinking }: ProgramFailure): Promise<ProgramFailure["places"]> {
+    const request = this.#requests.get(run.history);
+    if (request === undefined || shrinking !== "done") return undefined;
+    const { placeNow, stop } = followPromises();
+    let places: CallPlaces | undefined;
+    const withPlaces = (history: RunResult["history"]) => {
+      const own = new CallPlaces({ history });
+      places = own;
+      return (recorded: Transport) => own.following(recorded, placeNow);
+    };
+    const again = await this.#execute({ ...request, withPlaces }).finally(stop);
+    return again.run.digest === run.digest ? places?.found : undefined;
+  }
+
   async #errorOf(failure: ProgramFailure & Failure): Promise<SimulationFailure> {
     const { run, faults, cause } = failure;
-    const { message, report } = await this.#options.environment.explain(failure, this.#options.settings.out);
+    const places = await this.#placesOf(failure);
+    const { message, report } = await this.#options.environment.explain(
+      { ...failure, places },
+      this.#options.settings.out,
+    );
     this.#discard(run);
     return new SimulationFailure(message, { seed: run.seed, faults, report, cause });
   }

@@ -34,6 +34,8 @@ export interface Trial<Result> extends TrialRequest {
   readonly limitMs: number;
   readonly signal: AbortSignal | undefined;
   readonly withServices: (transport: Transport) => Transport;
+  /** Gets the history of the run, and returns the function that wraps the transport of each client. */
+  readonly withPlaces?: (history: RunResult["history"]) => (recorded: Transport) => Transport;
 }
 type Prepared<Result> = () => Result | PromiseLike<Result>;
 
@@ -69,7 +71,8 @@ export class ProgramRun<Result> {
     this.#startMs = cluster.nowMs();
     const random = new SimRandom(trial.plan.seed).fork("program/leases");
     const moments = new Moments(cluster.nowMs);
-    this.#clients = new Clients({ cluster, random, moments, later, withServices: trial.withServices });
+    const withPlaces = trial.withPlaces?.(cluster.recorder.history);
+    this.#clients = new Clients({ cluster, random, moments, later, withPlaces, withServices: trial.withServices });
     this.#operator = new Operator(this.#clients.connectOperator(), cluster.members, later);
     this.#processes = new Processes({
       ownTime,

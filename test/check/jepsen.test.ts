@@ -77,7 +77,9 @@ describe("one vector", () => {
     expect(check(history('"tea; green"'))).toMatchObject({ verdict: "holds", operations: 3 });
     const { verdict, detail } = check(history("nil"));
     expect(verdict).toBe("violated");
-    expect(detail).toContain('on "left" explains these answers: write "tea; green" (line 3), then read → nil (line 7)');
+    expect(detail).toContain(
+      'on key "left" explains these answers: write "tea; green" (line 3), then read → nil (line 7)',
+    );
   });
 
   test("a register may contain vectors", () => {

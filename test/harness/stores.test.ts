@@ -23,6 +23,7 @@ import { storeScenario } from "../../scenarios/server/store/store-scenario.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { factsOfSubject } from "./store-facts.ts";
 import { brokenRows, correctRows, type StoreSubject } from "./subjects.ts";
+import { expectTrueSteps } from "./true-steps.ts";
 import { drillInVirtualTime } from "./virtual-drill.ts";
 
 const outage = scenario({
@@ -83,6 +84,7 @@ function besideExcuse(run: RunResult) {
 async function campaignsOf(subject: StoreSubject, excused: StoreSubject) {
   const [run, runs] = [await alone(subject), await search(subject)];
   return {
+    runs: [run, ...runs],
     ended: {
       alone: campaignOf([run]),
       "in a search": campaignOf(runs, { isSearch: true }),
@@ -97,12 +99,29 @@ test("the excuse of these tests excuses its own bug", () => {
   expect([stale.verdict, besideExcuse(stale).judgement.verdict]).toEqual(["violated", "holds"]);
 });
 
+test("a stale final read is no lost write, so its excuse hides no loss", async () => {
+  const plan = generateDrill(outage, 1);
+  const writes = plan.clients.map((client) => ({
+    ...client,
+    calls: client.calls.filter(({ operation }) => operation.op === "put"),
+  }));
+  const run = await drill({ kind: "store", flaws: ["readsFirstValues"] }, { ...plan, clients: writes });
+  expect(findingsOf(run).map(({ violation }) => violation.rule)).toEqual(["stale-read"]);
+});
+
 describe("a broken store never holds", () => {
+  const causesOfRows = new Map<string, readonly string[]>();
+
   test.each(brokenRows.filter((row) => row.kind === "store"))("if it $name", async (row) => {
-    const { ended, interrupted } = await campaignsOf(row, {
+    const { runs, ended, interrupted } = await campaignsOf(row, {
       ...row,
       flaws: [...(row.flaws ?? []), "readsFirstValues"],
     });
+    for (const run of runs) expectTrueSteps(run, `${run.scenario} ${run.seed}`);
+    causesOfRows.set(
+      row.name,
+      runs.flatMap(findingsOf).map(({ cause }) => cause),
+    );
     for (const [mode, campaign] of Object.entries(ended)) {
       expect.soft(campaign.judgement.verdict, mode).not.toBe("holds");
       expect
@@ -115,6 +134,20 @@ describe("a broken store never holds", () => {
         .toMatch(row.shows);
     }
     expect(interrupted.judgement.verdict).not.toBe("holds");
+  });
+
+  test("and the excuses of one store excuse no other harm", () => {
+    const found = [...causesOfRows].filter(([, causes]) => causes.length > 0);
+    const hidden = found.flatMap(([excused, known]) =>
+      found.flatMap(([name, causes]) =>
+        name !== excused && causes.every((it) => known.includes(it)) ? `${excused} / ${name}` : [],
+      ),
+    );
+    // The first store of each pair also does all the harm of the second, so no history can tell them apart.
+    expect(hidden).toEqual([
+      "keeps nothing on its disk / never syncs",
+      "is a log that invents items / is a log that drops its items",
+    ]);
   });
 });
 

@@ -2,6 +2,9 @@
  * The page of a run with several causes, and pages on a server that forbids style sheets.
  */
 import { expect, test } from "vitest";
+import { checkHistory } from "../../reports/files/history/check-history.ts";
+import { pageOfHistory } from "../../reports/files/history/history-page.ts";
+import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { causeAnchor } from "../../reports/page/cause-sections.ts";
 import { pageOf } from "../../reports/page/page.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
@@ -53,4 +56,19 @@ test("without its style sheet, a page says so, and shows one diagram that has no
   expect(page.match(/<svg(?![^>]*display="none")/g)).toHaveLength(1);
   expect(page.match(/<rect /g)?.length).toBeGreaterThan(5);
   expect(page.match(/<rect (?![^>]*fill=)[^>]*>/g)).toBeNull();
+});
+
+test("the page of a Jepsen history names its key, and draws an open write and each fault once with its whole text", () => {
+  const links = Array.from({ length: 12 }, (_, node) => `"node-${node}"`).join(" ");
+  const lines = [
+    ...["invoke", "ok"].map((type) => `:type :${type}, :f :write, :value [1 2], :process 0`),
+    ...["nil", `[${links}]`].map((value) => `:type :info, :f :start, :value ${value}, :process :nemesis`),
+    ...["invoke", "info"].map((type) => `:type :${type}, :f :write, :value [1 3], :process 1`),
+    ...["invoke", "ok"].map((type) => `:type :${type}, :f :read, :value [1 nil], :process 2`),
+  ];
+  const file = historyOfText("h.edn", lines.map((line) => `{${line}}`).join("\n"));
+  const page = pageOfHistory(file, checkHistory(file), ["h.edn"]);
+  const [diagram = ""] = /<svg.*?<\/svg>/s.exec(page) ?? [];
+  expect(page).toMatch(/it found nil, but key 1 has the value 2.*1 done, 0 skipped.*node-11/s);
+  expect(diagram).toContain("write [1 3]");
 });

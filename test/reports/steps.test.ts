@@ -46,7 +46,11 @@ test("a polled status that pairs a new leader with an old term shows no second l
     role("n3", "leader", 7),
   ]);
   expect(leadersOf(history)).toEqual(["n1 6", "n2 3", "n3 7"]);
-  expect(stepsOf(history)).toEqual(["n1 becomes the leader of term 6", "n3 becomes the leader of term 7"]);
+  expect(stepsOf(history)).toEqual(
+    ["n1 answers that it is the leader of term 6", "n3 answers that it is the leader of term 7"].map((text) =>
+      expect.stringContaining(text),
+    ),
+  );
 });
 
 test("the steps of a crash end with that crash, and have all of a few faults", () => {

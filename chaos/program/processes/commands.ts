@@ -11,7 +11,7 @@ import { type MarkerObserver, withMarkers } from "../../../scenarios/program/cal
 import { recording } from "../../../scenarios/program/calls/recording.ts";
 import type { Transport } from "../../../scenarios/program/calls/transport.ts";
 import { CommandOutput, type Mishap } from "../../../scenarios/program/command-output.ts";
-import { CallPlaces } from "../../../scenarios/program/go/call-places.ts";
+import { CallPlaces, placeOfCall } from "../../../scenarios/program/go/call-places.ts";
 import { failedTestsIn } from "../../../scenarios/program/go/go-tests.ts";
 import { MisuseError, NoCallError, PlanError } from "../../../scenarios/program/misuse.ts";
 import type { Moments } from "../../../scenarios/program/moments.ts";
@@ -229,9 +229,8 @@ export class Commands {
       observerOf: (path) => moments.observerOf(name, path),
     });
     this.networks.set(name, network);
-    const recorded = this.#places.following(
-      this.recorded(network.open, name),
-      () => this.#all.get(name)?.stacks?.() ?? [],
+    const recorded = this.#places.following(this.recorded(network.open, name), (path) =>
+      placeOfCall(path, this.#all.get(name)?.stacks?.() ?? []),
     );
     this.#ports ??= await portsOf(job, launcher);
     const launched = await launcher.launch({

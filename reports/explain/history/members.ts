@@ -1,9 +1,10 @@
 /*
  * The role and state of each member over time. The `role` and `life` events of a history become spans without gaps. A
- * member is "unseen" until its first event. In a drill it is also "unseen" from the start of its process until it has
- * answered.
+ * member is "unseen" until its first event. Where roles are polled, it is also "unseen" from the start of its process until
+ * it has answered, and for the time in which it can have changed its role unnoticed.
  */
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { isPolled, pollLagMsMax, startsAsFollower } from "./polled-roles.ts";
 import type { ShownEvent } from "./shown-history.ts";
 
 export type MemberState =
@@ -50,19 +51,23 @@ export function memberLanes(history: readonly (HistoryEvent | ShownEvent)[], end
     lane.state = state;
     lane.term = nextTerm;
   };
-  let isDrill = false;
+  const meta = history.find((event) => event.type === "meta");
   for (const event of history) {
     switch (event.type) {
       case "meta":
-        isDrill = event.world === "real";
         for (const name of event.members) laneOf(name);
         break;
-      case "role":
+      case "role": {
+        const { state, sinceMs } = laneOf(event.member);
+        const hasChanged = state !== event.role && (state === "leader" || state === "follower");
+        const doubtMs = Math.max((sinceMs + event.atMs) / 2, event.atMs - pollLagMsMax);
+        if (hasChanged && isPolled(event, meta)) become(event.member, doubtMs, "unseen", undefined);
         become(event.member, event.atMs, event.role, event.term);
         break;
+      }
       case "life":
         if (event.event === "ended") become(event.member, event.atMs, "down", undefined);
-        else if (!isDrill) become(event.member, event.atMs, "follower", undefined);
+        else if (startsAsFollower(meta)) become(event.member, event.atMs, "follower", undefined);
         // The process may have answered before its start was recorded.
         else if (laneOf(event.member).state === "down") become(event.member, event.atMs, "unseen", undefined);
         break;

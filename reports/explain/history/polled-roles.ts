@@ -1,10 +1,24 @@
 /*
- * Removes the terms that a polled status does not prove. etcd reports its leader at once, but its term only after it has
- * applied an entry of that term. So a new leader can appear with an old term, which would look like two leaders in one
- * term. Roles from the simulator or from a log stay as they are, because they are evidence.
+ * What a polled role proves. A store is asked for its leader only from time to time, and so is etcd in a drill without
+ * logs. The role may have changed long before the answer.
+ *
+ * etcd reports its leader at once, but its term only after it has applied an entry of that term. So a new leader can appear
+ * with an old term, which would look like two leaders in one term.
  */
-import type { HistoryEvent, RoleEvent } from "../../../scenarios/history/history.ts";
+import type { HistoryEvent, HistoryMeta, RoleEvent } from "../../../scenarios/history/history.ts";
+import { unreported } from "../../../scenarios/history/operations.ts";
 import { groupBy } from "../groups.ts";
+
+/** A poll usually shows a new role within this time. */
+export const pollLagMsMax = 1_000;
+
+/** Only in the simulator, and only of etcd's members, are all roles known from the start of a process. */
+export const startsAsFollower = (meta: HistoryMeta | undefined): boolean =>
+  meta?.world !== "real" && meta?.startRevision !== unreported;
+
+/** Faultline itself stops and pauses a member, and sees that it does not answer, so those states are never polled. */
+export const isPolled = ({ role, isLogged }: RoleEvent, meta: HistoryMeta | undefined): boolean =>
+  !startsAsFollower(meta) && !isLogged && role !== "down" && role !== "paused" && role !== "unreachable";
 
 /** Each event keeps its position. A doubtful role gets term 0, which means unknown. */
 export function withCredibleTerms(history: readonly HistoryEvent[]): readonly HistoryEvent[] {

@@ -14,12 +14,16 @@ export function faultSteps(faults: readonly MadeFault[], history: readonly Histo
   return faults.map(({ atMs, fault, forMs, moment }) => {
     const position = events.findIndex((event) => event.fault === fault.fault && event.atMs >= atMs);
     const [event] = position < 0 ? [] : events.splice(position, 1);
-    const duration = forMs === undefined ? "" : ` for ${durationText(forMs)}`;
+    const fromMs = event?.atMs ?? atMs;
+    const healing = history.find((it) => it.type === "fault" && it.fault === "healAll" && it.atMs >= fromMs);
+    // The healing ends all faults early.
+    const lastedMs = forMs && Math.min(forMs, healing?.type === "fault" ? healing.atMs - fromMs : forMs);
+    const duration = lastedMs === undefined ? "" : ` for ${durationText(lastedMs)}`;
     const text =
       event?.result === "done"
         ? `${programFaultText(fault, event)}${duration}${moment === undefined ? "" : `, ${moment}`}`
         : `${fault.fault} is skipped: ${event?.detail ?? "the run ended"}`;
-    return { atMs: event?.atMs ?? atMs, kind: "fault", text };
+    return { atMs: fromMs, kind: "fault", text };
   });
 }
 

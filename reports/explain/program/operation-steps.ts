@@ -15,6 +15,7 @@ import type { RunResult, StoryStep } from "../../../scenarios/run.ts";
 import { durationText } from "../../html.ts";
 import { groupBy } from "../groups.ts";
 import { type OperationPair, pairOperations } from "../history/pairs.ts";
+import { effectText } from "../history/unknown-outcomes.ts";
 
 /** A call that takes longer has waited for a fault. */
 const slowMs = 500;
@@ -27,13 +28,19 @@ export function operationSteps(run: RunResult, endedMs: number): StoryStep[] {
   const evidence = run.checks.flatMap(({ violations }) => violations[0]?.calls ?? []);
   const own = all.filter(({ call }) => call.caller !== undefined && call.caller !== operatorCaller);
   const { compacted, broken } = watchSteps(run);
+  const { entries } = new CheckContext(run.history, defaultCheckOptions, runBudget).log;
+  const revisions = new Map(
+    entries.flatMap((entry) => (entry?.op === undefined ? [] : [[entry.op.id, entry.revision]])),
+  );
+  const stepOf = (pair: OperationPair): StoryStep => callStep(pair, revisions.get(pair.call.id));
+  const unknown = own.filter(({ call, returned }) => returned?.outcome === "unknown" && revisions.has(call.id));
   const steps = [
-    ...all.filter(({ call }) => evidence.includes(call.id)).map(callStep),
+    ...all.filter(({ call }) => evidence.includes(call.id)).map(stepOf),
     ...compacted.slice(-2),
-    ...expirySteps(run, own, endedMs),
+    ...lateWatchSteps(run, own, entries),
+    ...expirySteps(run, own, entries, endedMs),
     ...broken,
-    ...troubledCalls(own).map(callStep),
-    ...firstOfEach(own.toReversed(), ({ call }) => call.caller).map(callStep),
+    ...[...troubledCalls(own, unknown), ...firstOfEach(own.toReversed(), ({ call }) => call.caller)].map(stepOf),
   ];
   return firstOfEach(steps, ({ atMs, text }) => `${atMs} ${text}`);
 }
@@ -55,21 +62,30 @@ export function concernSteps({ history }: RunResult, { calls, watches, expiry }:
     if (end?.type !== "watchEnd" || end.byProgram) return [opened];
     return [opened, { ...opened, atMs: end.atMs, text: `${caller}: that watch ends: ${end.reason}` }];
   });
-  const steps = [...ofCalls.map(callStep), ...ofWatches, ...(expiry ? [{ ...expiry, kind: "lease" } as const] : [])];
+  const steps = [
+    ...ofCalls.map((pair) => callStep(pair)),
+    ...ofWatches,
+    ...(expiry ? [{ ...expiry, kind: "lease" } as const] : []),
+  ];
   return steps.map((step) => ({ ...step, isEvidence: true }));
 }
 
 /**
  * The slowest call of each client and kind that failed or waited. After an unknown outcome, also the next such call that
  * succeeded. A refused connection only repeats what the faults say.
+ *
+ * @param applied the calls that took effect although their outcome is unknown. The last of them come first
  */
-function troubledCalls(pairs: readonly OperationPair[]): OperationPair[] {
+function troubledCalls(pairs: readonly OperationPair[], applied: readonly OperationPair[]): OperationPair[] {
   const kindOf = ({ call }: OperationPair): string => `${call.caller} ${call.operation.op}`;
   const hasFailed = (pair: OperationPair): boolean =>
     pair.returned?.outcome !== "ok" && pair.returned?.error !== connectionRefused && !wasOpenAtEnd(pair);
   const troubled = pairs.filter((pair) => hasFailed(pair) || tookMs(pair) >= slowMs);
   troubled.sort((a, b) => tookMs(b) - tookMs(a));
-  return firstOfEach(troubled, (pair) => `${kindOf(pair)} ${pair.returned?.outcome}`).flatMap((pair) => {
+  return firstOfEach(
+    [...applied.toReversed(), ...troubled],
+    (pair) => `${kindOf(pair)} ${pair.returned?.outcome}`,
+  ).flatMap((pair) => {
     if (pair.returned?.outcome !== "unknown") return [pair];
     const later = pairs.slice(pairs.indexOf(pair));
     const retry = later.find((other) => kindOf(other) === kindOf(pair) && other.returned?.outcome === "ok");
@@ -81,12 +97,14 @@ const tookMs = ({ call, returned }: OperationPair): number => (returned?.atMs ??
 const wasOpenAtEnd = ({ returned }: OperationPair): boolean =>
   returned === undefined || (returned.outcome === "unknown" && returned.error === abandonedCall);
 
-function callStep(pair: OperationPair): StoryStep {
+/** @param revision the one that the call has written */
+function callStep(pair: OperationPair, revision?: number): StoryStep {
   const { call, returned } = pair;
   // The evidence in the report has the whole of a long answer.
   const result = wasOpenAtEnd(pair) ? "no answer" : returnText(returned, answerLengthMax);
   const after = tookMs(pair) >= slowMs ? ` after ${durationText(tookMs(pair))}` : "";
-  const text = `${call.caller ?? "final read"}: ${operationText(call.operation)} → ${result}${after}`;
+  const effect = revision === undefined || returned?.outcome === "ok" ? "" : `, ${effectText(revision)}`;
+  const text = `${call.caller ?? "final read"}: ${operationText(call.operation)} → ${result}${after}${effect}`;
   return { atMs: call.atMs, kind: "call", text, call: call.id };
 }
 
@@ -115,9 +133,44 @@ function watchSteps({ history }: RunResult): { readonly compacted: StoryStep[]; 
   return { compacted, broken: [...broken.values()] };
 }
 
+type Entries = CheckContext["log"]["entries"];
+
+/** The last watch without a revision that began after a change which its client had not read, with that read and that write. */
+function lateWatchSteps({ history }: RunResult, pairs: readonly OperationPair[], entries: Entries): StoryStep[] {
+  const opens = history.filter((event) => event.type === "watchOpen").filter(({ startRevision }) => !startRevision);
+  const creations = history.filter((event) => event.type === "watchReply").filter(({ created }) => created);
+  for (const open of opens.toReversed()) {
+    const { watch, caller, key, rangeEnd } = open;
+    const created = creations.find((reply) => reply.watch === watch);
+    const read = pairs.findLast(
+      ({ call, returned }) =>
+        call.caller === caller &&
+        call.operation.op === "range" &&
+        returned?.outcome === "ok" &&
+        returned.atMs <= open.atMs,
+    );
+    if (created === undefined || read?.returned?.outcome !== "ok") continue;
+    const isWatched = (changed: string): boolean =>
+      rangeEnd === undefined ? changed === key : key <= changed && (rangeEnd === "\0" || changed < rangeEnd);
+    const { revision } = read.returned;
+    const missed = entries
+      .slice(revision + 1, created.revision + 1)
+      .find((entry) => entry?.changes.some((it) => isWatched(it.key)));
+    if (missed === undefined) continue;
+    const text = `${caller}: ${watchText(open)} → begins after revision ${created.revision}, but its read had revision ${revision}`;
+    const calls = pairs.filter((pair) => pair === read || pair.call.id === missed.op?.id);
+    return [{ atMs: created.atMs, kind: "watch", text, watch }, ...calls.map((pair) => callStep(pair))];
+  }
+  return [];
+}
+
 /** The last expiry of a lease that a client could observe, with the previous and the next write of its first key. */
-function expirySteps({ history }: RunResult, pairs: readonly OperationPair[], endedMs: number): StoryStep[] {
-  const { entries } = new CheckContext(history, defaultCheckOptions, runBudget).log;
+function expirySteps(
+  { history }: RunResult,
+  pairs: readonly OperationPair[],
+  entries: Entries,
+  endedMs: number,
+): StoryStep[] {
   const replies = history.filter((event) => event.type === "watchReply" || event.type === "return");
   const seen = replies.flatMap((event) => ("revision" in event && event.atMs <= endedMs ? [event] : []));
   const newest = seen.reduce((revision, event) => Math.max(revision, event.revision), 0);
@@ -132,7 +185,7 @@ function expirySteps({ history }: RunResult, pairs: readonly OperationPair[], en
   const atMs = pairs.find(({ returned }) => returned === first)?.call.atMs ?? first.atMs;
   const keys = `${quoteBytes(change.key)}${others.length === 0 ? "" : ` and ${others.length} more`}`;
   const text = `lease ${expiry.endedLease} has expired, which deleted ${keys} · revision ${expiry.revision}`;
-  return [{ atMs, kind: "lease", text }, ...writes.map(callStep)];
+  return [{ atMs, kind: "lease", text }, ...writes.map((pair) => callStep(pair))];
 }
 
 function firstOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): Item[] {

@@ -6,7 +6,7 @@
 import { enlarged } from "../../history/integer-lists.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
-import { FormatError, shorten } from "../../history/text/records.ts";
+import { FormatError } from "../../history/text/records.ts";
 import { StepReader } from "./steps.ts";
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
@@ -56,6 +56,8 @@ const [callMsColumn, retMsColumn, rowLength] = [9, 10, 11];
 const noTime = -1;
 /** A page cannot show more. */
 const nemesisEventsMax = 10_000;
+/** Enough for the cut links of a dozen nodes. */
+const nemesisLengthMax = 2_000;
 
 /** Calls are numbered from 0 in the order in which they were made. */
 export class JepsenCalls {
@@ -64,6 +66,8 @@ export class JepsenCalls {
   length = 0;
   /** The history has transactions without `:invoke`, as the examples of Elle do. */
   hasOnlyReturns = false;
+  /** The last event of the nemesis, until its result follows. */
+  #nemesisCall: Pick<JepsenEvent, "f" | "process"> | undefined;
   readonly #nemesisNames: readonly EdnValue[] = [this.values.atom(":nemesis"), this.values.string("nemesis")];
   #rows = new Int32Array(64 * rowLength);
   /** For each process, its call without a return, or −1. */
@@ -207,8 +211,14 @@ export class JepsenCalls {
   #addNemesis(event: JepsenEvent, position: number): void {
     if (this.nemesis.length >= nemesisEventsMax) return;
     const { f, value } = event;
-    const text = shorten([f, value].flatMap((part) => (part === nil ? [] : this.values.text(part))).join(" "));
-    this.nemesis.push({ position, atMs: knownMs(this.#msOf(event)), text });
+    const words = value === nil ? [] : [this.values.text(value).slice(0, nemesisLengthMax)];
+    const call =
+      this.#nemesisCall?.f === f && this.#nemesisCall.process === event.process ? this.nemesis.pop() : undefined;
+    this.#nemesisCall = call === undefined ? { f, process: event.process } : undefined;
+    // The nemesis reports each fault twice: when it begins to make it, and with the result.
+    const start = call ?? { position, atMs: knownMs(this.#msOf(event)), text: f === nil ? "" : this.values.text(f) };
+    const added = words.filter((word) => !start.text.endsWith(word));
+    this.nemesis.push({ ...start, text: [start.text, ...added].join(" ").trim().replace(/\s+/g, " ") });
   }
 
   #addCall(event: JepsenEvent, position: number): void {

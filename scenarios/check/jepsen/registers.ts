@@ -72,7 +72,7 @@ class Registers {
     const keys = Array.from(
       calls.byKey,
       ([key, group]): RecordedKey => ({
-        name: key === nil ? "the register" : calls.values.text(key),
+        name: key === nil ? "the register" : `key ${calls.values.text(key)}`,
         size: group.reduce((sum, index) => sum + (matters(index) ? 1 : 0), 0),
         operations: () => group.filter(matters).map((index) => new RegisterOperation(this, index)),
       }),

@@ -1,5 +1,5 @@
 /*
- * Finds the line of a Go program that has made a call. When its request arrives, the goroutine still waits in the method
+ * Finds the line of a program that has made a call. When the request of a Go program arrives, the goroutine still waits in the method
  * of the client. A call that the client makes by itself, such as a keep-alive, has no such line.
  */
 
@@ -10,33 +10,36 @@ import type { Transport } from "../calls/transport.ts";
 interface PlacesOptions {
   /** It grows. */
   readonly history: readonly HistoryEvent[];
-  /** The wanted calls and watches, such as "call 7" and "watch 2". */
-  readonly marks: readonly string[];
-  readonly onComplete: () => void;
+  /** The wanted calls and watches, such as "call 7" and "watch 2". Absent: all. */
+  readonly marks?: readonly string[];
+  readonly onComplete?: () => void;
 }
 
 export class CallPlaces {
   readonly found = new Map<string, string>();
   readonly #options: PlacesOptions;
-  readonly #awaited: Set<string>;
+  readonly #awaited: Set<string> | undefined;
   /** The place of the last watch of each client and range. It stands for the watches that resume it. */
   readonly #ofRanges = new Map<string, string>();
 
   constructor(options: PlacesOptions) {
     this.#options = options;
-    this.#awaited = new Set(options.marks);
+    this.#awaited = options.marks && new Set(options.marks);
   }
 
-  /** @param recorded a transport that writes to the history */
-  following(recorded: Transport, stacksOf: () => readonly string[]): Transport {
+  /**
+   * @param recorded a transport that writes to the history
+   * @param placeNow gets the gRPC method of a request that is being sent
+   */
+  following(recorded: Transport, placeNow: (path: string) => string | undefined): Transport {
     const { history } = this.#options;
-    if (this.#awaited.size === 0) return recorded;
+    if (this.#awaited?.size === 0) return recorded;
     return (head, listener) => {
       const call = recorded(head, listener);
       const send = (bytes: Uint8Array): void => {
         const { length } = history;
         call.send(bytes);
-        for (const event of history.slice(length)) this.#note(event, () => placeOfCall(head.path, stacksOf()));
+        for (const event of history.slice(length)) this.#note(event, () => placeNow(head.path));
       };
       return { ...call, send };
     };
@@ -52,10 +55,10 @@ export class CallPlaces {
   }
 
   #keep(mark: string, placeNow: () => string | undefined): void {
-    if (!this.#awaited.delete(mark)) return;
+    if (this.#awaited?.delete(mark) === false) return;
     const place = placeNow();
     if (place !== undefined) this.found.set(mark, place);
-    if (this.#awaited.size === 0) this.#options.onComplete();
+    if (this.#awaited?.size === 0) this.#options.onComplete?.();
   }
 }
 
@@ -68,7 +71,7 @@ const placesMax = 3;
  *
  * @param path the gRPC method
  */
-function placeOfCall(path: string, stacks: readonly string[]): string | undefined {
+export function placeOfCall(path: string, stacks: readonly string[]): string | undefined {
   const method = path.replace(/.*\//, "");
   const isMethod = ({ function: name }: Frame): boolean =>
     name.endsWith(`Client).${method}`) || name.endsWith(`(*watcher).${method}`);

@@ -77,6 +77,8 @@ export function staleRenewals({ activity: { leases, disturbances }, instances, n
     const lastsLong = last.event.atMs - (told.returned?.atMs ?? 0) >= staleRenewalsMs;
     const held = lease.keys.findLast(({ releasedBy }) => releasedBy === undefined);
     const successor = held?.replacedBy?.access.op === "put" ? held.replacedBy.call : undefined;
+    // The end of the run cancels the last renewal.
+    const answered = later.findLast(({ returned }) => returned?.outcome === "ok") ?? last;
     const what = held === undefined ? "a lease" : `the lease of ${quoteBytes(held.key)}`;
     const taken =
       successor?.instance && successor.instance !== instance ? `; ${successor.instance.name} has the key now` : "";
@@ -86,7 +88,7 @@ export function staleRenewals({ activity: { leases, disturbances }, instances, n
         instance: instance.name,
         text: `${instance.name} has renewed ${what} ${later.length} more times after the reply that it has expired${taken}`,
         dueMs: later.length >= staleRenewalsMin && lastsLong ? nowMs : Number.POSITIVE_INFINITY,
-        calls: idsOf([held?.write.call, successor, told, last]),
+        calls: idsOf([held?.write.call, successor, told, answered]),
         watches: [],
         ...(held && { subject: subjectOf(held, told.event.atMs) }),
         expiry: expiryOf(lease, leases),

@@ -21,6 +21,8 @@ interface ClientsOptions {
   readonly random: Random;
   readonly moments: Moments;
   readonly later: Later;
+  /** Wraps the transport of each client, to note the lines of its calls. */
+  readonly withPlaces?: ((recorded: Transport) => Transport) | undefined;
   /** Adds the services that a member builds from other calls. */
   readonly withServices: (transport: Transport) => Transport;
 }
@@ -45,11 +47,11 @@ export class Clients {
     const creator = currentIncarnation();
     const name = givenName ?? creator?.owner.name ?? `client ${this.networks.size + 1}`;
     this.assertNotEnded(name);
-    const { cluster, withServices } = this.#options;
+    const { cluster, withServices, withPlaces = (recorded) => recorded } = this.#options;
     const network = this.#networkOf(name);
     if (this.#isInSetup && creator === undefined) this.spared.add(name);
     else this.spared.delete(name);
-    const served = ownCalls(withServices(this.#recorded(network.open, name)), name, creator);
+    const served = ownCalls(withServices(withPlaces(this.#recorded(network.open, name))), name, creator);
     const transport = (): Transport => {
       this.assertNotEnded(name);
       return served;

@@ -11,7 +11,6 @@ import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findi
 import { withoutBeginning, withPromptInterrupt } from "../../../scenarios/findings/time-cuts.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { hazardNames } from "../../../scenarios/plan/hazards.ts";
-import { criticalMoments } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
@@ -31,7 +30,7 @@ function historyOf(plan: Plan): HistoryEvent[] {
   const made = { type: "fault", members: [], result: "done", detail: "" } as const;
   return [
     ...stalledIn(plan).map((site) => ({ ...made, atMs: 0, fault: "stall", site })),
-    ...plan.faults.map(({ atMs, fault }) => ({ ...made, atMs, fault: fault.fault })),
+    ...plan.faults.map(({ atMs, fault }, planned) => ({ ...made, atMs, fault: fault.fault, planned })),
     ...callsOf(plan.clients).map(({ id, atMs }) => {
       return {
         type: "call",
@@ -142,7 +141,7 @@ test("an interrupt that counted many calls waits only for the one at which it fi
     forMs: 9,
   } as const;
   const history = [
-    { type: "fault", atMs: 700.4, fault: "interrupt", members: ["n1"], result: "done", detail: "" },
+    { type: "fault", atMs: 700.4, fault: "interrupt", members: ["n1"], result: "done", detail: "", planned: 0 },
   ] as const;
   const [first] = withPromptInterrupt(putsPlan(builds, [{ atMs: 5, fault }]), 0, {
     history,
@@ -183,7 +182,7 @@ test("the default budget allows many cheap runs, but few costly ones", () => {
 const put = { op: "put", key: "k", value: "v" } as const;
 const client = { client: 1, home: 0, timeoutMs: 1_000, failover: true };
 const called = { type: "call", client: 1, member: "n3", atMs: 0, operation: put } as const;
-const done = { type: "fault", members: ["n2"], result: "done", detail: "" } as const;
+const done = { type: "fault", members: ["n2"], result: "done", detail: "", planned: 0 } as const;
 
 test("a plan as it was made has the times of its late calls, and the members of its roles", () => {
   const clients = [{ ...client, calls: [{ id: 1, atMs: 5, operation: put }] }];
@@ -225,7 +224,7 @@ test("an interrupt becomes the fault that it has made, and one that has waited i
     delayMs: 2,
     forMs: 9,
   } as const;
-  const history = [{ ...done, fault: "interrupt", atMs: 700, detail: `it ${criticalMoments.hostCalled}` }];
+  const history = [{ ...done, fault: "interrupt", atMs: 700 }];
   const plan = putsPlan(
     builds,
     [5, 800].map((atMs) => ({ atMs, fault: { ...fault } })),

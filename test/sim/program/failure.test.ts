@@ -15,6 +15,16 @@ test("a violated check fails a program that asserts nothing", async () => {
   expect(message).toMatch(/^the check \w+ is violated: .*a bit of a stored value of n1 flips/s);
 });
 
+test("the steps name the line of each call", async () => {
+  const { message } = await failureOf({}, async ({ connect }) => {
+    const [first, second] = [new Etcd3(connect("a")), new Etcd3(connect("b"))];
+    await first.put("key").value("value");
+    expect(await second.get("key").string()).toBe("other");
+  });
+  const [put = 0, get] = [...message.matchAll(/ · in failure\.test\.ts:(\d+)$/gm)].map(([, line]) => Number(line));
+  expect(get, message).toBe(put + 1);
+});
+
 test("a failure that does not repeat names the state of the program", async () => {
   let runs = 0;
   const { message } = await failureOf({}, () => expect(runs++).toBe(1));

@@ -26,6 +26,7 @@ export interface KeyDomain {
 
 /** Longer evidence is shown only from its end, where the history became impossible. */
 const evidenceShownMax = 16;
+const openShownMax = 3;
 
 export class OneKey implements Part {
   readonly #name: string;
@@ -89,11 +90,15 @@ export class OneKey implements Part {
     const others = supporting === 1 ? "1 other write does" : `${supporting} other writes do`;
     const more = supporting === 0 ? "" : `; ${others} not help`;
     const start = anyStart ? ", whatever the value was before" : "";
+    const open = this.#operations.filter(
+      ({ id, call, ret }) => ret === never && call < latestReturn && !calls.includes(id),
+    );
     return {
       rule: "no-order",
       text: `no order of the operations on ${this.#name} explains these answers: ${text}${start}${more}`,
       calls,
       watches: [],
+      ...(open.length > 0 && { openCalls: open.slice(-openShownMax).map(({ id }) => id) }),
       ...(explained === undefined ? {} : { order: this.#longestOrder(explained) }),
     };
   }
@@ -114,12 +119,14 @@ export class OneKey implements Part {
       order.push(...next.splice(at, 1));
       at = -1;
     }
+    const state = `${this.#name} ${value === undefined ? "does not exist" : `has the value ${textOf(value)}`}`;
     const rejected = next.map(({ id, text, before }) => {
-      const needed = before.type === "is" ? textOf(before.value) : "another value";
-      return { call: id, text, reason: `it needs ${needed}, but the value is ${textOf(value)}` };
+      const found =
+        before.type !== "is" ? "another value" : before.value === undefined ? "no key" : textOf(before.value);
+      return { call: id, text, reason: `it found ${found}, but ${state}` };
     });
     const last = order.slice(-orderShownMax).map(({ id, text }) => ({ call: id, text }));
-    return { length: order.length, last, state: `${this.#name} = ${textOf(value)}`, rejected };
+    return { length: order.length, last, state, rejected };
   }
 }
 

@@ -1,0 +1,35 @@
+/*
+ * What a user can do about a violation, if its rule or its history suggests something.
+ */
+import type { Violation } from "../../scenarios/check/verdict.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { unreported } from "../../scenarios/history/operations.ts";
+import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
+import { programRules } from "../../scenarios/program/rules/concern.ts";
+import { secondsText } from "../html.ts";
+
+/** Undefined if there is no advice. */
+export function adviceOf(violation: Violation, history: readonly HistoryEvent[]): string | undefined {
+  const ofProgram = Object.entries(programRules).find(([rule]) => rule === violation.rule)?.[1];
+  return ofProgram === undefined ? restartAdviceOf(violation, history) : `The usual repair: ${ofProgram.repair}`;
+}
+
+/** Some servers stay up after an error of their disk, and work again only after a restart. */
+function restartAdviceOf({ rule, member, logged = [] }: Violation, history: readonly HistoryEvent[]) {
+  const isOfStore = history.find((event) => event.type === "meta")?.startRevision === unreported;
+  if (!isOfStore || (rule !== "no-progress" && rule !== "final-reads")) return undefined;
+  const failedMs = new Map<string, number>();
+  for (const event of history) {
+    if (event.type === "life") failedMs.delete(event.member);
+    if (event.type !== "fault" || event.result !== "done" || !failsCalls(event.fault)) continue;
+    for (const name of event.members) failedMs.set(name, failedMs.get(name) ?? event.atMs);
+  }
+  const suspects = member === undefined ? [...logged.map((it) => it.member), ...failedMs.keys()] : [member];
+  const name = suspects.find((it) => failedMs.has(it));
+  if (name === undefined) return undefined;
+  const since = `${name} has not been restarted since its disk failed at ${secondsText(failedMs.get(name) ?? 0)}`;
+  return `${since}. If your server needs a restart after such an error, set needsRestartAfterDiskError in its store file.`;
+}
+
+const failsCalls = (fault: string): boolean =>
+  isFaultName(fault) && faultTable[fault].repair === "mendDisk" && fault !== "slowDisk" && fault !== "slowFile";

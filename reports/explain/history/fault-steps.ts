@@ -1,0 +1,122 @@
+/*
+ * The faults among the steps of a history. A shrunk run needs each of its faults, so all of them are steps. Of a longer
+ * run, the steps have the last faults, those that still last, and those of the members that failed.
+ */
+import { faultPeriodsOf } from "../../../scenarios/findings/fault-periods.ts";
+import { isSleepOf } from "../../../scenarios/findings/made-plan.ts";
+import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
+import { faultText } from "../../../scenarios/plan/fault-text.ts";
+import { type Fault, isFaultName, isRepairName, type PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { StoryStep } from "../../../scenarios/run.ts";
+import { groupBy } from "../groups.ts";
+import { idleFaultsOf } from "./idle-faults.ts";
+
+/** A history has a time for each step. */
+export type TimedStep = StoryStep & { readonly atMs: number };
+
+export interface FaultChoice {
+  /** The faults of the plan, whose values the history does not record. */
+  readonly planned: readonly PlannedFault[];
+  readonly isShrunk: boolean;
+  /** The time that concerns the violation. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The member that failed, if the violation is about one. */
+  readonly member: string | undefined;
+}
+
+const lastFaultsMax = 6;
+/** Up to this number, all faults are steps. */
+const fewFaultsMax = 10;
+/** A run can have hundreds of stalls, so they are counted apart from the other faults. */
+const stallsMax = 3;
+
+export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice): TimedStep[] {
+  const { planned, isShrunk, fromMs, toMs, member } = choice;
+  const idle = idleFaultsOf(history);
+  const sources = sourcesOf(history, planned);
+  const events = [...sources.keys()].filter((event) => !idle.has(event) && tellsOfPlan(event));
+  const inSpan = events.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
+  const told = new Set(
+    isShrunk
+      ? [...events.filter(({ site }) => site === undefined), ...lastStallsOf(events, sources)]
+      : [
+          ...chosenOf(inSpan, member),
+          ...lastStallsOf(
+            inSpan.filter((it) => hits(it, member)),
+            new Map(),
+          ),
+        ],
+  );
+  return events
+    .filter((event) => told.has(event))
+    .map((event) => ({ atMs: event.atMs, kind: "fault", text: textOf(event, sources.get(event)) }));
+}
+
+/** The other events follow the end of the run, or are about a setting or a needless repair. */
+const tellsOfPlan = ({ result, withdraws, fault }: FaultEvent): boolean =>
+  result === "done" || (withdraws === undefined && isFaultName(fault) && !isRepairName(fault));
+
+const hits = ({ members = [] }: FaultEvent, member: string | undefined): boolean =>
+  member === undefined || members.includes(member);
+
+function chosenOf(events: readonly FaultEvent[], member: string | undefined): FaultEvent[] {
+  // An operation that has failed can still have had an effect.
+  const made = events.filter(
+    ({ site, result, fault }) => site === undefined && (result === "done" || fault === "operation"),
+  );
+  if (made.length <= fewFaultsMax) return made;
+  const periods = faultPeriodsOf(made);
+  const endOf = ({ atMs, fault }: FaultEvent) => periods.find((it) => it.fromMs === atMs && it.name === fault)?.toMs;
+  const last = made.slice(-lastFaultsMax);
+  const lasting = made.filter((it) => endOf(it) === Number.POSITIVE_INFINITY).slice(lastFaultsMax - fewFaultsMax);
+  // A repair alone would leave the reader without its fault.
+  const repaired = made.filter((it) => last.some(({ atMs }) => atMs === endOf(it))).slice(lastFaultsMax - fewFaultsMax);
+  const own = member === undefined ? [] : made.filter((it) => hits(it, member) && !isRepairName(it.fault));
+  const ofMember = groupBy(own, ({ fault }) => fault).flatMap(([, same]) => same.slice(-1));
+  return [...last, ...lasting, ...repaired, ...ofMember];
+}
+
+/** The last one at each of the last places, and at least one for each stall of the plan among `sources`. */
+function lastStallsOf(
+  events: readonly FaultEvent[],
+  sources: ReadonlyMap<FaultEvent, Fault | undefined>,
+): FaultEvent[] {
+  const stalls = events.filter(({ site }) => site !== undefined);
+  const lastsBy = (keyOf: (event: FaultEvent) => unknown) =>
+    new Set(new Map(stalls.map((it) => [keyOf(it), it])).values());
+  const atPlaces = lastsBy(({ members, site }) => `${members} ${site}`);
+  return [...stalls.filter((it) => atPlaces.has(it)).slice(-stallsMax), ...lastsBy((it) => sources.get(it))];
+}
+
+function textOf(event: FaultEvent, planned: Fault | undefined): string {
+  const { fault, members = [], result, detail, powerLoss } = event;
+  if (result === "done") return `${faultText(event, planned)}${powerLoss && detail ? ` (${detail})` : ""}`;
+  const place = members.length === 0 ? "" : ` at ${members.join(", ")}`;
+  return fault === "operation" ? `${faultText(event, planned)}: ${detail}` : `${fault}${place} is skipped: ${detail}`;
+}
+
+/**
+ * The planned fault behind each event. Undefined for a fault that an interrupt made. The simulator of Faultline's core and
+ * earlier releases record no positions, so their events are matched by kind and order, unless that leaves a choice: the
+ * values of another fault would be worse than none.
+ */
+function sourcesOf(
+  history: readonly HistoryEvent[],
+  planned: readonly PlannedFault[],
+): Map<FaultEvent, Fault | undefined> {
+  const events = history.filter((event) => event.type === "fault");
+  const hasPositions = events.some((event) => event.planned !== undefined);
+  const waiting = new Map(groupBy(planned, ({ fault }): string => fault.fault));
+  const sourceOf = (event: FaultEvent): PlannedFault | undefined => {
+    if (event.site !== undefined)
+      return planned.findLast(({ atMs, fault }) => atMs <= event.atMs && isSleepOf(fault, event));
+    if (hasPositions) return planned[event.planned ?? -1];
+    const queue = waiting.get(event.fault) ?? [];
+    const [first, second] = queue.slice(0, 2).filter(({ atMs }) => atMs <= event.atMs);
+    if (first !== undefined) queue.shift();
+    return second === undefined || second.atMs === first?.atMs ? first : undefined;
+  };
+  // A world can make a weaker fault in place of the planned one.
+  return new Map(events.map((event) => [event, [sourceOf(event)?.fault].find((it) => it?.fault === event.fault)]));
+}

@@ -1,0 +1,60 @@
+/*
+ * The lines of the members' logs that most likely explain a violation: their errors, and else their last lines.
+ */
+import type { Violation } from "../../../scenarios/check/verdict.ts";
+import type { TraceEvent } from "../../../scenarios/history/trace.ts";
+import { isOfNetwork, reportsError } from "../../../scenarios/log/end-reason.ts";
+import { isStackLine } from "../../../scenarios/log/entries.ts";
+import { identityOf } from "../../../scenarios/log/identity.ts";
+import { logLineOf } from "../../../scenarios/log/lines.ts";
+import { groupBy } from "../groups.ts";
+import type { TimedStep } from "./fault-steps.ts";
+
+export interface LogChoice {
+  /** Only a recorded simulation has the logs. */
+  readonly trace: readonly TraceEvent[];
+  /** The members that the evidence names. Empty: all. */
+  readonly members: readonly string[];
+  /** The first fault among the steps, and the last evidence. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+const errorsMax = 3;
+const lastLinesMax = 2;
+
+export function logSteps(violation: Violation, choice: LogChoice): TimedStep[] {
+  const { members, fromMs, toMs } = choice;
+  const stepOf = (member: string, atMs: number, text: string): TimedStep => {
+    return { atMs, kind: "log", actor: member, text: `${member} logs: ${text}` };
+  };
+  // The steps of a crash and of a recovered panic have these words already.
+  const toldMs = violation.endedAtMs ?? violation.atMs;
+  const lines = logLinesOf(choice.trace, toMs)
+    .filter(({ atMs }) => atMs >= fromMs)
+    .map((line) => ({ ...line, ...logLineOf(line.text) }))
+    .filter(({ atMs, message }) => message !== "" && !(atMs === toldMs && violation.text.includes(message.slice(-40))));
+  if (lines.length === 0) {
+    const logged = violation.endedAtMs === undefined ? (violation.logged ?? []) : [];
+    return logged
+      .slice(0, errorsMax)
+      .map(({ member, atMs = toMs, text }) => stepOf(member, Math.min(atMs, toMs), text));
+  }
+  const isOwn = ({ member }: { readonly member: string }): boolean => members.length === 0 || members.includes(member);
+  const errors = lines.filter((line) => reportsError(line) && !isOfNetwork(line));
+  // The first error often causes the later ones.
+  const [first, ...later] = groupBy(errors.some(isOwn) ? errors.filter(isOwn) : errors, ({ message }) =>
+    identityOf(message),
+  ).map(([, [one]]) => one);
+  const own = lines.filter(isOwn);
+  const notable = own.filter((line) => !line.isRoutine && !isOfNetwork(line));
+  const last = (notable.length > 0 && violation.member === undefined ? notable : own).slice(-lastLinesMax);
+  const chosen = new Set([...(first === undefined ? [] : [first]), ...later.slice(1 - errorsMax), ...last]);
+  return lines.filter((line) => chosen.has(line)).map(({ member, atMs, message }) => stepOf(member, atMs, message));
+}
+
+/** The lines up to that time, without those of stacks. */
+export const logLinesOf = (trace: readonly TraceEvent[], toMs: number) =>
+  trace.flatMap(({ isLog, lane: member, atMs = 0, text, isRoutine }) =>
+    isLog && atMs <= toMs && !isStackLine(text) ? [{ member, atMs, text, isRoutine }] : [],
+  );
