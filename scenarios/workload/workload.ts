@@ -93,6 +93,9 @@ export interface FinalRead<Request = Tagged, Answer = Tagged> {
   readonly isOfEachNode?: boolean;
 }
 
+/** A timer of the world in which the file runs. */
+export type Wait = (delayMs: number) => PromiseLike<unknown>;
+
 /** How a world calls a function of the file. It gets a client, and then the arguments of an invocation. */
 export interface WorkloadFunction {
   /**
@@ -102,6 +105,8 @@ export interface WorkloadFunction {
   checked(result: unknown, connection: number, args: readonly unknown[]): unknown;
   /** "nodes": its node and all nodes follow the client. */
   readonly takes?: "nodes" | "no client";
+  /** Returns the arguments that the file gets for those of an invocation, which are plain data. */
+  argumentsOf?(args: readonly unknown[], wait: Wait | undefined): readonly unknown[];
 }
 
 /** The call certainly had no effect. */

@@ -134,3 +134,20 @@ test.each<[string, (member: number, nowMs: number) => unknown, string]>([
     1,
   ]);
 });
+
+test("a loop with for await over the steps of a transaction makes their pauses", async () => {
+  const seen: (string | number)[] = [];
+  const store = fileWith({
+    promises: ["serializable"],
+    async transact(_client: unknown, steps: AsyncIterable<{ key: string }>) {
+      for await (const { key } of steps) seen.push(key);
+    },
+  });
+  const node = { name: "n1", id: 1, host: "", ports: {}, directory: "" };
+  const wait = async (delayMs: number) => seen.push(delayMs);
+  await storeFunctions.transact.invoke({ store, node, nodes: [node], client: undefined, wait }, [
+    { key: "a" },
+    { key: "b", waitMs: 3 },
+  ]);
+  expect(seen).toEqual(["a", 3, "b"]);
+});

@@ -2,8 +2,10 @@
  * Calls the functions of a store file, in any world. A client whose call failed or was abandoned is closed: its state is
  * unknown, and it must not send that call later.
  */
+
 import { assert } from "../../../core/index.ts";
 import type { Cancel } from "../../drive/member-client.ts";
+import type { Wait } from "../../workload/workload.ts";
 import { type Connection, Connections } from "./connections.ts";
 import type { Store, StoreNodes } from "./store.ts";
 import { errorOf, type StoreError } from "./store-error.ts";
@@ -26,6 +28,8 @@ export type StoreCall = <Name extends StoreMethod>(
 export interface CallWorld {
   /** Runs code of the file, and waits for what it returns. It never calls `done` before it returns. */
   readonly settle: (work: () => unknown, done: (outcome: Outcome) => void) => void;
+  /** Absent: transactions make no pauses. */
+  readonly wait?: Wait;
   /** Receives each failure of the file, before the result of its call. */
   readonly failed: (mistake: StoreError) => void;
   /** Receives each error of `close`. A broken connection may fail to close. */
@@ -47,7 +51,7 @@ export class StoreCalls {
   }
 
   readonly call: StoreCall = (method, position, args, done) => {
-    const [store, nodes, { settle }] = [this.#store, this.#nodes, this.#world];
+    const [store, nodes, { settle, wait }] = [this.#store, this.#nodes, this.#world];
     const [node, connections] = [nodes[position], this.#connections[position]];
     assert(node !== undefined && connections !== undefined, "the store has a node at each position", position);
     const { needsClient, invoke, checked } = storeFunctions[method];
@@ -61,7 +65,7 @@ export class StoreCalls {
     const run = (connection: Connection | undefined): void => {
       busy = connection;
       settle(
-        () => invoke({ store, node, nodes, client: connection?.client }, ...args),
+        () => invoke({ store, node, nodes, client: connection?.client, wait }, ...args),
         (returned) => {
           const outcome = checkedOutcome(returned, (result) => checked(result, connection?.number ?? 0, args));
           if (busy !== undefined) connections["value" in outcome ? "keep" : "closeFailed"](busy);

@@ -4,7 +4,7 @@
 
 import { describeValue, requireShape } from "../../shape.ts";
 import { type WorkloadMethod, workloadFunctions, workloadMethods } from "../../workload/index.ts";
-import { notFalse } from "../../workload/workload.ts";
+import { notFalse, type Wait } from "../../workload/workload.ts";
 import { commandShape } from "./facts.ts";
 import type { Store, StoreNode, StoreNodes } from "./store.ts";
 
@@ -14,6 +14,7 @@ interface Context {
   readonly nodes: StoreNodes;
   /** Undefined for a function that needs none. */
   readonly client: unknown;
+  readonly wait: Wait | undefined;
 }
 
 export interface StoreFunction<Args extends readonly unknown[], Value> {
@@ -36,12 +37,12 @@ const ignored = (): undefined => undefined;
 /** A workload says which arguments its functions get. */
 const ofWorkloads = Object.fromEntries(
   workloadMethods.map((method) => {
-    const { checked, takes } = workloadFunctions[method];
+    const { checked, takes, argumentsOf } = workloadFunctions[method];
     const row: StoreFunction<readonly unknown[], unknown> = {
       needsClient: takes !== "no client",
-      invoke({ store, client, node, nodes }, ...args) {
+      invoke({ store, client, node, nodes, wait }, ...args) {
         const first = takes === undefined ? [client] : takes === "nodes" ? [client, node, nodes] : [];
-        return Reflect.apply(Reflect.get(store, method), store, [...first, ...args]);
+        return Reflect.apply(Reflect.get(store, method), store, [...first, ...(argumentsOf?.(args, wait) ?? args)]);
       },
       checked: (result, connection, args = []) => checked(result, connection, args),
     };

@@ -7,9 +7,13 @@ import type { IsolationLevel } from "./isolation/levels.ts";
 import { type TransactionHistory, TransactionTable } from "./isolation/table.ts";
 
 /** Each key holds a list. No item is appended twice. */
-export type TransactionStep =
+export type TransactionStep = (
   | { readonly op: "read"; readonly key: string }
-  | { readonly op: "append"; readonly key: string; readonly item: string };
+  | { readonly op: "append"; readonly key: string; readonly item: string }
+) & {
+  /** A pause before the step, in which other transactions can begin and end. */
+  readonly waitMs?: number;
+};
 
 export interface TransactionRequest {
   readonly op: "transact";

@@ -1,6 +1,8 @@
 /*
  * Generates the transactions of one plan. They share a few keys, so that they conflict. A key is replaced after some
  * appends, which keeps reads short. It also tests the creation of a row, which databases treat differently from an update.
+ *
+ * Some transactions pause. If all are equally fast, one rarely outlasts two others that follow each other.
  */
 import type { Random } from "../../../core/index.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
@@ -11,6 +13,7 @@ export function stepPlanner(random: Random): (slot: Slot) => TransactionStep[] {
   const appendsMax = oneOf(random, [3, 6, 12, 24]);
   const stepsMax = oneOf(random, [2, 3, 4, 6]);
   const active = Array.from({ length: oneOf(random, [2, 3, 5]) }, (_, number) => ({ number, appends: 0 }));
+  const slowPercent = oneOf(random, [10, 30]);
   let nextKey = active.length;
   const stepOf = (item: string | undefined): TransactionStep => {
     const place = random.below(active.length);
@@ -23,8 +26,10 @@ export function stepPlanner(random: Random): (slot: Slot) => TransactionStep[] {
     const length = between(random, { min: 2, max: stepsMax });
     // A slot of a write must write, because it may have to prove progress.
     const writesAt = random.below(length);
-    return Array.from({ length }, (_, at) =>
-      stepOf(!isRead && (at === writesAt || withProbability(random, 30)) ? `${id}${"abcdef"[at]}` : undefined),
-    );
+    const pausesAt = withProbability(random, slowPercent) ? between(random, { min: 1, max: length - 1 }) : undefined;
+    return Array.from({ length }, (_, at) => ({
+      ...stepOf(!isRead && (at === writesAt || withProbability(random, 30)) ? `${id}${"abcdef"[at]}` : undefined),
+      ...(at === pausesAt && { waitMs: oneOf(random, [3, 10, 30]) }),
+    }));
   };
 }

@@ -1,10 +1,11 @@
 /*
  * Transactions over several keys, each of which holds a list. A store promises a level of isolation for them.
  */
-import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text } from "../../shape.ts";
+
+import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
 import { itemsOf } from "../lists/calls.ts";
 import { quoteBytes } from "../texts.ts";
-import { type Awaitable, type FinalWrites, notFalse, type Offer, type StoreWorkload } from "../workload.ts";
+import { type Awaitable, type FinalWrites, notFalse, type Offer, type StoreWorkload, type Wait } from "../workload.ts";
 import {
   listText,
   stepText,
@@ -22,14 +23,19 @@ import { stepPlanner } from "./planner.ts";
 export interface TransactionFile<Client> {
   /**
    * Runs the steps in one transaction, and commits it. Returns the items of each read, in the order of the reads; a missing
-   * key has none. Returns "aborted" if the transaction certainly had no effect.
+   * key has none. Returns "aborted" if the transaction certainly had no effect. A loop `for await` over the steps makes
+   * their pauses.
    */
-  transact?(client: Client, steps: readonly TransactionStep[]): Awaitable<readonly (readonly string[])[] | "aborted">;
+  transact?(
+    client: Client,
+    steps: readonly TransactionStep[] & AsyncIterable<TransactionStep>,
+  ): Awaitable<readonly (readonly string[])[] | "aborted">;
 }
 
-export const transactionFunctions = { transact: { checked: readsOf } };
+export const transactionFunctions = { transact: { checked: readsOf, argumentsOf: withPauses } };
 
 const keysPerFinalRead = 16;
+const pause = { waitMs: wholeNumber({ min: 1, max: 60_000 }) };
 
 export const transactions = {
   name: "transactions",
@@ -48,7 +54,10 @@ export const transactions = {
       op: name,
       level: oneOfTexts(isolationLevels),
       steps: listOf(
-        byTag("op", { read: objectOf({ op: name, key: name }), append: objectOf({ op: name, key: name, item: name }) }),
+        byTag("op", {
+          read: objectOf({ op: name, key: name }, pause),
+          append: objectOf({ op: name, key: name, item: name }, pause),
+        }),
       ),
     }),
   },
@@ -144,6 +153,19 @@ const requestOf = (steps: readonly TransactionStep[], store: Offer): Transaction
   level: levelOf(store),
   steps,
 });
+
+function withPauses([steps]: readonly [readonly TransactionStep[]], wait: Wait | undefined): readonly unknown[] {
+  const iterate = () => {
+    const rest = steps.values();
+    const next = () => {
+      const result = rest.next();
+      const waitMs = result.value?.waitMs;
+      return wait === undefined || waitMs === undefined ? result : wait(waitMs).then(() => result);
+    };
+    return { next };
+  };
+  return [Object.defineProperty([...steps], Symbol.asyncIterator, { value: iterate })];
+}
 
 function readsOf(result: unknown, _connection: number, [steps]: readonly unknown[]): string[][] | "aborted" {
   if (result === "aborted") return result;

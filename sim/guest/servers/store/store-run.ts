@@ -124,7 +124,9 @@ export class StoreRun {
     const failed: CallWorld["failed"] = (mistake) => {
       this.#failure ??= errorText(mistake, this.#store.script);
     };
-    return new StoreCalls(store, nodesOf(store), { settle, failed }).call;
+    // The sandbox has replaced this timer.
+    const wait = (delayMs: number) => new Promise((resolve) => setTimeout(resolve, delayMs));
+    return new StoreCalls(store, nodesOf(store), { settle, wait, failed }).call;
   }
 
   async #nodesOf(store: Store): Promise<readonly Omit<NodeParts, "stopMs">[]> {

@@ -37,10 +37,10 @@ const abortCodes = ["40001", "40P01", "23505", "25006"];
 const upsert =
   "insert into lists values ($1, array[$2]) on conflict (key) do update set items = lists.items || excluded.items";
 
-async function run(client: Client, steps: readonly TransactionStep[]): Promise<string[][]> {
+async function run(client: Client, steps: AsyncIterable<TransactionStep>): Promise<string[][]> {
   const reads: string[][] = [];
   await client.query("begin");
-  for (const step of steps) {
+  for await (const step of steps) {
     if (step.op === "append") await client.query(upsert, [step.key, step.item]);
     else reads.push((await client.query("select items from lists where key = $1", [step.key])).rows[0]?.items ?? []);
   }

@@ -42,6 +42,7 @@ const world: CallWorld = {
       (value) => done({ value }),
       (thrown: unknown) => done({ thrown }),
     ),
+  wait: (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs)),
   failed: (mistake) => send({ mistake }),
   notClosed: (thrown) => process.stderr.write(`close: ${inspect(thrown)}\n`),
 };
