@@ -38,7 +38,7 @@ const commands: readonly Command[] = [
   {
     name: "sim",
     group: "Test",
-    purpose: "test a Go server or etcd in the simulator, where a seed repeats exactly",
+    purpose: "test your server or etcd in the simulator, where a seed repeats exactly",
     run: async (argv) => (await simulator()).sim(argv),
   },
   {
@@ -125,7 +125,7 @@ const commands: readonly Command[] = [
 ];
 
 const examples = [
-  ["faultline sim --search-s 300 --target ./kv.ts", "search the Go server that this file describes"],
+  ["faultline sim --search-s 300 --target ./kv.ts", "search the server that this file describes"],
   ["faultline drill --search-s 300 --target redis", "search an installed store"],
   ["faultline run --checks all -- ./cmd/worker", "test a Go program that uses etcd"],
   ["faultline etcd", "start a member on localhost:2379"],

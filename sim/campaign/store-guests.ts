@@ -22,6 +22,7 @@ import { buildEach, nativeBuildsOf } from "./store-builds.ts";
 
 /** The values of `--guest`. */
 export const guestKinds = ["wasm", "native"] as const;
+/** How the nodes of a store run. */
 export type GuestKind = (typeof guestKinds)[number];
 
 interface StoreOrder {

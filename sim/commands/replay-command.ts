@@ -59,7 +59,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .option("--goroutines <member>", "with --until-ms: also print the stacks of this Go process")
     .option("--debug <member>", "with --until-ms: write core files of this native node, for gdb or Delve")
-    .option("--files <dir>", "with --until-ms: write the files of each Go server to this new directory")
+    .option("--files <dir>", "with --until-ms: write the files of each node to this new directory")
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
     .option("--trace", "print every event instead of a report")

@@ -31,7 +31,7 @@ interface Flags extends CampaignFlags {
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline sim")
     .description(
-      "Tests a Go server, a stock etcd or Faultline's own core in the deterministic simulator, where a seed repeats\n" +
+      "Tests your server, a stock etcd or Faultline's own core in the deterministic simulator, where a seed repeats\n" +
         "exactly. --target chooses the server. Exits with 1 when a check is violated.\n" +
         "With a range of seeds and several scenarios, each seed runs one scenario: seed s runs scenario s mod count.",
     )

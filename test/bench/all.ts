@@ -144,6 +144,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "etcd in the simulator": versusGoals("simulated-etcd.ts"),
   "Go server": versusGoals("go-server.ts"),
   "search of a Go server": versusGoals("go-search.ts"),
+  "native servers": versusGoals("native-servers.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),
   "cost of a request": only(/: total/, versusGoals("cost/request.ts")),

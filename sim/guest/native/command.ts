@@ -12,6 +12,7 @@ import { guestName, homePath } from "./kernel/system-files.ts";
 import { E, Obstacle, Refusal, resultText } from "./linux/errors.ts";
 import { processorVariables } from "./linux/x86-64.ts";
 
+/** A program with its arguments and its surroundings. */
 export interface NativeCommand {
   readonly words: readonly string[];
   readonly variables?: ReadonlyMap<string, string>;

@@ -13,7 +13,7 @@ import { Refusal } from "./linux/errors.ts";
 import { elfHeader, floatingNote, processNote, type Segment, threadNote } from "./linux/x86-64.ts";
 
 /** A core file, and the real path of its program. */
-export interface CoreFile {
+interface CoreFile {
   readonly path: string;
   readonly program: string;
 }

@@ -17,7 +17,7 @@ const numberText = (value: number): string =>
   value > 0xffff && value < 2 ** 47 && value >> 12 !== -1 ? `0x${value.toString(16)}` : `${value | 0}`;
 
 /** `[1234] openat(-100, 0x4d0000001000, 0) "/data/log" = ENOENT`. Only the first three arguments are shown. */
-export function callText({ threadId, number, firstArguments, path, result }: MadeCall): string {
+function callText({ threadId, number, firstArguments, path, result }: MadeCall): string {
   const outcome =
     result === undefined
       ? ""
@@ -25,6 +25,7 @@ export function callText({ threadId, number, firstArguments, path, result }: Mad
   return `[${threadId}] ${callName(number)}(${firstArguments.map(numberText).join(", ")})${path === undefined ? "" : ` "${path}"`}${outcome}`;
 }
 
+/** Remembers the last calls and the fault of each process. */
 export class CrashNotes {
   readonly #calls = new WeakMap<Process, MadeCall[]>();
   readonly #faults = new WeakMap<Process, Fault & { readonly instructionAt: number }>();

@@ -25,6 +25,7 @@ export interface Start extends Launch {
   giveUp(reason: string): void;
 }
 
+/** How a native guest starts. */
 export interface NativeOptions extends Start {
   /** The node ends with the first of their processes that ends. After SIGTERM, it ends with the last one. */
   readonly commands: readonly NativeCommand[];
@@ -39,6 +40,7 @@ const exitCodeOf = (status: number): number => (status & 0x7f ? 128 + (status & 
 
 let calls: ExecutionOptions["calls"] | undefined;
 
+/** Starts its commands at once. The caller must end it with `kill`, unless it exits. */
 export class NativeGuest implements GuestProcess {
   readonly canStall = true;
   /** The check of leaks sees none of its descriptors. */

@@ -80,6 +80,7 @@ test("a thread that waits in a loop without a call lets the others run", () => {
 
 test.for([
   ["loop", /^probe on lone makes no system call for 50 ms of real time, in a loop at 0x4d0/],
+  ["watch", /^probe on lone needs an event of inotify for \/data\/settings\/new, which/],
   ["missing", /^probe on lone needs mq_open, which the simulator lacks$/],
 ] as const)("%s: the run ends without an exit, and says why", ([topic, obstacle]) => {
   expect(run([probe, topic], { computeMsMax: 50 })).toMatchObject({

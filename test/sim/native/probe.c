@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/file.h>
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/stat.h>
@@ -59,6 +60,7 @@ static void files(void) {
   SHOW(open("a", O_CREAT | O_EXCL, 0600));
   SHOW(open("a/b", O_RDONLY));
   SHOW(mkdir("d", 0700) + link("a", "d/b") + symlink("d/../a", "l") + stat("l", &status) + status.st_nlink);
+  SHOW(symlink("a/", "slash") ?: open("slash", O_RDONLY));
   SHOW(rmdir("d"));
   SHOW(rename("a", "d"));
   SHOW(open("l", O_RDONLY | O_NOFOLLOW));
@@ -119,7 +121,6 @@ static void sockets(void) {
   int far = accept(listener, 0, 0);
   SHOW(recv(far, bytes, 64, MSG_DONTWAIT));
   SHOW(write(near, "abc", 3) + shutdown(near, SHUT_WR));
-  await_event(far, POLLRDHUP);
   SHOW(events_of(far));
   SHOW(recv(far, bytes, 2, MSG_PEEK));
   SHOW(recv(far, bytes, 64, MSG_WAITALL));
@@ -137,6 +138,10 @@ static void sockets(void) {
   SHOW(recv(receiver, bytes, 1, MSG_TRUNC));
   SHOW(close(receiver) + write(sender, "abc", 3));
   SHOW(read(sender, bytes, 64));
+
+  socklen_t length = sizeof address;
+  connect(sender, &(struct sockaddr){AF_UNSPEC}, sizeof(struct sockaddr));
+  SHOW(getsockname(sender, (void *)&address, &length) ?: address.sin_addr.s_addr);
 
   struct sockaddr_un name = {AF_UNIX, "s"};
   SHOW(bind(listener = socket(AF_UNIX, SOCK_STREAM, 0), (void *)&name, sizeof name) + listen(listener, 8));
@@ -260,6 +265,13 @@ static void spin(void) {
 static void loop(void) { for (;;) counter++; }
 static void missing(void) { syscall(SYS_mq_open, "name", 0); }
 
+static void watch(void) {
+  mkdir("settings", 0700);
+  inotify_add_watch(inotify_init(), "settings", IN_CREATE);
+  creat("unwatched", 0600);
+  creat("settings/new", 0600);
+}
+
 static void crash(void) {
   open("settings", O_RDONLY);
   *(volatile int *)16 = 0;
@@ -292,5 +304,6 @@ int main(int count, char **given) {
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(files); TOPIC(locks); TOPIC(mappings); TOPIC(sockets); TOPIC(polling); TOPIC(signals); TOPIC(processes);
   TOPIC(threads); TOPIC(chance); TOPIC(stores); TOPIC(spin); TOPIC(loop); TOPIC(missing); TOPIC(crash); TOPIC(escape);
+  TOPIC(watch);
   return 2;
 }

@@ -49,11 +49,14 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     expect((await guestScope.run(await shortPlan("redis:appendfsync=no", faults))).verdict).toBe("violated");
   });
 
-  test("a node has the files of initialize and several processes", async () => {
+  test("nodes have the files of initialize, different programs and several processes", async () => {
     const file = redisWith(`
       initialize: () => [["sh", "-c", "mkdir made && echo once >made/file"], ["ln", "-s", "made/file", "link"]],
-      start: (node) => [redis.start(node), ["sh", "-c", "cat link; sleep 1000"]]`);
-    expect(await logOf(await shortPlan(file))).toContain("once");
+      nodes: 2,
+      start: (node) => (node.id === 1 ? [redis.start(node), ["sh", "-c", "cat link; sleep 1000"]] : ["sleep", "1000"]),
+      connect: (_node, [first]) => redis.connect(first)`);
+    const { verdict, trace } = await guestScope.explain(await shortPlan(file));
+    expect([verdict, trace]).toEqual(["holds", expect.arrayContaining([expect.objectContaining({ text: "once" })])]);
   });
 
   test("a new certificate is valid, and each run gets the same one", async () => {

@@ -101,6 +101,7 @@ function enter({ process }: Caller, entry: Entry): number {
   return 0;
 }
 
+/** The handlers, by the names of their calls. */
 export const attributeCalls: Calls = {
   newfstatat: (caller, from, pathAt, at, flags) =>
     caller.write(at, statusBytes(entryAt(caller, from, pathAt, flags).status())),

@@ -92,6 +92,7 @@ function list(caller: Caller, descriptor: number, at: number, room: number): num
   return caller.write(at, Buffer.concat(records)) || usedBytes;
 }
 
+/** The handlers, by the names of their calls. */
 export const contentCalls: Calls = {
   lseek: (caller, descriptor, offset, whence) => seek(caller, descriptor, offset, whence | 0),
   getdents64: list,

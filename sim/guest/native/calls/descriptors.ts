@@ -123,6 +123,7 @@ function socketIoctl(caller: Caller, request: number, at: number): number {
   return typeof answer === "number" ? answer : caller.write(at, answer);
 }
 
+/** The handlers, by the names of their calls. */
 export const descriptorCalls: Calls = {
   close(caller, descriptor) {
     const file = caller.file(descriptor);

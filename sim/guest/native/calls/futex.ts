@@ -54,6 +54,7 @@ function change(caller: Caller, at: number, code: number): boolean {
   return outcomes[(code >> 24) & 15] === true;
 }
 
+/** The handlers, by the names of their calls. */
 export const futexCalls: Calls = {
   /** The fourth argument is the address of a time, or a second count. */
   futex(caller, at, flags, value, fourth, otherAt, last) {

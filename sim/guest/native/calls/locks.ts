@@ -62,6 +62,7 @@ function describe(rival: Lock | undefined): Buffer {
   return Buffer.concat([shorts(isExclusive ? types.write : types.read, 0, 0, 0), range, ints(processId)]);
 }
 
+/** The handlers, by the names of their calls. */
 export const lockCalls: Calls = {
   /** As on Linux, a conversion gives up the old lock first, also if it then fails. */
   *flock(caller, descriptor, flags) {

@@ -19,11 +19,12 @@ const segmentCommands = { remove: 0, status: 2 } as const;
 function mapFile({ process, thread }: Caller, request: MapRequest, file: NamedFile): number {
   const isShared = (request.flags & mapFlags.shared) !== 0;
   if (!file.isReadable || (isShared && request.protection & protection.write && !file.isWritable)) return E.ACCES;
-  // The supervisor does not see mprotect(2). A server that maps a file for reading only rarely writes to it later.
-  const source = file.mapped(isShared && file.isWritable && request.protection !== protection.read);
+  // The supervisor does not see mprotect(2), so a mapping for reading may take stores later.
+  const source = file.mapped(isShared && file.isWritable);
   return source === undefined ? E.NODEV : process.space.map(thread.tracee, { ...request, source, file });
 }
 
+/** The handlers, by the names of their calls. */
 export const memoryCalls: Calls = {
   mmap(caller, at, sizeBytes, rights, flags, descriptor, offset) {
     const request = { at, sizeBytes, protection: rights | 0, flags: flags | 0, offset };

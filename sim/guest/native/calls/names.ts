@@ -31,6 +31,7 @@ export function create(caller: Caller, found: Found, nodeOf: (tree: FileTree) =>
   const { disk } = volume;
   const node = nodeOf(disk.tree);
   if (found.wantsDirectory && node.type !== "directory") throw new Refusal(E.NOENT);
+  caller.kernel.requireUnwatched(pathOf({ place }));
   caller.kernel.beforeEffect();
   const error = disk.changeAtOnce({ call: "create", path: pathOf({ place }), apply: () => disk.tree.add(place, node) });
   if (error !== 0) throw new Refusal(resultOf(error));
@@ -76,6 +77,7 @@ function refusalOf(entry: Entry, flags: number): number {
 function truncate(caller: Caller, file: OpenFile): number {
   if (!(file instanceof DiskFile) || file.node.content.size === 0) return 0;
   const { node, volume } = file;
+  caller.kernel.requireUnwatched(pathOf(node));
   caller.kernel.beforeEffect();
   return resultOf(
     volume.disk.changeAtOnce({ call: "resize", path: pathOf(node), apply: () => volume.disk.resize(node, 0) }),
@@ -151,6 +153,7 @@ function rename(
   if (flags & noReplace && target.entry !== undefined) return E.EXIST;
   const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(source), placeOf(target)];
   if (volume !== other) return E.XDEV;
+  caller.kernel.requireUnwatched(source.entry.path);
   return caller.change(volume.disk, {
     call: "rename",
     path: pathOf({ place: to }),
@@ -158,6 +161,7 @@ function rename(
   });
 }
 
+/** The handlers, by the names of their calls. */
 export const nameCalls: Calls = {
   openat: openAt,
   open: (caller, pathAt, flags, mode) => openAt(caller, here, pathAt, flags, mode),

@@ -102,6 +102,7 @@ function* timed(caller: Caller, at: number, unitNs: number, call: (deadline: Dea
   return result;
 }
 
+/** The handlers, by the names of their calls. */
 export const pollingCalls: Calls = {
   epoll_create: ({ process }, size) => ((size | 0) > 0 ? process.add(new Epoll(O.readWrite), 0) : E.INVAL),
   epoll_create1: ({ process }, flags) =>

@@ -26,6 +26,7 @@ const cloneFlags = {
 };
 const sharedByThreads = cloneFlags.directory | cloneFlags.descriptors | cloneFlags.actions;
 const waitFlags = { noHang: 1, stopped: 2, exited: 4, continued: 8, keeps: 0x100_0000 } as const;
+/** The size of `struct rusage`. */
 export const usageBytes = 144;
 
 function* clone(
@@ -145,6 +146,7 @@ function processOf({ process, kernel }: Caller, id: number): Process {
   return found;
 }
 
+/** The handlers, by the names of their calls. */
 export const processCalls: Calls = {
   clone,
   fork: (caller) => clone(caller, signals.child, 0, 0, 0, 0),

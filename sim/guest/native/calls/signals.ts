@@ -114,6 +114,7 @@ function addSignalFile(caller: Caller, descriptor: number, at: number, flags: nu
   return (descriptor | 0) === -1 ? caller.process.add(file, flags) : descriptor | 0;
 }
 
+/** The handlers, by the names of their calls. */
 export const signalCalls: Calls = {
   rt_sigaction: (caller, signal, at, oldAt) => setAction(caller, signal | 0, at, oldAt),
   rt_sigprocmask(caller, how, at, oldAt) {

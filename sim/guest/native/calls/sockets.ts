@@ -182,6 +182,7 @@ function* eachMessage(
   return count >>> 0;
 }
 
+/** The handlers, by the names of their calls. */
 export const socketCalls: Calls = {
   socket: (caller, ownFamily, flags, protocol) =>
     caller.process.add(newSocket(caller, ownFamily, flags, protocol), flags),

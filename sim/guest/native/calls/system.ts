@@ -60,6 +60,7 @@ function limit(caller: Caller, id: number, resource: number, at: number, oldAt: 
 const keepIds = (...ids: readonly number[]): number =>
   ids.every((id) => (id | 0) === -1 || (id | 0) === guestUser) ? 0 : E.PERM;
 
+/** The handlers, by the names of their calls. */
 export const systemCalls: Calls = {
   getrandom(caller, at, length) {
     const bytes = caller.kernel.randomBytes(Math.min(length >>> 0, randomBytesMax));

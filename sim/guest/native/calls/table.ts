@@ -18,6 +18,7 @@ import { socketCalls } from "./sockets.ts";
 import { systemCalls } from "./system.ts";
 import { timeCalls } from "./time.ts";
 import { transferCalls } from "./transfers.ts";
+import { watchCalls } from "./watches.ts";
 
 /** A thread can stall before these calls, with which it acts on other threads, on its peers or on its disk. */
 const stallingCalls =
@@ -33,6 +34,7 @@ export function callTable(): readonly (Call | undefined)[] {
       ...futexCalls,
       ...lockCalls,
       ...memoryCalls,
+      ...watchCalls,
       ...nameCalls,
     },
     ...{

@@ -112,6 +112,7 @@ function timerFileOf(caller: Caller, descriptor: number): TimerFile {
   throw new Refusal(E.INVAL);
 }
 
+/** The handlers, by the names of their calls. */
 export const timeCalls: Calls = {
   clock_gettime: (caller, clock, at) => caller.write(at, now(caller, clock | 0)),
   clock_getres: (caller, clock, at) => ((clock | 0) > lastClock ? E.INVAL : caller.writeIfAsked(at, longs(0, 1))),

@@ -14,7 +14,7 @@ import { E, lack, Refusal } from "../linux/errors.ts";
 import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
 
 /** The places of a guest's memory that one call reads or fills. */
-export type Vectors = readonly (readonly [at: number, length: number])[];
+type Vectors = readonly (readonly [at: number, length: number])[];
 
 /** The flags of send(2) and recv(2). */
 export const messageFlags = {
@@ -34,6 +34,7 @@ export function vectorsAt(caller: Caller, at: number, count: number): Vectors {
   return Array.from({ length: count }, (_, position) => [get64(bytes, 16 * position), get64(bytes, 16 * position + 8)]);
 }
 
+/** The number of bytes in all these places. */
 export const lengthOf = (vectors: Vectors): number => vectors.reduce((sum, [, length]) => sum + length, 0);
 
 /** Returns the bytes in these places. */
@@ -173,6 +174,7 @@ const writeVectors = (caller: Caller, descriptor: number, at: number, count: num
 /** preadv2(2) takes -1 for the file's own position. */
 const givenOffset = (offset: number): number | undefined => (offset === -1 ? undefined : offset);
 
+/** The handlers, by the names of their calls. */
 export const transferCalls: Calls = {
   read: (caller, descriptor, at, length) => read(caller, descriptor, [[at, length]]),
   pread64: (caller, descriptor, at, length, offset) => read(caller, descriptor, [[at, length]], offset),

@@ -7,6 +7,7 @@ import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import { fileType, O, OpenFile, plainStatus } from "./open-file.ts";
 
+/** A file, a directory, a link or a device. */
 export interface Entry {
   /** Absolute, and without links. */
   readonly path: string;
@@ -134,7 +135,10 @@ export const directoryEntry =
   (path) =>
     plainEntry(path, fileType.directory, 0o555, {
       names: () => Object.keys(children()),
-      child: (name) => new Map(Object.entries(children())).get(name)?.(below({ path }, name)),
+      child: (name) => {
+        const all = children();
+        return Object.hasOwn(all, name) ? all[name]?.(below({ path }, name)) : undefined;
+      },
     });
 
 /** A name for a file that is open already, such as a pipe. Its readers share its flags. */

@@ -18,6 +18,7 @@ interface Interest {
 const readyOf = ({ file, events }: Interest): number =>
   events === undefined ? 0 : file.poll() & (events | ready.error | ready.hangUp);
 
+/** It is readable while one of its files is ready. */
 export class Epoll extends OpenFile {
   /** An interest belongs to a file and a descriptor. It outlives that descriptor if the file has a further one. */
   readonly #interests = new Map<OpenFile, readonly Interest[]>();

@@ -31,6 +31,7 @@ const inMemory = ["/run", "/var/tmp", "/dev/shm"];
 
 const namesIn = (path: string): string[] => path.split("/").filter((name) => name !== "");
 
+/** The files of one start of a node. */
 export class FileSystem {
   readonly root: Entry;
   readonly host = new HostFiles();

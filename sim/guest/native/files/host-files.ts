@@ -43,6 +43,7 @@ class HostFile extends NamedFile {
   }
 }
 
+/** Remembers each entry, so a file does not appear or vanish during one start. */
 export class HostFiles {
   /** The real paths of the files that guests have opened. */
   readonly opened = new Set<string>();

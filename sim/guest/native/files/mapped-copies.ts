@@ -18,6 +18,7 @@ const [seekData, seekHole] = [3, 4];
 const zeros = Buffer.alloc(pageBytes);
 const window = Buffer.alloc(64 * pageBytes);
 
+/** Follows the disk from its creation until `close`. */
 export class MappedCopies implements MappedFiles {
   readonly #disk: Disk;
   readonly #copies = new Map<FileNode, Copy>();

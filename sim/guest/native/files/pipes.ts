@@ -26,6 +26,7 @@ export class Pipe extends Watched {
   }
 }
 
+/** Its flags say whether it reads, writes, or does both. */
 export class PipeEnd extends OpenFile {
   readonly pipe: Pipe;
 

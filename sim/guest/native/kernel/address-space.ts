@@ -9,13 +9,16 @@ import { must, supervisor } from "../linux/supervisor.ts";
 import type { Tracee } from "../linux/tracee.ts";
 import { layout } from "../linux/x86-64.ts";
 
+/** The rights of a mapping. */
 export const protection = { none: 0, read: 1, write: 2, execute: 4 } as const;
+/** The flags of mmap(2). */
 export const mapFlags = {
   ...{ shared: 1, private: 2, fixed: 0x10, anonymous: 0x20, low: 0x40 },
   ...{ noReserve: 0x4000, hugePages: 0x4_0000, noReplace: 0x10_0000 },
 };
-export const remapFlags = { mayMove: 1, fixed: 2 } as const;
+const remapFlags = { mayMove: 1, fixed: 2 } as const;
 const passedFlags = mapFlags.shared | mapFlags.private | mapFlags.fixed | mapFlags.anonymous | mapFlags.noReplace;
+/** The flags for plain memory. */
 export const privateMemory = mapFlags.private | mapFlags.anonymous;
 const heapBytesMax = 2 ** 36;
 
@@ -31,7 +34,7 @@ export interface MapRequest {
 }
 
 /** Memory that other processes may map too. */
-export interface SharedRegion {
+interface SharedRegion {
   readonly at: number;
   readonly sizeBytes: number;
   readonly identity: string;

@@ -24,6 +24,7 @@ export interface Wait {
   readonly onSignal?: number;
 }
 
+/** A call that may wait. It yields what it waits for. */
 export type Waiting<Result = number> = Generator<Wait, Result, void>;
 
 /**
@@ -48,6 +49,7 @@ export const here = -100;
 /** A call whose change of the disk is held or delayed looks again after a time in this range. */
 const askAgainNs = { min: nsPerMs / 10, max: 10 * nsPerMs };
 
+/** One for each thread. */
 export class Caller {
   readonly thread: Thread;
   readonly process: Process;
@@ -143,6 +145,7 @@ export class Caller {
   /** The disk decides how long a change takes, and whether it fails. */
   *change(disk: Disk, change: Change): Waiting {
     const { timeline } = this.machine;
+    if (change.call !== "sync" && change.call !== "directorySync") this.kernel.requireUnwatched(change.path);
     if (disk === this.machine.disk) this.kernel.beforeEffect();
     const call = disk.begin(change);
     while (call.result === undefined) {

@@ -10,6 +10,7 @@ interface Slot {
   closesOnExec: boolean;
 }
 
+/** Each descriptor holds one reference of its file. */
 export class DescriptorTable {
   readonly #slots: (Slot | undefined)[] = [];
 

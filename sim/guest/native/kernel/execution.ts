@@ -33,6 +33,7 @@ export interface MadeCall {
   result?: number | undefined;
 }
 
+/** What all threads of a guest share. */
 export interface ExecutionOptions {
   /** By the numbers of the system calls. */
   readonly calls: readonly (Call | undefined)[];
@@ -56,6 +57,7 @@ export function alternateStackBytes({ alternateStack, isOnAlternateStack }: Thre
     : longs(0, disabled, 0);
 }
 
+/** One for each thread. The scheduler calls `step`. */
 export class Execution {
   readonly #caller: Caller;
   readonly #options: ExecutionOptions;

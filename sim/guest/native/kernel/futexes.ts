@@ -11,6 +11,7 @@ export interface Waiter {
   key: string | undefined;
 }
 
+/** One queue for each word, by the key that its address space gives it. */
 export class Futexes {
   readonly #queues = new Map<string, Set<Waiter>>();
 

@@ -2,6 +2,7 @@
  * The processes of one start of a node: how they begin, signal each other, and end.
  * Source: fork(2), execve(2), wait(2) and signal(7).
  */
+import { posix } from "node:path";
 import type { Random } from "../../../../core/index.ts";
 import type { Machine } from "../../machine/machine.ts";
 import type { Entry, NamedFile } from "../files/entry.ts";
@@ -29,7 +30,7 @@ import {
 } from "./signals.ts";
 import { Thread } from "./thread.ts";
 
-export interface KernelOptions {
+interface KernelOptions {
   readonly machine: Machine;
   readonly random: Random;
   /** Runs the thread up to its next call, and begins that call. */
@@ -48,6 +49,7 @@ export interface Segment {
 
 /** All are real threads of this computer, so a guest that forks without end must not get far. */
 const threadsMax = 2_000;
+/** For the name of a thread. */
 export const nameBytesMax = 15;
 /** The statuses of wait(2). */
 export const statusOf = {
@@ -56,6 +58,7 @@ export const statusOf = {
   resume: 0xffff,
 };
 
+/** All that the processes of one start share. It ends with `halt`. */
 export class Kernel {
   readonly machine: Machine;
   readonly files: FileSystem;
@@ -65,6 +68,8 @@ export class Kernel {
   readonly processes = new Map<number, Process>();
   readonly localSockets = new Map<object | string, LocalSocket>();
   readonly segments = new Map<number, Segment>();
+  /** The paths of each instance of inotify. */
+  readonly watchedPaths = new Set<readonly (string | undefined)[]>();
   readonly beforeEffect: () => void;
   /** The thread that runs, or ran last. */
   current: { readonly thread: Thread; readonly process: Process } | undefined;
@@ -91,6 +96,13 @@ export class Kernel {
   randomBytes(length: number): Buffer {
     const halves = Uint16Array.from({ length: (length + 1) >> 1 }, () => this.#entropy.below(2 ** 16));
     return Buffer.from(halves.buffer, 0, length);
+  }
+
+  /** Call it before that file changes. @throws Obstacle if a process would have to get an event */
+  requireUnwatched(path: string): void {
+    for (const paths of this.watchedPaths) {
+      if (paths.includes(path) || paths.includes(posix.dirname(path))) lack(`an event of inotify for ${path}`);
+    }
   }
 
   newId(): number {

@@ -24,6 +24,7 @@ const firstLimits: readonly (readonly [number, Buffer])[] = [
 /** The parent of a fork, or what a command of the node starts with. */
 type Origin = Process | Pick<Process, "directory" | "image">;
 
+/** The kernel starts, signals and ends it. */
 export class Process {
   readonly id: number;
   /** Undefined for a command of the node, and for an orphan. */

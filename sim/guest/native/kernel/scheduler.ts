@@ -12,6 +12,7 @@ const switchEvery = 8;
 /** Each call takes a further microsecond after this many without a rest. A busy loop then does not stop virtual time. */
 const tiringCalls = 5_000;
 
+/** The seed chooses which ready thread runs. */
 export class Scheduler {
   readonly #timeline: Timeline;
   readonly #random: Random;

@@ -5,6 +5,7 @@ import { constants } from "node:os";
 import { guestUser } from "../files/open-file.ts";
 import { ints, longs, padded } from "../linux/bytes.ts";
 
+/** The signals that the simulator itself uses. */
 export const signals = { kill: 9, segv: 11, pipe: 13, alarm: 14, child: 17, resume: 18, stop: 19, last: 64 } as const;
 /** Only signals from this one on are queued several times. */
 export const firstRealTime = 32;
@@ -42,8 +43,11 @@ export interface Action {
   readonly mask: bigint;
 }
 
+/** SIG_DFL and SIG_IGN. */
 export const handlers = { default: 0, ignore: 1 } as const;
+/** The action with which each signal begins. */
 export const defaultAction: Action = { handler: handlers.default, flags: 0, returnAt: 0, mask: 0n };
+/** The flags of sigaction(2). */
 export const actionFlags = {
   ...{ noChildStops: 1, noZombies: 2, onStack: 0x800_0000 },
   ...{ restarts: 0x1000_0000, staysUnblocked: 0x4000_0000, once: 1 << 31 },
@@ -51,6 +55,7 @@ export const actionFlags = {
 
 /** Its bit in a mask. */
 export const bitOf = (signal: number): bigint => 1n << BigInt(signal - 1);
+/** The mask of SIGKILL and SIGSTOP. */
 export const unblockable = bitOf(signals.kill) | bitOf(signals.stop);
 
 /** What a signal does to a process with that action. */

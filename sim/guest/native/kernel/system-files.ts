@@ -13,17 +13,20 @@ import {
   textEntry,
 } from "../files/entry.ts";
 import { fileType, guestUser, type OpenFile } from "../files/open-file.ts";
-import { noBytes } from "../linux/bytes.ts";
+import { noBytes, pageBytes } from "../linux/bytes.ts";
 import { layout, processor } from "../linux/x86-64.ts";
 import type { Kernel } from "./kernel.ts";
 import type { Process } from "./process.ts";
 import type { Thread } from "./thread.ts";
 import { firstWallSeconds, nsPerSecond } from "./time.ts";
 
+/** The memory that a guest sees. It is no limit. */
 export const memoryBytes = 4 * 2 ** 30;
+/** The release of Linux that a guest sees. */
 export const kernelRelease = "6.1.0";
 /** The only user. Its home is the data directory. */
 export const guestName = "guest";
+/** The data directory. */
 export const homePath = "/data";
 /** Each process reports this much memory, because the real figure differs between runs. */
 const residentPages = 16_384;
@@ -47,7 +50,7 @@ export function mountSystemFiles(kernel: Kernel): void {
       ...{ null: deviceEntry(() => noBytes), zero: deviceEntry((length) => Buffer.alloc(length)) },
       ...{ random, urandom: random, fd: link("/proc/self/fd"), ...streams },
     }),
-    "/proc": directoryEntry(() => procOf(kernel)),
+    "/proc": procOf(kernel),
     "/sys": folder({ devices: folder({ system: folder({ cpu: folder(cpus) }) }) }),
     "/var/run": link("/run"),
     "/etc/hosts": textEntry(() => machine.network.hostsFile),
@@ -56,7 +59,7 @@ export function mountSystemFiles(kernel: Kernel): void {
       `root:x:0:0::/root:/bin/sh\n${guestName}:x:${guestUser}:${guestUser}::${homePath}:/bin/sh\nnobody:x:65534:65534::/:/bin/false`,
     ),
     "/etc/group": fixed(`root:x:0:\n${guestName}:x:${guestUser}:`),
-    "/etc/nsswitch.conf": fixed("passwd: files\ngroup: files\nhosts: files\nservices: files\nprotocols: files"),
+    "/etc/nsswitch.conf": fixed("passwd: files\ngroup: files\nhosts: files dns\nservices: files\nprotocols: files"),
     "/etc/resolv.conf": fixed("nameserver 127.0.0.1"),
     "/etc/machine-id": fixed(machine.ip.toString(16).padStart(32, "0")),
     ...{ "/etc/localtime": undefined, "/etc/timezone": undefined, "/etc/ld.so.preload": undefined },
@@ -64,8 +67,8 @@ export function mountSystemFiles(kernel: Kernel): void {
   for (const [path, make] of Object.entries(mounts)) files.mount(path, make);
 }
 
-function procOf(kernel: Kernel): Children {
-  const { machine, processes, current } = kernel;
+function procOf(kernel: Kernel): EntryMaker {
+  const { machine, processes } = kernel;
   const kib = (bytes: number): string => `${bytes / 1_024} kB`;
   const memory = {
     MemTotal: memoryBytes,
@@ -78,10 +81,9 @@ function procOf(kernel: Kernel): Children {
   };
   const uuid = (hex: string): string => hex.replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
   const idle = "0 0 0 6000 0 0 0 0 0 0";
-  return {
-    ...Object.fromEntries([...processes.values()].map((each) => [each.id, directoryEntry(() => filesOf(each))])),
-    self: link(`${current?.process.id}`),
-    "thread-self": link(`${current?.process.id}/task/${current?.thread.id}`),
+  const ofMachine = {
+    self: linkEntry(() => `${kernel.current?.process.id}`),
+    "thread-self": linkEntry(() => `${kernel.current?.process.id}/task/${kernel.current?.thread.id}`),
     cpuinfo: fixed(
       `processor\t: 0\nmodel name\t: ${processor.name}\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\nflags\t\t: fpu sse sse2\n`,
     ),
@@ -90,7 +92,7 @@ function procOf(kernel: Kernel): Children {
         .map(([name, bytes]) => `${name}: ${kib(bytes)}`)
         .join("\n"),
     ),
-    stat: fixed(`cpu  ${idle}\ncpu0 ${idle}\nctxt 0\nbtime ${firstWallSeconds - 60}\nprocesses ${processes.size}`),
+    stat: fixed(`cpu  ${idle}\ncpu0 ${idle}\nctxt 0\nbtime ${firstWallSeconds - 60}\nprocesses 1`),
     uptime: textEntry(() => `${(machine.clock.monotonicNs / nsPerSecond).toFixed(2)} 0.00\n`),
     loadavg: fixed("0.00 0.00 0.00 1/1 1"),
     version: fixed(`Linux version ${kernelRelease}`),
@@ -112,49 +114,42 @@ function procOf(kernel: Kernel): Children {
       vm: folder({ overcommit_memory: fixed("1"), max_map_count: fixed("1048576"), swappiness: fixed("0") }),
     }),
   };
+  return directoryEntry(() => {
+    const children: { [name: string]: EntryMaker } = { ...ofMachine };
+    for (const [id, process] of processes) children[id] = directoryEntry(() => filesOf(process));
+    return children;
+  });
+}
+
+const stateOf = ({ endStatus }: Process): string => (endStatus === undefined ? "S" : "Z");
+
+function statOf(process: Process, { id, name }: Pick<Thread, "id" | "name">): string {
+  const { parent, group, session, liveThreads } = process;
+  const relatives = `${id} (${name}) ${stateOf(process)} ${parent?.id ?? 1} ${group} ${session} 0 -1`;
+  const memory = `${pageBytes * residentPages} ${residentPages} 0 0 0 ${layout.stackAt + layout.stackBytes - pageBytes}`;
+  return `${relatives}${" 0".repeat(9)} 20 0 ${liveThreads.length} 0 0 ${memory}${" 0".repeat(24)}\n`;
+}
+
+function statusOf(process: Process, { id, name }: Pick<Thread, "id" | "name">): string {
+  const [ids, size] = [Array(4).fill(guestUser).join("\t"), `${(pageBytes * residentPages) / 1_024} kB`];
+  const fields = {
+    ...{ Name: name, State: stateOf(process), Tgid: process.id, Pid: id, PPid: process.parent?.id ?? 1 },
+    ...{ Uid: ids, Gid: ids, VmSize: size, VmRSS: size, Threads: process.liveThreads.length },
+  };
+  return Object.entries(fields)
+    .map(([field, value]) => `${field}:\t${value}\n`)
+    .join("");
 }
 
 function filesOf(process: Process, thread: Thread | undefined = process.threads[0]): Children {
-  const { id, image, descriptors, parent, liveThreads } = process;
-  const [name, state] = [thread?.name ?? process.name, process.endStatus === undefined ? "S" : "Z"];
-  const ids = Array(4).fill(guestUser).join("\t");
-  const stat = [
-    ...[
-      thread?.id ?? id,
-      `(${name})`,
-      state,
-      parent?.id ?? 1,
-      process.group,
-      process.session,
-      0,
-      -1,
-      ...Array(9).fill(0),
-      20,
-      0,
-    ],
-    ...[
-      liveThreads.length,
-      0,
-      0,
-      4_096 * residentPages,
-      residentPages,
-      0,
-      0,
-      0,
-      layout.stackAt + layout.stackBytes - 4_096,
-    ],
-    ...Array(24).fill(0),
-  ];
-  const status = {
-    ...{ Name: name, State: state, Tgid: id, Pid: thread?.id ?? id, PPid: parent?.id ?? 1, Uid: ids, Gid: ids },
-    ...{ VmSize: `${4 * residentPages} kB`, VmRSS: `${4 * residentPages} kB`, Threads: liveThreads.length },
-  };
+  const { image, descriptors, liveThreads } = process;
+  const named = thread ?? process;
   const tasks = (): Children =>
     Object.fromEntries(liveThreads.map((each) => [each.id, directoryEntry(() => filesOf(process, each))]));
   return {
     cmdline: textEntry(() => `${image.words.join("\0")}\0`),
     environ: textEntry(() => `${image.variables.join("\0")}\0`),
-    comm: fixed(name),
+    comm: fixed(named.name),
     cwd: linkEntry(() => process.directory.path, process.directory),
     exe: linkEntry(() => image.program.entry.path, image.program.entry),
     root: link("/"),
@@ -163,13 +158,9 @@ function filesOf(process: Process, thread: Thread | undefined = process.threads[
     ),
     task: directoryEntry(tasks),
     maps: textEntry(() => (thread === undefined ? "" : mapsOf(thread))),
-    stat: fixed(stat.join(" ")),
+    stat: textEntry(() => statOf(process, named)),
     statm: fixed(`${residentPages} ${residentPages} 0 0 0 0 0`),
-    status: fixed(
-      Object.entries(status)
-        .map(([field, value]) => `${field}:\t${value}`)
-        .join("\n"),
-    ),
+    status: textEntry(() => statusOf(process, named)),
     limits: fixed(
       `Limit  Soft Limit  Hard Limit  Units\nMax open files  ${process.descriptorsMax}  ${process.descriptorsMax}  files`,
     ),

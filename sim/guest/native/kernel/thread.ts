@@ -4,6 +4,7 @@
 import type { Tracee } from "../linux/tracee.ts";
 import type { SignalInfo } from "./signals.ts";
 
+/** `Execution` runs it. */
 export class Thread {
   readonly id: number;
   readonly processId: number;

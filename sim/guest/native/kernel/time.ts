@@ -6,6 +6,7 @@ import type { Machine } from "../../machine/machine.ts";
 import { get64, longs } from "../linux/bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 
+/** The unit of a `timespec`. */
 export const nsPerSecond = 1e9;
 /** The wall clock of a machine counts from this second. */
 export const firstWallSeconds = firstWallUs / 1e6;
@@ -14,10 +15,12 @@ const foreverNs = 30 * 86_400 * nsPerSecond;
 
 /** Returns the nanoseconds that are left until a moment, as the machine's clock counts them. */
 export type Deadline = () => number;
+/** The deadline of a wait without a limit. */
 export const never: Deadline = () => Number.POSITIVE_INFINITY;
 
 /** CLOCK_REALTIME, its coarse form, its alarm, and CLOCK_TAI. */
 export const isWallClock = (clock: number): boolean => [0, 5, 8, 11].includes(clock);
+/** Whether that clock counts the CPU time of a thread or a process. */
 export const isCpuClock = (clock: number): boolean => clock < 0 || clock === 2 || clock === 3;
 
 /** A `timespec`. @param unitNs 1,000 gives a `timeval` */

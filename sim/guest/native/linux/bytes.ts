@@ -6,7 +6,9 @@ const wordValues = 2 ** 32;
 /** A number holds all integers whose upper half lies within this bound. */
 const exactHigh = 2 ** 20;
 
+/** The unit of mappings. */
 export const pageBytes = 4_096;
+/** The end of a file, or an empty value. */
 export const noBytes = Buffer.alloc(0);
 
 /** Rounds up to a multiple of the unit. */

@@ -16,8 +16,9 @@ export interface Fault {
 }
 
 /** "alarm": the process has computed for a further `alarmMs`. */
-export type Stop = "call" | "alarm" | "step" | Fault;
+type Stop = "call" | "alarm" | "step" | Fault;
 
+/** A real timer stops a process after each such CPU time. */
 export const alarmMs = 50;
 
 const request = {
@@ -38,6 +39,7 @@ const textBytesMax = 128 << 10;
 
 let transfer: Area | undefined;
 
+/** Its methods throw `ended` when the thread is gone. */
 export class Tracee {
   readonly registers = new Registers();
   readonly realId: number;

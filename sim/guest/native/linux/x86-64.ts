@@ -79,6 +79,7 @@ export const layout = {
 
 /** The offsets in the shared page. `scratch` takes the arguments of real calls. */
 export const shared = { monotonicNs: 0, wallNs: 8, readings: 16, scratch: 64 } as const;
+/** The address of the shared page in each guest. */
 export const sharedAt = layout.codeAt + pageBytes;
 
 /** The positions in `user_regs_struct`. */
@@ -92,6 +93,7 @@ const contextRegisters = [
   ...[reg.r8, reg.r9, reg.r10, reg.r11, reg.r12, reg.r13, reg.r14, reg.r15, reg.rdi, reg.rsi, reg.rbp, reg.rbx],
   ...[reg.rdx, reg.rax, reg.rcx, reg.rsp, reg.rip, reg.flags],
 ];
+/** The size of `user_regs_struct`. */
 export const registerBytes = 216;
 /** NT_X86_XSTATE: the registers of floating point and vectors. */
 export const extendedRegisterSet = 0x202;
@@ -101,7 +103,7 @@ const context = { stack: 16, registers: 40, extendedAt: 224, mask: 296, size: 30
 const [redZoneBytes, signalInfoBytes, legacyStateBytes, directionFlag] = [128, 128, 512, 0x400];
 
 /** What a handler of a signal finds on its stack. */
-export interface SignalFrame {
+interface SignalFrame {
   readonly signal: number;
   readonly handler: number;
   readonly returnAt: number;
@@ -312,6 +314,7 @@ const clockFunctions = { __vdso_clock_gettime: 0x38, __vdso_gettimeofday: 0x6b, 
 /** Makes the call in rbx, and then the call `gateEnd` with its result. */
 const gateCode = hex("89d8 0f05 4889c7 b8ff030000 0f05");
 const gateAt = layout.codeAt + code.gate;
+/** No kernel has this call. It only stops the thread. */
 export const gateEnd = 1_023;
 
 /** The only real calls that a guest can make. None opens a socket, changes a name, or reaches another process. */

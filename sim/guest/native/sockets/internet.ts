@@ -31,6 +31,8 @@ abstract class InternetSocket<Inner extends GuestSocket> extends SocketFile {
   protected readonly machine: Machine;
   /** Where its last datagram went. */
   protected receiver: Address | undefined;
+  /** The address that `bind` has chosen. */
+  protected boundIp = anyIp;
 
   constructor(machine: Machine, kind: SocketKind, flags: number, inner: Inner) {
     super(kind, flags);
@@ -54,7 +56,9 @@ abstract class InternetSocket<Inner extends GuestSocket> extends SocketFile {
 
   bind(bytes: Buffer): number {
     const address = this.addressOf(bytes, E.ADDRNOTAVAIL);
-    return this.inner.address === undefined ? resultOf(this.inner.bind(address)) : E.INVAL;
+    const result = this.inner.address === undefined ? resultOf(this.inner.bind(address)) : E.INVAL;
+    if (result === 0) this.boundIp = address.ip;
+    return result;
   }
 
   override setOption(name: string, value: Buffer): number {
@@ -89,6 +93,7 @@ abstract class InternetSocket<Inner extends GuestSocket> extends SocketFile {
 
 const familyOnMachine = (kind: SocketKind): number => (kind.family === family.ipv6 ? families.ipv6 : families.ipv4);
 
+/** Only one call reports an error of its connection, as on Linux. */
 export class TcpSocket extends InternetSocket<StreamSocket> {
   /** A call of `connect` has reported the outcome. */
   #hasToldOutcome = false;
@@ -202,6 +207,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   }
 }
 
+/** Without multicast and broadcast. */
 export class UdpSocket extends InternetSocket<DatagramSocket> {
   static create(machine: Machine, kind: SocketKind, flags: number): UdpSocket {
     return new UdpSocket(machine, kind, flags, new DatagramSocket(machine, familyOnMachine(kind)));
@@ -215,7 +221,9 @@ export class UdpSocket extends InternetSocket<DatagramSocket> {
     if (bytes.length < 2 || bytes.readUInt16LE() !== family.none) {
       return resultOf(this.inner.connect(this.addressOf(bytes, E.NETUNREACH)));
     }
+    // getaddrinfo of glibc uses one socket to find the source address for each of its results.
     this.inner.peer = undefined;
+    this.inner.address &&= { ...this.inner.address, ip: this.boundIp };
     return 0;
   }
 

@@ -29,6 +29,7 @@ const addressBytesMax = 110;
 /** What a message costs in a buffer beside its bytes. */
 const recordBytes = 768;
 
+/** Its bytes take no time. */
 export class LocalSocket extends SocketFile {
   readonly #names: LocalNames;
   #name = unnamed;

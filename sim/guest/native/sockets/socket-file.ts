@@ -7,7 +7,9 @@ import { get64, ints, longs } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 
+/** The address families. */
 export const family = { none: 0, local: 1, ipv4: 2, ipv6: 10, netlink: 16 } as const;
+/** The types of socket(2). */
 export const socketType = { stream: 1, datagram: 2, raw: 3, packets: 5 } as const;
 
 /** The arguments of socket(2). */
@@ -32,6 +34,7 @@ export const option = {
   ...{ credentials: "1/17", receiveTimeout: "1/20", sendTimeout: "1/21", listens: "1/30", protocol: "1/38" },
   ...{ family: "1/39", keepAlive: "1/9", onlyIpv6: "41/26", tcpInfo: "6/11" },
 };
+/** The size of a socket's buffers on Linux. */
 export const bufferBytes = 212_992;
 
 const defaults = new Map([

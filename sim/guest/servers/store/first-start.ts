@@ -18,7 +18,7 @@ import { type Commands, type DataFile, dataDirectory, ipOf, type PreparedNode } 
 import { type Programs, startCommands } from "./programs.ts";
 
 /** A node whose commands of `initialize` have run. */
-export interface InitializedNode extends PreparedNode {
+interface InitializedNode extends PreparedNode {
   /** The files of this computer that those commands have read, each with its size and time. */
   readonly sources: ReadonlyMap<string, string>;
 }

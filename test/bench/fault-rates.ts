@@ -1,0 +1,51 @@
+/*
+ * Counts the faults that the simulator and the drills make on a store in a minute.
+ */
+import { spawnSync } from "node:child_process";
+import { faultlineCommand } from "../../chaos/cluster/programs.ts";
+import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
+import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
+import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../sim/guest/scope.ts";
+import { subjectOf } from "../../sim/guest/subject-of.ts";
+import { cpuS } from "./cost/cpu-time.ts";
+
+/** Without stalls, of which a history has hundreds, and without the moments that only lead to a fault. */
+const counted: readonly string[] = faultNames.filter(
+  (name) => !faultTable[name].isRepair && name !== "stall" && name !== "interrupt",
+);
+
+const faultsOf = (history: readonly HistoryEvent[]): number =>
+  history.reduce((sum, event) => {
+    if (event.type !== "fault" || !counted.includes(event.fault)) return sum;
+    return sum + (event.result === "done" ? 1 : event.withdraws === undefined ? 0 : -1);
+  }, 0);
+
+/** Compiles the server, if it is in Go. */
+export async function subjectNamed(text: string) {
+  const guest = await guestOfTarget(text);
+  if (guest === undefined) throw new Error(`${text} is no guest`);
+  return subjectOf(guest);
+}
+
+/** Runs plans of the search for so many CPU seconds, which include those of native guests. */
+export async function simulatedFaultsPerMinute(target: string, seconds: number): Promise<number> {
+  const subject = await subjectNamed(target);
+  const beganS = cpuS();
+  let faults = 0;
+  for (let seed = 1; cpuS() - beganS < seconds; seed++) {
+    faults += faultsOf((await guestScope.run(subject.planOf(subject.searched, seed))).history);
+  }
+  return (faults * 60) / (cpuS() - beganS);
+}
+
+/** For each minute of real time. */
+export function drilledFaultsPerMinute(target: string, searchS: number, out: string): number {
+  const flags = ["--search-s", `${searchS}`, "--shrink-s", "0", "--seed", "1", "--json", "--out", out];
+  const { command, args } = faultlineCommand("drill", "--target", target, ...flags);
+  const { status, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });
+  if (status !== 0 && status !== 1) throw new Error(`the search ended with ${status}:\n${stderr}${stdout}`);
+  const { faults, seconds }: SearchSummary = JSON.parse(stdout);
+  return (faults * 60) / seconds;
+}

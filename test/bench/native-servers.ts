@@ -1,0 +1,34 @@
+/*
+ * Measures native guests: the faults of a CPU minute in the simulator beside those of a minute of drills, and the memory
+ * of the simulating thread. It needs Debian's redis-server and zookeeper.
+ *
+ *     npm run build && node --import tsx test/bench/native-servers.ts [--search-s 120]
+ */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { printFigure } from "./cost/figure.ts";
+import { drilledFaultsPerMinute, simulatedFaultsPerMinute } from "./fault-rates.ts";
+
+const { values } = parseArgs({ options: { "search-s": { type: "string", default: "120" } } });
+const searchS = Number(values["search-s"]);
+const out = mkdtempSync(join(tmpdir(), "faultline-bench-native-"));
+const goals = [
+  { target: "redis", factor: 10 },
+  { target: "zookeeper", factor: 3 },
+];
+
+try {
+  for (const { target, factor } of goals) {
+    const simulated = await simulatedFaultsPerMinute(target, searchS / 2);
+    const drilled = drilledFaultsPerMinute(target, searchS, out);
+    printFigure({ what: `drills on ${target}`, unit: "faults a minute", value: drilled });
+    const what = `the simulator on ${target}; the goal is ${factor} times the drills`;
+    printFigure({ what, unit: "faults a CPU minute", value: simulated, atLeast: factor * drilled });
+  }
+  const value = process.resourceUsage().maxRSS / 1_000;
+  printFigure({ what: "a thread that runs native guests, without them", unit: "MB", value, atMost: 1_000 });
+} finally {
+  rmSync(out, { recursive: true, force: true });
+}
