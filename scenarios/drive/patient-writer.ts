@@ -3,17 +3,22 @@
  * healing. Their failure proves nothing: they may give up sooner than a slow server answers, or have no calls left.
  */
 
-import type { PlannedCall, PlannedClient, PlannedOperation } from "../plan/plan.ts";
-import { callMsOf } from "../session/final.ts";
+import type { Plan, PlannedCall, PlannedClient, PlannedOperation } from "../plan/plan.ts";
+import { callMsOf, type FinalReads } from "../session/final.ts";
+import type { Recorder } from "../session/recorder.ts";
 import { isStoreWrite } from "../workload/index.ts";
-import type { PlanWorld } from "./plan-runner.ts";
 
 const writeEveryMs = 250;
 
-type World = Pick<PlanWorld, "plan" | "recorder" | "progressWrite" | "callMs">;
+export interface WriterWorld extends Pick<FinalReads, "callMs"> {
+  readonly plan: Plan;
+  readonly recorder: Recorder;
+  /** Returns a write that proves progress if it succeeds. Absent: a put of etcd. */
+  readonly progressWrite?: ((callId: number) => PlannedOperation) | undefined;
+}
 
 /** The time after the healing at which it begins. Infinite if the plan has such a client itself. */
-export function patientWriterAfterMs(world: World): number {
+export function patientWriterAfterMs(world: WriterWorld): number {
   const { safetyMs, progressBoundMs } = world.plan.phases;
   const isLateWrite = ({ atMs, operation }: PlannedCall): boolean =>
     atMs >= safetyMs + 0.75 * progressBoundMs && (["put", "txn"].includes(operation.op) || isStoreWrite(operation));
@@ -25,7 +30,7 @@ export function patientWriterAfterMs(world: World): number {
 const putOfEtcd = (callId: number): PlannedOperation => ({ op: "put", key: "faultline/progress", value: `p${callId}` });
 
 /** It writes at one node after the other, until the time limit for progress. */
-export function patientWriter(world: World): PlannedClient {
+export function patientWriter(world: WriterWorld): PlannedClient {
   const { plan, recorder, progressWrite = putOfEtcd } = world;
   const { safetyMs, progressBoundMs } = plan.phases;
   const firstMs = Math.floor(patientWriterAfterMs(world));

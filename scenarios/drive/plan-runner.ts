@@ -8,18 +8,15 @@ import { defaultCheckOptions } from "../check/context.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { Later } from "../later.ts";
-import type { Plan, PlannedClient, PlannedOperation } from "../plan/plan.ts";
+import type { PlannedClient } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
-import type { Recorder } from "../session/recorder.ts";
 import { ClientLinks, type LinkOptions } from "./client-links.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
-import { patientWriter, patientWriterAfterMs } from "./patient-writer.ts";
+import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
 import { PlannedSessions } from "./sessions.ts";
 
-export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "clientsOf"> {
-  readonly plan: Plan;
-  readonly recorder: Recorder;
+export interface PlanWorld extends FaultWorld, FinalReads, WriterWorld, Pick<LinkOptions, "clientsOf"> {
   /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */
   readonly members: readonly string[];
   /** Whether the final reads include the member at that position. */
@@ -28,8 +25,6 @@ export interface PlanWorld extends FaultWorld, FinalReads, Pick<LinkOptions, "cl
   readonly isDamaged?: (name: string) => boolean;
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
-  /** Returns a write that proves progress if it succeeds. Absent: a put of etcd. */
-  readonly progressWrite?: ((callId: number) => PlannedOperation) | undefined;
   /** All nodes have answered the final reads. It may change them, and answers true if the reads are to be repeated. */
   readonly afterFinalReads?: ((answer: (readsAgain: boolean) => void) => void) | undefined;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */

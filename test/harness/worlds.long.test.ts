@@ -10,7 +10,7 @@ import { type BrokenRow, brokenRows, correctRows, type Row } from "./subjects.ts
 
 const rows: readonly (Row & Partial<BrokenRow>)[] = [...brokenRows, ...correctRows];
 
-test.each(rows.filter((row) => row.kind === "guest" && row.scenario !== undefined))(
+test.each(rows.filter((row) => row.kind === "store" || (row.kind === "guest" && row.scenario !== undefined)))(
   "$kind that $name",
   { timeout: buildMsMax },
   async (row) => {
