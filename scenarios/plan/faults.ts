@@ -456,7 +456,8 @@ const rows = {
       /** The share of the sites that stall. Each site decides once. */
       percent: wholeNumber({ min: 1, max: 100 }),
     },
-    phrase: ({ members, detail }) => `a goroutine of ${members} stalls for ${detail}`,
+    phrase: ({ members, detail }) =>
+      `a ${detail?.includes("(thread ") ? "thread" : "goroutine"} of ${members} stalls for ${detail}`,
     needs: "goroutines",
   }),
   /** It acts once, and a member that panics restarts after `forMs`. The simulator skips it. */

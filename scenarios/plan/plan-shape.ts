@@ -242,7 +242,7 @@ export const planShape = objectOf(
       { target: name, hash: name },
       {
         fetch: oneOfTexts(["node"]),
-        native: objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }),
+        native: objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }, { version: name }),
       },
     ),
     hazards: listOf(oneOfTexts(hazardNames)),

@@ -171,6 +171,8 @@ export interface NativePrograms {
   /** The installed programs and libraries that a node loads at its start. */
   readonly files: readonly { readonly name: string; readonly hash: string }[];
   readonly processor: string;
+  /** As the command `version` of the file prints it. */
+  readonly version?: string;
 }
 
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */

@@ -5,13 +5,13 @@
 import { UsageError } from "../../reports/exit-code.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
-import { programOf } from "../../scenarios/server/store/command.ts";
+import { programOf, versionIn } from "../../scenarios/server/store/command.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
 import { NoWebAssembly } from "../guest/compile/build-error.ts";
 import { findProgram } from "../guest/native/command.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
-import { initialized } from "../guest/servers/store/first-start.ts";
+import { initialized, runOnNode } from "../guest/servers/store/first-start.ts";
 import { nativeProgramsOf } from "../guest/servers/store/native-programs.ts";
 import type { PreparedNode } from "../guest/servers/store/preparation.ts";
 import { whyNotWebAssembly } from "../guest/servers/store/programs.ts";
@@ -40,6 +40,7 @@ interface StoreGuests {
   readonly native?: NativePrograms;
 }
 
+const versionMsMax = 10_000;
 const untestedLeaks: Untested = {
   kind: "check",
   name: leaksCheck,
@@ -88,7 +89,25 @@ async function nativeGuests({ target, name, facts, nodes }: StoreOrder, why?: st
     throw new UsageError(`${name}: the program ${missing} is not installed; ${remedy}`);
   }
   const builds = facts.go === undefined ? [] : (await nativeBuildsOf(target, go)).map(buildOf);
-  return { builds, untested: [untestedLeaks], native: nativeProgramsOf(nodes, builds, name) };
+  const version = versionOf(name, facts, builds);
+  return {
+    builds,
+    untested: [untestedLeaks],
+    native: { ...nativeProgramsOf(nodes, builds, name), ...(version && { version }) },
+  };
+}
+
+/** The command also shows whether the server behind a program such as java is installed. @throws UsageError */
+function versionOf(name: string, { version, install }: StoreFacts, builds: readonly Build[]): string | undefined {
+  if (version === undefined) return undefined;
+  const { run } = runOnNode({ builds, isNative: true }, 0, [], undefined);
+  const { exitCode, obstacle, lines } = run([version.map(String)], versionMsMax);
+  if (exitCode === 0) return versionIn(lines.join("\n"));
+  const remedy =
+    install === undefined ? "install the server, or correct the command" : `to install the server, run: ${install}`;
+  throw new UsageError(
+    [`${name}: ${obstacle ?? "the command of version failed"}; ${remedy}`, ...lines.slice(-5)].join("\n"),
+  );
 }
 
 /** An installed program of a similar name must not be tested in place of the compiled one. @throws UsageError */

@@ -17,3 +17,6 @@ export function splitCommand(command: readonly string[]): {
 }
 
 export const programOf = (command: readonly string[]): string => splitCommand(command).words[0] ?? "";
+
+/** The version in the output of the command `version`. */
+export const versionIn = (output: string): string | undefined => /\d+(?:\.\d+)+/.exec(output)?.[0];

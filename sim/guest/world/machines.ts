@@ -69,7 +69,7 @@ export class GuestMachines implements Machines {
 
   recordIdleFaults(): void {
     for (const { fault, name } of this.#idleStalls)
-      this.#run.log.record(fault, skipped("no goroutine passed its sites", [name]));
+      this.#run.log.record(fault, skipped("no goroutine or thread passed its sites", [name]));
   }
 
   whyNot(fault: Fault): string | undefined {

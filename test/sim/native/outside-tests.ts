@@ -23,6 +23,7 @@ interface Suite {
 
 const goSuites = ["os", "net", "syscall", "time", "os/exec", "os/signal"];
 const pythonSuites = ["test_socket", "test_threading", "test_select", "test_poll", "test_epoll", "test_mmap"];
+const leftOut = new Map([["TestSplice", "it is not run, because its gigabytes would take minutes"]]);
 const [limitMs, callsMax] = [1_800_000, 400_000];
 
 const [given = "reports/out/outside-tests", ...chosen] = process.argv.slice(2);
@@ -109,7 +110,8 @@ function passedOnLinux(name: string, suite: Suite): readonly string[] {
 
 /** Yields each test that does not pass, with the reason. */
 function* failuresAsGuest(suite: Suite, tests: readonly string[]): Generator<string> {
-  for (let open = tests; open.length > 0; ) {
+  for (const [test, why] of leftOut) if (tests.includes(test)) yield `${test}: ${why}`;
+  for (let open = tests.filter((test) => !leftOut.has(test)); open.length > 0; ) {
     const batch = suite.isSequential ? open : open.slice(0, 1);
     let calls = 0;
     const onCall = (): void => {

@@ -44,6 +44,7 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     const plan = await shortPlan("redis", faults);
     const [first, again] = [await guestScope.run(plan), await guestScope.run(plan)];
     expect([first.verdict, first.digest]).toEqual(["holds", again.digest]);
+    expect(plan.store?.native?.version).toMatch(/^\d+\.\d+\.\d+$/);
     expect(first.checks.map(({ name }) => name)).not.toContain("leaks");
     expect(first.untested).toContainEqual(expect.objectContaining({ kind: "check", name: "leaks" }));
     expect((await guestScope.run(await shortPlan("redis:appendfsync=no", faults))).verdict).toBe("violated");
@@ -76,6 +77,7 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
       /initialize: sh .* ends with exit code 3 on n1\nbroken/,
     ],
     ["", ["--guest", "wasm"], /cannot run as WebAssembly: the file names no Go package for redis-server; give --guest/],
+    ['version: ["false"]', [], /the command of version failed; to install the server, run: apt-get install redis/],
     ['start: after("ipcmk -Q")', [], /ipcmk on n1 needs msgget, which the simulator lacks/],
   ] as const)("{ %s } %j ends the command", async ([fields, flags, message]) => {
     const words = ["sim", "--jobs", "1", "--target", redisWith(fields), ...flags, "--out", temporaryFolder()];

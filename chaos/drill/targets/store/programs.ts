@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, statSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
-import { programOf } from "../../../../scenarios/server/store/command.ts";
+import { programOf, versionIn } from "../../../../scenarios/server/store/command.ts";
 import { startMsOf } from "../../../../scenarios/server/store/limits.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
@@ -118,7 +118,7 @@ export class StorePrograms {
     const signal = AbortSignal.timeout(onThisMachine(10_000));
     const printed = await runProgram([this.#builtPathOf(program) ?? program, ...args], { signal });
     const output = `${printed.stdout}\n${printed.stderr}`;
-    if (!printed.exitCode) return /\d+(?:\.\d+)+/.exec(output)?.[0];
+    if (!printed.exitCode) return versionIn(output);
     const remedy =
       install === undefined ? "install the server, or correct the command" : `to install the server, run: ${install}`;
     throw new OptionError(`${file.name}: the command of version failed; ${remedy}\n${logExcerpt(output.split("\n"))}`);

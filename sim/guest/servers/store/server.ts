@@ -90,7 +90,7 @@ export class GuestStore extends StoreServer implements GuestServer {
 
 function testedOf(program: string, plan: Plan): GuestServer["origin"]["tested"] {
   const { builds = [], store } = plan;
-  const versions = [...new Set(builds.map(({ version }) => version))];
+  const versions = store?.native?.version ? [store.native.version] : [...new Set(builds.map(({ version }) => version))];
   const installed = store?.native ? [`native, programs ${nativeHashOf(store.native)}`] : [];
   const binary = [...builds.map(({ command, hash }) => `${command}, build ${hash}`), ...installed].join("; ");
   return {
