@@ -166,8 +166,8 @@ const shutDown = onMember<FaultOf<"terminate" | "shutDown">>(function* (name, fa
   if (machines.stateOf(name) === "down") return skipped("it is down already", [name]);
   // Another fault may have cut the links of the member.
   const peersMs = machines.shutdownMsPerPeer * (machines.names.length - 1);
-  const plannedMs = fault.fault === "shutDown" ? fault.withinMs + peersMs : terminateWithinMs;
-  const withinMs = Math.max(plannedMs, machines.stopMs ?? 0);
+  const withinMs =
+    fault.fault === "shutDown" ? fault.withinMs + peersMs : Math.max(terminateWithinMs, machines.stopMs ?? 0);
   run.healed.delete(name);
   const end = yield* machines.shutDown(name, withinMs);
   // A healing does not wait for the shutdown of an interrupt.

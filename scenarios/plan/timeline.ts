@@ -24,8 +24,8 @@ function methodsAt(atMs: number) {
     pause: (target: FaultTarget) => planned({ fault: "pause", target }),
     resume: (target: FaultTarget | "all") => planned({ fault: "resume", target }),
     isolate: (target: FaultTarget) => planned({ fault: "isolate", target }),
-    cutOneWay: ({ from, to }: { readonly from: FaultTarget; readonly to: FaultTarget }) =>
-      planned({ fault: "cutOneWay", from, to }),
+    cutOneWay: (ends: { readonly from: FaultTarget; readonly to: FaultTarget }) =>
+      planned({ fault: "cutOneWay", ...ends }),
     partition: (...groups: (readonly string[])[]) => planned({ fault: "partition", groups }),
     healNetwork: () => planned({ fault: "healNetwork" }),
     links: (law: LinkParameters) => planned({ fault: "linkLaw", law }),
@@ -39,8 +39,8 @@ function methodsAt(atMs: number) {
     fillDisk: (target: FaultTarget) => planned({ fault: "fillDisk", target }),
     defragment: (target: FaultTarget) => planned({ fault: "defragment", target }),
     disarmAlarms: () => planned({ fault: "disarmAlarms" }),
-    failSync: (target: FaultTarget, { persistent }: { readonly persistent: boolean }) =>
-      planned({ fault: "failSync", target, persistent }),
+    failSync: (target: FaultTarget, how: { readonly persistent: boolean }) =>
+      planned({ fault: "failSync", target, ...how }),
     damageLog: (target: FaultTarget) => planned({ fault: "damageLog", target }),
     flipValue: (target: FaultTarget) => planned({ fault: "flipValue", target }),
     mendDisk: (target: FaultTarget) => planned({ fault: "mendDisk", target }),
@@ -59,8 +59,8 @@ function methodsAt(atMs: number) {
     changeRelease: (target: FaultTarget, version: string) => planned({ fault: "changeRelease", target, version }),
     enableDowngrade: (version: string) => planned({ fault: "enableDowngrade", version }),
     terminate: (target: FaultTarget) => planned({ fault: "terminate", target }),
-    shutDown: (target: FaultTarget, { withinMs }: Options<"shutDown", "withinMs">) =>
-      planned({ fault: "shutDown", target, withinMs }),
+    shutDown: (target: FaultTarget, how: Options<"shutDown", "withinMs">) =>
+      planned({ fault: "shutDown", target, ...how }),
     /** By default all calls on all files. */
     slowFile: (target: FaultTarget, how: Options<"slowFile", "byMs">) =>
       planned({ fault: "slowFile", target, call: "any", file: "any", ...how }),
@@ -91,8 +91,8 @@ function methodsAt(atMs: number) {
     /** By default the member panics at a random failpoint, and restarts after one second. */
     failpoint: (target: FaultTarget, how: Options<"failpoint"> = {}) =>
       planned({ fault: "failpoint", target, point: "*", action: "panic", forMs: 1_000, ...how }),
-    damageDisk: (target: FaultTarget, { how, seed = 0 }: Options<"damageDisk", "how">) =>
-      planned({ fault: "damageDisk", target, how, seed }),
+    damageDisk: (target: FaultTarget, how: Options<"damageDisk", "how">) =>
+      planned({ fault: "damageDisk", target, seed: 0, ...how }),
     operation: (target: FaultTarget, name: string) => planned({ fault: "operation", target, name }),
     healAll: () => planned({ fault: "healAll" }),
   };

@@ -2,7 +2,9 @@
  * Fits a plan to a server, in every world, and notes in the plan what it has lost. The run lists that as not tested. The
  * losses come from a comparison of both plans, so no server can drop a part in silence.
  */
+
 import { firstDifference } from "../model/first-difference.ts";
+import { askedChecksOf } from "../plan/checks.ts";
 import { type Fault, isRepair, type PlannedFault } from "../plan/faults.ts";
 import { type LeftOut, missingWorkloadOf, type Plan } from "../plan/plan.ts";
 
@@ -27,7 +29,7 @@ export function fitPlan(plan: Plan, server: Fitting): Plan | Problem {
   if (problem !== undefined) return { problem };
   const fitted = server.fit(plan);
   if ("problem" in fitted || fitted === plan) return fitted;
-  const all = [...(plan.leftOut ?? []), ...lostFaults(plan, fitted, server), ...lostParts(plan, fitted, server.name)];
+  const all = [...(plan.leftOut ?? []), ...lostFaults(plan, fitted, server), ...lostParts(plan, fitted, server)];
   const leftOut = [...new Map(all.map((it) => [JSON.stringify(it), it])).values()];
   const requires = [...new Set([...(plan.requires ?? []), ...(fitted.requires ?? [])])];
   return { ...fitted, ...(requires.length > 0 && { requires }), ...(leftOut.length > 0 && { leftOut }) };
@@ -69,12 +71,14 @@ function changesOf(planned: Fault, made: Fault, { members }: Plan): string[] {
     .map(({ field, now, was }) => `the ${field} ${now} in place of ${was}`);
 }
 
-function lostParts(plan: Plan, fitted: Plan, server: string): LeftOut[] {
+function lostParts(plan: Plan, fitted: Plan, { name: server, functions }: Fitting): LeftOut[] {
   const lost = (kind: LeftOut["kind"], namesOf: (of: Plan) => readonly string[], reason: string): LeftOut[] => {
     const kept = new Set(namesOf(fitted));
     return namesOf(plan).flatMap((name) => (kept.has(name) ? [] : { kind, name, reason: `${server} ${reason}` }));
   };
-  const checks = lost("check", (of) => of.checks, "lacks its calls, or does not promise it");
+  // The default checks of a scenario are about etcd's API, so the user of a store misses none of them.
+  const asked = functions === undefined ? plan.checks : askedChecksOf(plan.checks);
+  const checks = lost("check", (of) => (of === plan ? asked : of.checks), "lacks its calls, or does not promise it");
   if (isGenerated(plan)) return checks;
   const callsOf = ({ clients }: Plan) => clients.flatMap(({ calls }) => calls.map(({ id, atMs }) => `${id} ${atMs}`));
   const hasOwnConfig = fitted.members.some(({ config }, at) => firstDifference(config, plan.members[at]?.config));

@@ -21,7 +21,7 @@ const crash = [at(1_500).kill("n1"), at(1_600).restart("n1")];
 const plain = workload({ clients: 2, operationsPerSecond: 10, keys: 2, operations: { put: 1, get: 1 } });
 
 function fitted(options: Partial<ScenarioOptions>, store: Partial<StoreFacts> = {}, changes: Partial<Plan> = {}): Plan {
-  const given = scenario({ name: "mine", workload: plain, faults: crash, durationMs: 4_000, checks: [], ...options });
+  const given = scenario({ name: "mine", workload: plain, faults: crash, durationMs: 4_000, ...options });
   const plan = { ...generateDrill(given, 1), ...changes };
   const result = fitPlan(plan, storeFitting("kv.ts", { ...facts, ...store }, seededRandom));
   if ("problem" in result) throw new Error(result.problem);
@@ -72,6 +72,12 @@ describe("a plan that is fitted to a store", () => {
       { faults: [at(9).powerLoss("n1")] },
       { exceptFaults: ["powerLoss"] },
       /powerLoss false in place of true/,
+    ],
+    [
+      "shutDown",
+      { faults: [at(9).shutDown("n1", { withinMs: 50 })] },
+      { stopMs: 900 },
+      /900 in place of 50; lower stopMs/,
     ],
     ["kill", { faults: [at(9).kill("leader")] }, { nodes: 3 }, /in place of "leader"; add isLeader/],
     ["kill", { faults: [at(9).kill("n1"), at(9).kill("n3")] }, {}, /target "n1" in place of "n3"/],

@@ -9,8 +9,8 @@ import { type Call, type Entry, type Flaw, type Log, startNode } from "./flawed-
 
 const [host, port, directory = "", ...words] = process.argv.slice(2);
 const flaws = words as Flaw[];
-/** No fault reaches this folder. */
-const elsewhere = join(import.meta.dirname, "elsewhere", directory);
+/** No fault of a drill reaches this folder. A simulated node has its own /tmp, and can write nowhere else. */
+const elsewhere = directory === "/data" ? "/tmp/elsewhere" : join(import.meta.dirname, "elsewhere", directory);
 const isRestart = existsSync(elsewhere);
 mkdirSync(elsewhere, { recursive: true });
 

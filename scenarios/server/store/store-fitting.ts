@@ -31,6 +31,7 @@ function remedyFor(fault: Fault, made: Fault | undefined, { has, nodes }: StoreF
   if (fault.fault === "damageDisk" && made === undefined) return `add "${fault.how}" to survivesDamage`;
   if (made?.fault === "terminate" && fault.fault === "shutDown")
     return "add stopMs to check its time and its exit code";
+  if (made?.fault === "shutDown" && "withinMs" in fault && made.withinMs > fault.withinMs) return "lower stopMs";
   const namesRole = "target" in fault && isRole(fault.target);
   return made !== undefined && namesRole && nodes > 1 && !has.includes("isLeader") ? "add isLeader" : undefined;
 }

@@ -120,6 +120,7 @@ function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
   const changes = {
     ...("target" in fault && { target: nodeOf(fault.target) }),
     ...("powerLoss" in fault && !survives(store, "powerLoss") && { powerLoss: false }),
+    ...(fault.fault === "shutDown" && { withinMs: Math.max(fault.withinMs, store.stopMs ?? 0) }),
     ...("file" in fault && { file: "any" as const }),
   };
   return [{ ...fault, ...changes }];
