@@ -129,10 +129,10 @@ export const floods = aimed((moments, context, shape) =>
 /** Rounds of calls that overlap on few keys: at the start, and at some faults. */
 export const contention = aimed((moments, { random }) =>
   [0, ...someOf(random, moments, 2).map(({ atMs }) => atMs)].flatMap((atMs) => {
-    const [calls, roundMs, spreadMs] = [8, oneOf(random, [5, 20, 50]), oneOf(random, [1, 4, 16])];
-    return several(8, () => {
-      const fromMs = atMs + upTo(random, spreadMs);
-      return { fromMs, untilMs: fromMs + calls * roundMs, calls, sources: [writes(4), gets(1)] };
+    const [calls, roundMs] = [atMs === 0 ? 32 : 6, oneOf(random, [16, 32])];
+    return several(12, () => {
+      const fromMs = atMs + random.below(roundMs);
+      return { fromMs, untilMs: fromMs + calls * roundMs, calls, sources: [writes(7), gets(1)] };
     });
   }),
 );

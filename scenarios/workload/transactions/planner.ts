@@ -10,10 +10,10 @@ import type { Slot } from "../workload.ts";
 import type { TransactionStep } from "./calls.ts";
 
 export function stepPlanner(random: Random): (slot: Slot) => TransactionStep[] {
-  const appendsMax = oneOf(random, [3, 6, 12, 24]);
+  const appendsMax = oneOf(random, [3, 3, 6, 24]);
   const stepsMax = oneOf(random, [2, 3, 4, 6]);
   const active = Array.from({ length: oneOf(random, [2, 3, 5]) }, (_, number) => ({ number, appends: 0 }));
-  const slowPercent = oneOf(random, [10, 30]);
+  const slowPercent = oneOf(random, [25, 50]);
   let nextKey = active.length;
   const stepOf = (item: string | undefined): TransactionStep => {
     const place = random.below(active.length);
@@ -28,8 +28,8 @@ export function stepPlanner(random: Random): (slot: Slot) => TransactionStep[] {
     const writesAt = random.below(length);
     const pausesAt = withProbability(random, slowPercent) ? between(random, { min: 1, max: length - 1 }) : undefined;
     return Array.from({ length }, (_, at) => ({
-      ...stepOf(!isRead && (at === writesAt || withProbability(random, 30)) ? `${id}${"abcdef"[at]}` : undefined),
-      ...(at === pausesAt && { waitMs: oneOf(random, [3, 10, 30]) }),
+      ...stepOf(!isRead && (at === writesAt || withProbability(random, 25)) ? `${id}${"abcdef"[at]}` : undefined),
+      ...(at === pausesAt && { waitMs: oneOf(random, [5, 10, 20]) }),
     }));
   };
 }
