@@ -46,7 +46,7 @@ export const workloadMethods = Object.keys(functions) as WorkloadMethod[];
 export const workloadFunctions: { readonly [Name in WorkloadMethod]: WorkloadFunction } = functions;
 export type WorkloadPromise = (typeof registers | (typeof rows)[number])["promises"][number];
 type WorkloadRequest = RegisterRequest | StoreRequest;
-export type AnyWorkload = Workload<WorkloadRequest, RegisterAnswer | StoreAnswer, WorkloadMethod>;
+type AnyWorkload = Workload<WorkloadRequest, RegisterAnswer | StoreAnswer, WorkloadMethod>;
 export type AnyStoreWorkload = StoreWorkload<StoreRequest, StoreAnswer, WorkloadMethod>;
 
 export const storeWorkloads: readonly AnyStoreWorkload[] = rows;

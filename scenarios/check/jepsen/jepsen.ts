@@ -27,7 +27,7 @@ export interface JepsenHistory {
 }
 
 /** What only the user knows about a history. */
-export interface JepsenOptions {
+interface JepsenOptions {
   /** From {@link initialValueOf}. */
   readonly initial?: EdnValue | undefined;
   readonly level?: IsolationLevel | undefined;

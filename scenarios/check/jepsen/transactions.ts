@@ -16,7 +16,7 @@ import { type CheckResult, resultOfJudgement, unknownResult } from "../verdict.t
 import type { JepsenCalls } from "./calls.ts";
 import { StepReader } from "./steps.ts";
 
-export type TransactionWorkload = "list-append" | "rw-register";
+type TransactionWorkload = "list-append" | "rw-register";
 
 /** A history that only reads is told by its answers. @throws FormatError for a step that the workload lacks */
 export function transactionWorkloadOf(calls: JepsenCalls, given: TransactionWorkload | undefined): TransactionWorkload {
