@@ -45,5 +45,6 @@ export function anyMagnitude(random: Random, { min, max }: Range): number {
   return between(random, { min: low, max: Math.min(max, 2 * low) });
 }
 
-/** Returns an integer from 1 to `max`, of any magnitude. */
-export const upTo = (random: Random, max: number): number => anyMagnitude(random, { min: 1, max: Math.max(1, max) });
+/** Returns an integer of any magnitude from `min` to `max`, or `min` if that is greater. */
+export const upTo = (random: Random, max: number, min = 1): number =>
+  anyMagnitude(random, { min, max: Math.max(min, max) });

@@ -87,7 +87,7 @@ describe("the plans of a store", () => {
   test("have few calls in most runs, and hundreds at once in some", () => {
     const light = simulated.filter(({ features = [] }) => features.includes("load-of/light"));
     expect(light.length).toBeGreaterThan(0.6 * simulated.length);
-    expect(light.flatMap(callsOf).length / light.length).toBeLessThan(60);
+    expect(light.flatMap(callsOf).length / light.length).toBeLessThan(70);
     const heavy = simulated.find(({ features = [] }) => features.includes("load-of/heavy")) ?? expect.unreachable();
     const starts = heavy.clients.map(({ calls }) => calls[0]?.atMs);
     expect(Math.max(...starts.map((ms) => starts.filter((other) => other === ms).length))).toBeGreaterThan(100);

@@ -23,13 +23,11 @@ import * as watch from "../../generate/workload/watch-kinds.ts";
 import { exerciseNames, exercises } from "../../plan/exercises.ts";
 import type { Pace } from "../../plan/profile.ts";
 import { defragmentAtStart } from "../../plan/profile.ts";
-import { anyMagnitude, oneOf, withProbability } from "../../random-values.ts";
+import { oneOf, upTo, withProbability } from "../../random-values.ts";
 import { jobs } from "./jobs.ts";
 import { times } from "./search-scenario.ts";
 
 type Features = { readonly [name: string]: Feature };
-
-const upTo = (random: Random, max: number, min = 1): number => anyMagnitude(random, { min, max });
 
 /** Whether the server or an exercise writes keys that the history lacks. */
 export const hasUnrecordedWrites = ({ contenders, exercises: names = [] }: Topic): boolean =>

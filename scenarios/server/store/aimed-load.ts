@@ -67,6 +67,13 @@ const compared: Aim = ({ atMs, nextMs }, context) => {
   return [{ fromMs, calls: 1, sources: [writes(1)] }, ...readers];
 };
 
+/** Reads throughout the time in which an election usually ends, so that one of them is among the first of a new leader. */
+const afterElection: Aim = ({ atMs, nextMs }, context) => {
+  const electionMs = electionMsOf(context);
+  const [fromMs, untilMs] = [atMs + (electionMs >> 2), Math.min(nextMs, atMs + electionMs)];
+  return nextMs - atMs < electionMs >> 1 ? [] : [{ fromMs, untilMs, calls: 16, sources: [gets(1)] }];
+};
+
 /** Fills windows, batches and queues, and makes megabytes of state. */
 const flood: Aim = ({ atMs }, { random }) => {
   const fromMs = atMs + oneOf(random, [-upTo(random, 64), upTo(random, 512)]);
@@ -103,6 +110,7 @@ export const nearFaults = aimed((moments, context, shape) => {
   const aims = [
     { aim: around, percent: 80 },
     { aim: missed, percent: oneOf(random, [20, 50, 90]) },
+    { aim: afterElection, percent: oneOf(random, [0, 0, 60]) },
     { aim: compared, percent: oneOf(random, [0, 20, 60]) },
   ];
   const volleys = moments.flatMap((moment) =>
