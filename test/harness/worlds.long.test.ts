@@ -10,21 +10,21 @@ import { type BrokenRow, brokenRows, correctRows, type Row } from "./subjects.ts
 
 const rows: readonly (Row & Partial<BrokenRow>)[] = [...brokenRows, ...correctRows];
 
-test.each(rows.filter((row) => row.kind === "store" || (row.kind === "guest" && row.scenario !== undefined)))(
-  "$kind that $name",
-  { timeout: buildMsMax },
-  async (row) => {
-    const folder = temporaryFolder();
-    const [sim, drill] = await withCommands(row, folder, async ({ alone: [program = "", _world, ...options] }) =>
-      [["sim", "--drills", "0"], ["drill"]].map((world) => {
-        const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...world, ...options], {
-          cwd: folder,
-        });
-        return { status, output: `${stdout}${stderr}` };
-      }),
-    );
-    expect(sim?.status, `${sim?.output}\n${drill?.output}`).toBe(drill?.status);
-    expect(sim?.status === 0).toBe(row.shows === undefined);
-    for (const world of [sim, drill]) expect(world?.output).toMatch(row.shows ?? /holds/);
-  },
-);
+/** A simulated node has no folder that a power loss spares. */
+const runsInBoth = (row: Row): boolean =>
+  row.kind === "store" ? !row.flaws?.includes("logIsElsewhere") : row.kind === "guest" && row.scenario !== undefined;
+
+test.each(rows.filter(runsInBoth))("$kind that $name", { timeout: buildMsMax }, async (row) => {
+  const folder = temporaryFolder();
+  const [sim, drill] = await withCommands(row, folder, async ({ alone: [program = "", _world, ...options] }) =>
+    [["sim", "--drills", "0"], ["drill"]].map((world) => {
+      const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...world, ...options], {
+        cwd: folder,
+      });
+      return { status, output: `${stdout}${stderr}` };
+    }),
+  );
+  expect(sim?.status, `${sim?.output}\n${drill?.output}`).toBe(drill?.status);
+  expect(sim?.status === 0).toBe(row.shows === undefined);
+  for (const world of [sim, drill]) expect(world?.output).toMatch(row.shows ?? /holds/);
+});
