@@ -47,6 +47,12 @@ export interface GuestProcess {
    * change the run.
    */
   stacks?(): readonly string[];
+  /**
+   * Reports soon which functions have allocated the live heap since the first such request. That changes the schedule.
+   *
+   * @param onSample gets a stack, with the innermost function first, and an estimate of its bytes
+   */
+  readonly sampleHeap?: ((onSample: (functions: readonly string[], bytes: number) => void) => void) | undefined;
   pause(): void;
   /** Also lets a process that is not paused look at its clock again. */
   resume(): void;

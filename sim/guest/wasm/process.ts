@@ -29,6 +29,8 @@ export interface ProcessOptions extends Launch {
   /** Absent: the process initializes itself, and stops before its `main`. */
   readonly image?: Image;
   readonly heapVariables?: HeapVariables | undefined;
+  /** Its build has `simheap_wasip1.go`. */
+  readonly samplesHeap?: boolean;
   readonly input?: string;
   /** Only for programs with the overlay of packages. */
   readonly invocation?: Invocation;
@@ -52,6 +54,7 @@ const sliceNs = 200 * nsPerUs;
 /** One of this many switches takes a random goroutine instead of the one that Go would take. */
 const shuffleEvery = 5;
 /** The fields of `simControl` in `overlay/std/runtime/sim_wasip1.go`, by their offsets. */
+const heapSignal = 1_000;
 const control = { hasStalls: 0, yieldEvery: 4, signal: 8, printsStacks: 12 } as const;
 const yieldEvery = 1_000;
 
@@ -71,6 +74,7 @@ export class WasmProcess implements GuestProcess {
   readonly canStall = true;
   /** Undefined if the host cannot find the variables of its runtime. */
   readonly heap: Heap | undefined;
+  #onHeapFrame: ((name: string, bytes: number) => void) | undefined;
   readonly #options: ProcessOptions;
   readonly #descriptors = new Descriptors();
   readonly #memory: Memory;
@@ -127,6 +131,15 @@ export class WasmProcess implements GuestProcess {
 
   get readBytes(): number {
     return this.#descriptors.readBytes;
+  }
+
+  get sampleHeap(): GuestProcess["sampleHeap"] {
+    if (!this.#options.samplesHeap) return undefined;
+    return (onSample) => {
+      const functions: string[] = [];
+      this.#onHeapFrame = (name, bytes) => (name === "" ? onSample(functions.splice(0), bytes) : functions.push(name));
+      this.signal(heapSignal);
+    };
   }
 
   pause(): void {
@@ -326,6 +339,8 @@ export class WasmProcess implements GuestProcess {
         this.#options.onAssertion?.(length === 0 ? undefined : JSON.parse(this.#memory.text(at, length)));
         this.#unwindIfEnded();
       },
+      heap_frame: (at: number, length: number, bytes: number) =>
+        this.#onHeapFrame?.(this.#memory.text(at, length), bytes),
       switch: (queued: number) => {
         timeline.nowNs += switchNs;
         if (timeline.nowNs < this.#sliceEndNs) {

@@ -76,6 +76,7 @@ export class Program {
       image,
       onRelease,
       heapVariables: this.#heapVariables,
+      samplesHeap: wasm.Module.imports(this.#module).some(({ name }) => name === "heap_frame"),
     });
   }
 

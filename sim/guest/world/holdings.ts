@@ -16,6 +16,8 @@ export interface Holding {
   readonly place: string;
   readonly count: number;
   readonly goroutines: readonly Goroutine[];
+  /** For memory: the KiB that each function of the server has allocated since the first count, and that are still live. */
+  readonly sites?: ReadonlyMap<string, number>;
   /** Different files that exist, each open once. A server may keep all its files open, so they can grow with its data. */
   readonly mayBeData?: boolean;
 }

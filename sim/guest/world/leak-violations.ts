@@ -11,8 +11,8 @@ import type { GuestNode } from "./node.ts";
 /** Something that a process has gathered in each repetition of the plan. */
 export interface Leak {
   readonly node: Pick<GuestNode, "name" | "isOwn">;
-  /** After the plan, and at the end. */
-  readonly first: Holding;
+  /** Before the last repetition, and at the end. */
+  readonly before: Holding;
   readonly holding: Holding;
   /** In the calm cluster, after the plan, and after each repetition but the last. */
   readonly counts: readonly number[];
@@ -34,14 +34,12 @@ export function violationsOf(leaks: readonly Leak[]): Violation[] {
       const holder = ofNode().find((it) => it.violation.heldBy === undefined && mayHold(it, holding, growth));
       const heldBy = holder?.violation.identity;
       const violation: Violation = {
-        ...violationOf(leak),
+        ...violationOf(leak, holding.kind === "memory" && name !== holding.place ? `, allocated in ${name}` : ""),
         ...(holding.kind === "goroutine" && { stack: leakedText(goroutines) }),
         ...(heldBy !== undefined && { heldBy }),
-        ...(holding.kind !== "memory"
-          ? { identity }
-          : heldBy
-            ? { identity: `of ${heldBy}` }
-            : { identity, isVague: true }),
+        identity,
+        // The build of etcd does not tell which function has allocated the memory.
+        ...(holding.kind === "memory" && name === holding.place && heldBy === undefined && { isVague: true }),
       };
       all.push({ violation, leak, growth, name });
     }
@@ -64,8 +62,18 @@ interface Part {
 }
 
 /** The goroutines of one creator can belong to several leaks. Those of a pool have stopped growing, and are left out. */
-function partsOf({ node, first, holding }: Leak): Part[] {
+function partsOf({ node, before: first, holding }: Leak): Part[] {
   const { kind, place, count, goroutines } = holding;
+  const sites = [...(holding.sites ?? [])].map(([name, kib]) => ({
+    name,
+    goroutines,
+    growth: kib - (first.sites?.get(name) ?? 0),
+  }));
+  if (sites.length > 0)
+    return grownOf(
+      sites.sort((a, b) => b.growth - a.growth),
+      siteGrowthKibMin,
+    );
   if (kind !== "goroutine")
     return [{ name: printable(place.replace(/^\/data\//, "")), goroutines, growth: count - first.count }];
   const keyOf = (it: Goroutine): string => `${String(it.creator?.line).padStart(9)} ${functionsOf(it, node)}`;
@@ -76,12 +84,18 @@ function partsOf({ node, first, holding }: Leak): Part[] {
     const name = median === undefined ? place : `${functionsOf(median, node)} [${median.state}]`;
     return { name, goroutines: own, growth: own.length - before.filter((it) => it === key).length };
   });
-  const largest = Math.max(...parts.map(({ growth }) => growth));
-  return parts.filter(({ growth }) => growth >= Math.min(largest, growthMin));
+  return grownOf(parts, growthMin);
 }
 
-/** Fewer are the work of a moment. */
-const growthMin = 6;
+/** Fewer goroutines are the work of a moment, and less memory is stored data or an error of the sampling. */
+const growthMin = 3;
+const siteGrowthKibMin = 512;
+
+/** At least one part remains, because their sum has grown. */
+function grownOf(parts: readonly Part[], min: number): Part[] {
+  const largest = Math.max(...parts.map(({ growth }) => growth));
+  return parts.filter(({ growth }) => growth >= Math.min(largest, min));
+}
 
 /** Its creator, and the outermost and the innermost function of the server in its stack. */
 function functionsOf({ creator, frames }: Goroutine, { isOwn }: Leak["node"]): string {
@@ -98,12 +112,12 @@ export function growthText({ holding, counts: [calm, first, ...later] }: Pick<Le
   return `${calm} in the calm cluster, ${first} after the plan, and ${holding.count} after ${later.length + 1} repetitions of it${unit}`;
 }
 
-function violationOf(leak: Leak): Violation {
+function violationOf(leak: Leak, site: string): Violation {
   const { node, holding, remedy } = leak;
   const stay = "They stay for a month after the last client has disconnected";
   return {
     rule: `${holding.kind}-leak`,
-    text: `${node.name} gathers ${textOf(holding)}: ${growthText(leak)}. ${stay}${remedy === undefined ? "" : `. ${remedy}`}`,
+    text: `${node.name} gathers ${textOf(holding)}${site}: ${growthText(leak)}. ${stay}${remedy === undefined ? "" : `. ${remedy}`}`,
     calls: [],
     watches: [],
     member: node.name,

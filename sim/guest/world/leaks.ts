@@ -8,7 +8,7 @@ import { type CheckResult, resultOf, untestedResult } from "../../../scenarios/c
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
 import { sleep, type Work } from "../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
-import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
+import { type Goroutine, stableNameOf } from "../../../scenarios/log/go-stacks.ts";
 import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { GuestProcess } from "../machine/process.ts";
@@ -67,8 +67,8 @@ interface Suspect {
   readonly node: GuestNode;
   readonly process: GuestProcess;
   readonly key: string;
-  /** After the plan, and now. */
-  first: Holding;
+  /** Before the last repetition, and now. */
+  before: Holding;
   holding: Holding;
   /** In the calm cluster, after the plan, and after each repetition so far. */
   readonly counts: number[];
@@ -141,7 +141,6 @@ export class LeakSearch {
   *examine(): Work {
     yield* this.#findSuspects();
     yield* this.#settle(shortWaits, this.#hasSurplus);
-    for (const suspect of this.#suspects) suspect.first = suspect.holding;
     let turn = 0;
     while (turn < repetitions.min) yield* this.#repeat(++turn);
     yield* this.#settle(longWaits, this.#hasGrown);
@@ -167,7 +166,10 @@ export class LeakSearch {
     const examined = this.#suspects;
     const [first] = examined;
     if (first === undefined) return;
-    for (const { counts, holding } of examined) counts.push(holding.count);
+    for (const suspect of examined) {
+      suspect.before = suspect.holding;
+      suspect.counts.push(suspect.holding.count);
+    }
     const others = nodes.filter((it) => it !== first.node && it.isRunning);
     const other = others.find((it) => examined.every(({ node }) => node !== it)) ?? others[0];
     const faults = plan.faults.flatMap(({ atMs, fault }) => {
@@ -207,7 +209,7 @@ export class LeakSearch {
     if (process === undefined || node.isRemoved || node.membership !== "now") return [];
     this.#judged += 1;
     return [...(yield* this.#holdingsOf(node))]
-      .map(([key, holding]) => ({ node, process, key, first: holding, holding, counts: [this.#calmCountOf(holding)] }))
+      .map(([key, holding]) => ({ node, process, key, before: holding, holding, counts: [this.#calmCountOf(holding)] }))
       .filter(this.#hasSurplus);
   }
 
@@ -233,12 +235,25 @@ export class LeakSearch {
     for (let collections = 0; bytes !== undefined && node.process === process; collections++) {
       const holding = memoryHolding(bytes, process);
       if (holding.count - this.#calmCountOf(holding) < this.#heapSlackKib) break;
-      if (collections === 2) return holding;
+      if (collections === 2) return { ...holding, sites: yield* this.#sitesOf(node) };
       process.heap.collect();
       yield* this.#wait(measureMs);
       bytes = process.heap.liveBytes;
     }
     return undefined;
+  }
+
+  *#sitesOf({ process, isOwn }: GuestNode): Work<ReadonlyMap<string, number>> {
+    const sites = new Map<string, number>();
+    if (process?.sampleHeap === undefined) return sites;
+    process.sampleHeap((functions, bytes) => {
+      const name = stableNameOf(
+        functions.find(isOwn) ?? functions.find((it) => !it.startsWith("runtime.")) ?? "runtime",
+      );
+      sites.set(name, (sites.get(name) ?? 0) + bytes / 1_024);
+    });
+    yield* this.#wait(measureMs);
+    return sites;
   }
 
   /** A pool grows a little whenever more calls overlap than ever before. A leak grows as much as in the plan itself. */

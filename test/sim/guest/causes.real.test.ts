@@ -9,6 +9,7 @@ import { at } from "../../../scenarios/plan/timeline.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { expectTrueSteps } from "../../harness/true-steps.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 
 const file = join(import.meta.dirname, "tiny-store/tiny.mjs");
@@ -22,13 +23,20 @@ async function runOf(server: string, faults: readonly PlannedFault[], seed = 1) 
 
 const causesOf = async (...run: Parameters<typeof runOf>) => findingsOf(await runOf(...run)).map(({ cause }) => cause);
 
+const halt = (signs: string) => [`progress: no-progress (${signs})`, expect.stringContaining(`(${signs})`)];
+
 const expected: { readonly [server: string]: readonly unknown[] } = {
   "goroutine-leak": ["leaks: goroutine-leak: main.hold.func1 [chan send]"],
   "second-leak": ["leaks: goroutine-leak: main.hold.func2 [chan send]"],
   "file-leak": ["leaks: file-leak: config"],
   "open-files": ["leaks: file-leak: uploadN"],
   "socket-leak": [expect.stringMatching(/^leaks: socket-leak: port \d+$/)],
-  "memory-leak": ["leaks: memory-leak: the heap"],
+  "memory-leak": ["leaks: memory-leak: main.hold"],
+  "copy-leak": ["leaks: memory-leak: main.copies"],
+  recovers: ["member-logs: survived-panic: assignment to entry in nil map at main.fail"],
+  deadlock: halt("blocked in main.answer"),
+  waits: halt("blocked in main.answer, main.fail"),
+  "gives-up": halt("the log says: error: the index does not match the log"),
   "port-error": ["members-stay-up: error: port-error in config"],
   "index-error": ["members-stay-up: error: index-error in config"],
 };
@@ -39,7 +47,9 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   test("each mistake has causes of its own, also under other faults", async () => {
     const all: string[] = [];
     for (const [server, causes] of Object.entries(expected)) {
-      const found = await causesOf(server, kill);
+      const run = await runOf(server, kill);
+      const found = findingsOf(run).map(({ cause }) => cause);
+      expectTrueSteps(run, server);
       expect.soft([found, await causesOf(server, otherFaults, 2)], server).toEqual([causes, found]);
       all.push(...found);
     }

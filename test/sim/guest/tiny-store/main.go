@@ -80,6 +80,8 @@ func hold(flaw string, isPut bool) {
 		forgotten = append(forgotten, must(os.Open(os.Args[1])))
 	case "memory-leak":
 		forgotten = append(forgotten, make([]byte, bufferBytes))
+	case "copy-leak":
+		forgotten = append(forgotten, copies())
 	case "garbage":
 		buffers.Put(make([]byte, bufferBytes))
 	case "cache":
@@ -102,6 +104,8 @@ func hold(flaw string, isPut bool) {
 		}
 	}
 }
+
+func copies() string { return strings.Repeat("copy", bufferBytes/4) }
 
 // fail makes the mistakes of a put after a restart.
 func fail(flaw string) {

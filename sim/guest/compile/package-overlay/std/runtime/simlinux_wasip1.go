@@ -22,6 +22,10 @@ const (
 
 // simSurvives passes a signal to its handler. Without one, Go drops the signals that are ignored or not fatal.
 func simSurvives(signal uint32) bool {
+	if signal == simHeapSignal {
+		simReportHeap()
+		return true
+	}
 	return signal != simKill && (sigsend(signal) || simFatalSignals>>signal&1 == 0 || signal_ignored(signal))
 }
 
