@@ -41,13 +41,13 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels">
    * `message` and `place` in the cause.
    */
   readonly identity?: string;
-  /** For a halt: what the nodes show about it. Worlds differ in that, so it is a circumstance of the cause. */
-  readonly signs?: string;
+  /** For a halt in the simulator: the functions in which goroutines are blocked. */
+  readonly blockedIn?: readonly string[];
   /** Other bugs can have the same `identity`, so no recorded cause excuses the violation. */
   readonly isVague?: true;
   /** When a member broke an assertion or recovered from a panic. */
   readonly atMs?: number;
-  /** The reason of a crash; for a halt, the first and the last error in the log of each member. */
+  /** The reason of a crash; for a halt, the last errors in the log of each member. */
   readonly logged?: readonly { readonly member: string; readonly text: string; readonly atMs?: number }[];
   /** For a leak: the identity of a leak of goroutines that grows at the same rate, and so may hold these resources. */
   readonly heldBy?: string;

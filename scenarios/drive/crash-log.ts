@@ -65,9 +65,8 @@ const wordsOf = ({ reason, others }: EndReason): string =>
 
 /** A runtime error has the same text wherever it occurs, so only its function tells two of them apart. */
 export function identityOfEnd({ reason, others }: Omit<EndReason, "isGuess">): Pick<Violation, "identity" | "isVague"> {
-  const words = [reason, ...others]
-    .map(({ message }) => identityOf(message.replace(/ \[recovered.*\]$/, "")))
-    .join("; ");
+  const all = [reason, ...others].map(({ message }) => identityOf(message.replace(/ \[recovered.*\]$/, "")));
+  const words = [...new Set(all)].join("; ");
   if (reason.function !== undefined) return { identity: `${words} at ${printable(reason.function)}` };
   return { identity: words, ...(reason.isRuntimeError && { isVague: true }) };
 }

@@ -34,6 +34,8 @@ export interface EndedProcess {
   readonly reportsBug?: boolean;
   readonly isRemoved?: boolean;
   readonly hasFailpoints?: boolean;
+  /** The check `leaks` has just let its clock skip an hour or more. */
+  readonly hasSkippedTime?: boolean;
   /** An operator has added it to a running cluster. */
   readonly hasJoined?: boolean;
   /** Its last lines. */
@@ -53,6 +55,8 @@ type Excuse =
   | "failpoint"
   | "disk"
   | "damage"
+  /** Its watchdog takes the skipped time for a stall. */
+  | "skippedTime"
   /** The world starts the member again, up to a limit. */
   | "prematureJoin"
   /** The run is unknown anyway: the cluster has not started, the simulator has met a limit, or a kill was ignored. */
@@ -86,6 +90,7 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
   if (ranMs <= (stopMs ?? (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs))) return "disk";
   // A server may find the damage at its start, or whenever it first reads that place. No repair ends this fault.
   if (ended.isDamaged === true && status !== 0) return "damage";
+  if (ended.hasSkippedTime === true) return "skippedTime";
   if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(log) ?? "")) return "prematureJoin";
   if (wasAsked) return ended.reportsBug === true || status === "SIGABRT" || hasPanic(log) ? "crash" : "errorAtStop";
   if (ranMs === Number.POSITIVE_INFINITY) return "crash";

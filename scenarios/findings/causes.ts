@@ -115,7 +115,8 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   const ofFaults = circumstancesIn(run.history)(
     (faults) => faults.ofLosses({ ...violation, losses })?.circumstance ?? "",
   );
-  return violation.signs === undefined ? ofFaults : { ...ofFaults, circumstance: `(${violation.signs})` };
+  const { signs } = haltEvidenceOf(run.history, violation);
+  return signs === undefined ? ofFaults : { ...ofFaults, signs, circumstance: `(${signs})` };
 }
 
 /**

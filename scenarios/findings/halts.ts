@@ -4,12 +4,14 @@
  */
 import type { Violation } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
-import { compareText } from "../history/operations.ts";
+import { answerWrote, compareText } from "../history/operations.ts";
 import { isOfNetwork } from "../log/end-reason.ts";
 import { identityOf } from "../log/identity.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
+  /** What the nodes show. The violations of one halt share it. */
+  readonly signs: string | undefined;
   /** Every halt can show this. */
   readonly isVague: boolean;
 }
@@ -19,12 +21,33 @@ const isSilence = (message: string): boolean =>
   isOfNetwork({ message }) || /no answer|time limit|timeout|ECONN|fetch failed|socket hang up/i.test(message);
 
 /** For a lack of progress, or a final read without an answer. The symptom of the second has its error already. */
-export function haltEvidenceOf(history: readonly HistoryEvent[], { message, signs }: Violation): HaltEvidence {
+export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
+  const { message } = violation;
+  const signs = signsOf(history, violation);
   const error = message ?? lastingErrorIn(history);
   const isSilent = error === undefined || isSilence(error);
   const ofClients = message === undefined && !isSilent ? [`writes fail with: ${error}`] : [];
   const words = [...ofClients, ...(signs === undefined ? [] : [signs])].join("; ");
-  return { circumstance: words && `(${words})`, isVague: isSilent && signs === undefined };
+  return { circumstance: words && `(${words})`, signs, isVague: isSilent && signs === undefined };
+}
+
+function signsOf(history: readonly HistoryEvent[], { logged = [], blockedIn = [] }: Violation): string | undefined {
+  const calls = new Map(history.flatMap((event) => (event.type === "call" ? [[event.id, event]] : [])));
+  const wroteMs = new Map<string | undefined, number>();
+  for (const event of history) {
+    if (event.type !== "return" || event.outcome !== "ok") continue;
+    const call = calls.get(event.id);
+    if (call !== undefined && (event.answer.op === "append" || answerWrote(event.answer)))
+      wroteMs.set(call.member, call.atMs);
+  }
+  // A member that has taken a write after an error has not halted because of it.
+  const errors = logged.filter(({ member, atMs = Number.POSITIVE_INFINITY }) => atMs > (wroteMs.get(member) ?? 0));
+  const words = [...new Set(errors.map(({ text }) => identityOf(text)))].sort(compareText);
+  const parts = [
+    ...(words.length === 0 ? [] : [`the log says: ${words.join("; ")}`]),
+    ...(blockedIn.length === 0 ? [] : [`blocked in ${blockedIn.join(", ")}`]),
+  ];
+  return parts.length === 0 ? undefined : parts.join("; ");
 }
 
 /** The most frequent error of the calls after the healing. The first half is left out, because nodes still start then. */

@@ -18,7 +18,7 @@ export function mechanismOf(evidence: Evidence, ofStore: readonly StoreFinding[]
   }
   if (check === "watch") return ofWatch(evidence);
   // One halt stops both the writes and the final reads.
-  if (violation.signs !== undefined) return `a halt: ${violation.signs}`;
+  if (evidence.signs !== undefined) return `a halt: ${evidence.signs}`;
   if (check === "exercises") return ofExercise(evidence);
   // etcd refuses to start with data that differs from that of its peers.
   const refusesDamage = check === "members-stay-up" && violation.message?.includes("found data inconsistency");

@@ -18,6 +18,8 @@ export interface Evidence {
   readonly circumstance: string;
   /** The circumstance that version 3 of the recorded causes had. Absent: the same. */
   readonly earlierCircumstance?: string | undefined;
+  /** For a halt: what the nodes show about it. */
+  readonly signs?: string | undefined;
   /** Other bugs can have the same cause, so no recorded cause excuses this one. */
   readonly isVague?: boolean;
   /** Another violation that proves the same damage. */

@@ -15,7 +15,8 @@ export interface EndReason {
 /** A server logs at most so many entries, and for so long, between its error and its end. */
 const shutdown = { entriesMax: 40, secondsMax: 60 };
 /** An error that leads to another one stands this close before it. */
-const lead = { entriesMax: 3, secondsMax: 1 };
+const lead = { entriesMax: 6, secondsMax: 1 };
+const othersMax = 3;
 
 /** Undefined if the log names no reason. */
 export function endReasonOf(log: readonly LogEntry[]): EndReason | undefined {
@@ -26,18 +27,23 @@ export function endReasonOf(log: readonly LogEntry[]): EndReason | undefined {
   if (last.isRuntimeError && last.level !== "routine") return { reason: last, others: [] };
   const isFailure = (entry: LogEntry): boolean =>
     reportsError(entry) && (entry === last || entry.level === "fatal" || !isOfNetwork(entry));
-  const failures = [...entriesBefore(entries, last, shutdown), last].filter(isFailure);
-  const reason = failures.findLast(({ level }) => level === "fatal") ?? failures.at(-1);
-  // Go's `log.Fatal` names no level.
-  const guess = [...entriesBefore(entries, last, lead), last].findLast(
-    ({ level, message }) => level === undefined || errorWords.test(message),
+  // Go's `log.Fatal` names no level, so each such entry just before the end can be the reason.
+  const isSuspect = (entry: LogEntry): boolean =>
+    isFailure(entry) || (entry.level === undefined && !isOfNetwork(entry));
+  const recent = [...entriesBefore(entries, last, lead), last];
+  const failures = [...entriesBefore(entries, last, shutdown), last].filter(
+    (it) => isFailure(it) && (it.level !== undefined || recent.includes(it)),
   );
-  if (reason === undefined) return guess && { reason: guess, others: [], isGuess: true };
-  const earlier = entriesBefore(entries, reason, lead).findLast(isFailure);
-  const later = guess === last && !isOfNetwork(last) ? last : failures.at(-1);
+  const failure = failures.findLast(({ level }) => level === "fatal") ?? failures.at(-1);
+  const reason = failure ?? recent.findLast(({ level, message }) => level === undefined || errorWords.test(message));
+  if (reason === undefined) return undefined;
+  const before = entriesBefore(entries, reason, lead).filter(reason.level === undefined ? isSuspect : isFailure);
+  const after = entries.slice(entries.indexOf(reason) + 1).filter(isSuspect);
   // zap logs the message of a panic with its error, and then raises the panic.
-  const others = [earlier, later].flatMap((it) => (it === undefined || reason.message.includes(it.message) ? [] : it));
-  return { reason, others };
+  const others = [...before.slice(-othersMax), ...after.slice(-othersMax)].filter(
+    (it) => !reason.message.includes(it.message),
+  );
+  return { reason, others, ...(failure === undefined && { isGuess: true }) };
 }
 
 function entriesBefore(entries: readonly LogEntry[], end: LogEntry, within: typeof lead): LogEntry[] {
@@ -61,7 +67,7 @@ export const reportsError = ({ level, message }: Pick<LogEntry, "level" | "messa
   level === "error" || level === "fatal" || (level === undefined && errorWords.test(message));
 
 const networkWords =
-  /connection (?:refused|reset|closed|lost)|broken pipe|i\/o timeout|timed out|deadline exceeded|context canceled|\bdial\b|no route|is unreachable|closed network|: EOF$|="?EOF\b|failed to (?:contact|connect)|no leader|not (?:the )?leader|leadership lost/i;
+  /connection (?:refused|reset|closed|lost)|broken pipe|i\/o timeout|timed out|deadline exceeded|context canceled|\bdial\b|no route|is unreachable|closed network|(?:tcp|rpc|peer|heartbeat|appendEntries|requestVote|stream|decode incoming).*\bEOF\b|failed to (?:contact|connect)|no leader|not (?:the )?leader|leadership lost/i;
 
 /** Faults of the network and crashes of other nodes cause such errors in a correct server. */
 export const isOfNetwork = ({ message }: Pick<LogEntry, "message">): boolean => networkWords.test(message);
@@ -75,8 +81,14 @@ const emptyWords = new Set(
   terminating the this to unexpected unexpectedly unrecoverable up was will with`.split(/\s+/),
 );
 
-/** Such as "server stopped", "exiting due to an error" or "listening on 10.0.0.1:80". */
-export const saysNothing = ({ message, function: name }: Pick<LogEntry, "message" | "function">): boolean =>
+/** Such as "server stopped", "releasing the lock", "exiting due to an error" or "listening on 10.0.0.1:80". */
+export const saysNothing = (entry: Pick<LogEntry, "level" | "message" | "function">): boolean =>
+  hasOnlyEmptyWords(entry) ||
+  (stepOfShutdown.test(entry.message) && !reportsError(entry) && !entry.message.includes(":"));
+
+const stepOfShutdown = /^(?:stopp|clos|flush|releas|remov|sav|drain)(?:ing|ed) /i;
+
+const hasOnlyEmptyWords = ({ message, function: name }: Pick<LogEntry, "message" | "function">): boolean =>
   (name === undefined || !message.startsWith("panic")) &&
   !/\b(?:error|errno)[ :#]+\d/i.test(message) &&
   (message.toLowerCase().match(/(?<![\p{L}\d])\p{L}+(?![\p{L}\d])/gu) ?? []).every((word) => emptyWords.has(word));

@@ -40,9 +40,6 @@ const runtimeErrors = new RegExp(
   ].join("|"),
 );
 
-/** Whether the words are those of a runtime that has found a bug. */
-export const namesRuntimeError = (text: string): boolean => runtimeErrors.test(text);
-
 /** Redis writes hundreds of lines after the reason of its crash. */
 const entriesMax = 500;
 
@@ -59,11 +56,11 @@ export function entriesIn(log: readonly string[]): LogEntry[] {
 }
 
 const laterLine =
-  /^(?:$|\s|}$|goroutine \d|created by |\[signal |Caused by:|note: |stack backtrace:|Node\.js v|During handling of|The above exception)/;
+  /^(?:$|\s|}$|goroutine \d|\S+\.go:\d+ \(0x|created by |\[signal |Caused by:|note: |stack backtrace:|Node\.js v|During handling of|The above exception)/;
 
 /** Whether the line belongs to a stack, and is no message of its own. */
 export const isStackLine = (line: string): boolean =>
-  laterLine.test(line) || /^[\w./-]+\.\S+\(.*\)$|^panic\(/.test(line);
+  laterLine.test(line) || /^[\w./-]+\.\S+\(.*\)$|^panic\(|^[\w/-]+\.[\w./()*-]+$/.test(line);
 
 function continues(block: readonly string[], line: string, next: string): boolean {
   const [head = ""] = block;
@@ -86,15 +83,27 @@ function entryOf(lines: readonly string[]): LogEntry {
   const stack = line.stack?.split("\n") ?? rest;
   const ofC = cFailureOf(lines);
   const failure = ofC ?? pythonFailureOf(lines) ?? rustFailureOf(lines) ?? exceptionOf(line, stack);
-  const entry = { ...line, function: goFunctionOf(stack), ...failure, lines };
-  // A program that has recovered prints its stack itself.
-  const isGoDump =
-    goHead.test(head) &&
-    rest.some((it) => it.startsWith("goroutine ")) &&
-    !rest.some((it) => it.startsWith("runtime/debug."));
-  const isRuntimeError = namesRuntimeError(entry.message) || (isGoDump && head.startsWith("fatal error: "));
+  // go-multierror lists the errors below their number.
+  const message = [line.message, ...rest.filter((it) => /^\s+\* /.test(it)).map((it) => it.trim())].join(" ");
+  const entry = { ...line, message, function: goFunctionOf(stack), ...failure, lines };
+  const isGoDump = goHead.test(head) && rest.some((it) => it.startsWith("goroutine ")) && !isOfRecovery(lines);
+  const isRuntimeError = runtimeErrors.test(entry.message) || (isGoDump && head.startsWith("fatal error: "));
   const endsProcess = isGoDump || ofC !== undefined || head.startsWith("thread 'main' ");
   return { ...entry, ...(endsProcess && { level: "fatal" }), isRuntimeError, endsProcess };
+}
+
+/**
+ * A program that has recovered prints its stack in a deferred function, which stands above the frame of `panic`. The
+ * runtime's own report has such a function only after a second panic, or with the line of a signal.
+ */
+function isOfRecovery(lines: readonly string[]): boolean {
+  const failed = lines
+    .join("\n")
+    .split(/\n\n(?=goroutine )/)
+    .slice(0, 2)
+    .join("\n");
+  if (!failed.startsWith("panic: ") || /\[recovered|\n\tpanic: |\n\[signal /.test(failed)) return false;
+  return /\nruntime\/debug\.|\n\t.*\npanic\(/.test(failed);
 }
 
 type Failure = Pick<LogEntry, "level" | "message" | "function">;

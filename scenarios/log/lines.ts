@@ -60,12 +60,19 @@ export function jsonFieldsOf(line: string): Fields | undefined {
 }
 
 function pairsOf(text: string): Fields | undefined {
-  if (!/^(?:time|ts|t|level|lvl|msg)=/.test(text)) return undefined;
+  if (!/^(?:time|ts|t|level|lvl|msg|caller)=/.test(text)) return undefined;
   const unquoted = (value: string): string =>
     value.replace(/\\(.)/g, (_, letter: string) => (letter === "n" ? "\n" : letter === "t" ? "\t" : letter));
   const pairs = [...text.matchAll(/(?<!\S)([\w.@-]+)=(?:"((?:[^"\\]|\\.)*)"|(\S*))/g)];
   return Object.fromEntries(pairs.map(([, name, quoted = "", bare]) => [name, bare ?? unquoted(quoted)]));
 }
+
+const messageFields = "msg message @message M event error error.message errors err reason cause panic exception";
+const levelFields = "level @level lvl severity levelname L";
+const stackFields = "stack stacktrace stack_trace";
+const knownFields = new Set(
+  `${messageFields} ${levelFields} ${stackFields} ts time logger @module target hostname`.split(" "),
+);
 
 function lineOfFields(outer: Fields): LogLine | undefined {
   // Rust's tracing has the message in an inner object.
@@ -73,15 +80,19 @@ function lineOfFields(outer: Fields): LogLine | undefined {
   const textsOf = (names: string): string[] =>
     names.split(" ").flatMap((name) => {
       const value = fields[name];
-      const text = isRecord(value) ? (value["message"] ?? JSON.stringify(value)) : value;
+      const text = isRecord(value) || Array.isArray(value) ? JSON.stringify(value, ["message", "error"]) : value;
       return (typeof text === "string" && text !== "") || typeof text === "number" ? String(text) : [];
     });
-  const words = textsOf("msg message @message M event error err reason cause panic exception");
+  const words = textsOf(messageFields);
   if (words.length === 0) return undefined;
   const [message = "", stackInMessage] = words.join(": ").split(/\n+(?=goroutine \d)/);
-  const [level = ""] = textsOf("level @level lvl severity levelname L");
-  const [stack = stackInMessage] = textsOf("stack stacktrace stack_trace");
-  return { level: levels.get(level.toLowerCase()), message: message.trim(), stack };
+  const level = levels.get(textsOf(levelFields)[0]?.toLowerCase() ?? "");
+  const [stack = stackInMessage] = textsOf(stackFields);
+  // Any field of an error can name it, as in invariant="terms only grow". A field with a digit is a value.
+  const names = Object.entries(level === "error" || level === "fatal" ? fields : {}).flatMap(([name, value]) =>
+    typeof value === "string" && /^\D+$/.test(value) && !knownFields.has(name) ? `${name}=${value}` : [],
+  );
+  return { level, message: [message.trim(), ...names].join(" "), stack };
 }
 
 const date = String.raw`\d{4}[-/]\d\d[-/]\d\d|(?:[A-Z][a-z]{2} )?[A-Z][a-z]{2} +\d\d?(?= \d\d:)|\d\d? [A-Z][a-z]{2} \d{4}`;

@@ -38,8 +38,10 @@ const pooledPerPeer = 10;
 const heapSlackKib = { perRun: 1_024, perCall: 2 };
 /** For a garbage collection, or for an answer with gauges. */
 const measureMs = 10;
-/** The check makes the first number, and goes on only if a suspect can reach its limit within the second. */
-const repetitions = { min: 3, max: 40 };
+/** The check makes `min`, and goes on if a suspect can reach its limit within `max`. */
+const repetitions = { min: 3, max: 40, ofSmallPool: 12 };
+/** A small pool that fills slowly gets some more repetitions too. */
+const smallPoolMax = 128;
 /** For the nodes to notice that their clients are gone. */
 const disconnectMs = 30;
 const hourMs = 3_600_000;
@@ -147,7 +149,8 @@ export class LeakSearch {
     const canPassLimit = (suspect: Suspect): boolean => {
       const growth = suspect.holding.count - (suspect.counts.at(-1) ?? 0);
       const room = this.#roomOf(suspect);
-      return room >= 0 && room < growth * (repetitions.max - turn);
+      const isSmall = suspect.holding.kind !== "memory" && surplusOf(suspect) <= smallPoolMax;
+      return room >= 0 && (room < growth * (repetitions.max - turn) || (isSmall && turn < repetitions.ofSmallPool));
     };
     while (this.#suspects.some(canPassLimit)) yield* this.#repeat(++turn);
     this.#suspects = this.#suspects.filter((suspect) => {
@@ -279,11 +282,22 @@ export class LeakSearch {
     for (const { times, skipMs, runMs } of waits) {
       if (this.#suspects.length === 0) return;
       for (let time = 0; time < times; time++) {
-        for (const node of this.#world.nodes) node.skipTime(skipMs);
-        yield* this.#wait(runMs);
+        yield* this.#skip(skipMs, runMs);
       }
       yield* this.#count();
       this.#suspects = this.#suspects.filter(remains);
+    }
+  }
+
+  *#skip(skipMs: number, runMs: number): Work {
+    const running = this.#world.nodes.filter(({ process }) => process !== undefined);
+    for (const node of this.#world.nodes) node.skipTime(skipMs);
+    for (const node of running) node.skipsTime = true;
+    yield* this.#wait(runMs);
+    for (const node of running) {
+      node.skipsTime = false;
+      if (node.process === undefined)
+        this.#note(`a process ended when the check skipped time: ${crashReasonIn(node.lines)}`);
     }
   }
 
@@ -311,7 +325,10 @@ export class LeakSearch {
   }
 
   #leaveOut({ holding }: Suspect, why: string): void {
-    const reason = `a process has more ${textOf(holding)} than at its start; ${why}`;
+    this.#note(`a process has more ${textOf(holding)} than at its start; ${why}`);
+  }
+
+  #note(reason: string): void {
     if (!this.#untested.some((it) => it.reason === reason))
       this.#untested.push({ kind: "check", name: leaksCheck, reason });
   }

@@ -48,6 +48,8 @@ export abstract class GuestNode {
   isLearner = false;
   /** A node has applied its removal. It may end then, although the operator learns the outcome later, or never. */
   isRemoved = false;
+  /** The check `leaks` lets its clock skip hours at a time. */
+  skipsTime = false;
   process: GuestProcess | undefined;
   /** Undefined while it is down, or has told no role. */
   belief: Belief | undefined;
@@ -242,7 +244,13 @@ export abstract class GuestNode {
   #reasonOfExit(status: number, wasAsked: boolean): ExitReason {
     const { failedAtMs } = this.stage.diskUses.of(this.name);
     const facts = { status, wasAsked, failedAtMs, hasJoined: this.planned.joins === true, isRemoved: this.isRemoved };
-    return reasonOfExit({ ...this.times.ended(), ...facts, stopMs: this.#stopMs, log: this.#lines });
+    return reasonOfExit({
+      ...this.times.ended(),
+      ...facts,
+      hasSkippedTime: this.skipsTime,
+      stopMs: this.#stopMs,
+      log: this.#lines,
+    });
   }
 
   #ended(end: End): void {

@@ -50,6 +50,14 @@ test.for(Object.entries(runtimes))("a runtime error of %s has the cause of its f
   expect(runs.map((run) => isRuntimeError(logger("append", run)))).toEqual([true, true]);
 });
 
+test.for([
+  [['{"level":"ERROR","msg":"broken","invariant":"terms grow","term":"7"}'], "broken invariant=terms grow"],
+  [["2026/01/01 00:00:09 cannot read snapshot: EOF", "2026/01/01 00:00:09 left"], "cannot read snapshot: EOF; left"],
+  [["2026/01/01 00:00:01 config file not found", "2026/01/01 00:00:09 two leaders in term 4"], "two leaders in term N"],
+] as const)("the log %j has the cause %j", ([log, identity]) => {
+  expect(findingOf(log).cause).toBe(`members-stay-up: ${identity}`);
+});
+
 test("a panic through a helper has the cause of its caller", () => {
   const frames = ["main.must(...)", "\t/a/main.go:3", "main.run.load.func2()", "\t/a/main.go:9 +0x1"];
   const log = ["panic: EOF", "", "goroutine 1 [running]:", ...frames];

@@ -7,6 +7,7 @@ import { crashViolation } from "../../../scenarios/drive/crash-log.ts";
 import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { Recorder } from "../../check/history-kit.ts";
 
 function logsOf(lines: readonly string[], hasDiskFailed = false): NodeLogs {
   const logs = new NodeLogs();
@@ -49,6 +50,22 @@ test.for<[string, (name: string) => string[]]>([
   );
 });
 
+const value = "the index went back";
+const ownStack = stackOf("put").toSpliced(1, 2);
+
+test.for<[string, string[]]>([
+  ["runtime.Stack", [`panic: ${value}`, "", ...ownStack]],
+  ["echo", [`2026/01/01 00:00:01 [PANIC RECOVER] ${value} ${ownStack[0]}`, ...ownStack.slice(1)]],
+  ["gin", ["[Recovery] 2026/01/01 - 00:00:01 panic recovered:", value, ...stackOf("put")]],
+  ["a server's own words", [`Recovered in handler: ${value}`, ...stackOf("put")]],
+  ["a field", [JSON.stringify({ level: "ERROR", msg: "oops", panic: value, stack: stackOf("put").join("\n") })]],
+])("a stack with the frame of a panic is a violation, with %s", ([, lines]) => {
+  const causes = causesOf(logsOf(["an earlier line", ...lines, "a later line", ...lines]));
+  expect(causes).toEqual([
+    expect.stringMatching(/^member-logs: survived-panic: (?:[\w ]+: )?the index went back at main\.put$/),
+  ]);
+});
+
 test("a panic that ends its process has only the cause of the crash", () => {
   const dump = [`panic: ${nilMap}`, "", "goroutine 9 [running]:", "main.put(0x1)", "\t/a/main.go:20 +0x1"];
   const log = [`recovered from panic: ${nilMap}`, ...stackOf("put"), ...dump];
@@ -69,16 +86,26 @@ test.for([
 });
 
 test("a line that only mentions panics is none", () => {
-  expect(causesOf(logsOf(["INFO panic recovery is enabled", "level=info msg=set log-level=panic"]))).toEqual([]);
+  expect(
+    causesOf(
+      logsOf([
+        'INFO enabled name="caught panic logger"',
+        "interface conversion: value is no string",
+        "level=info msg=set log-level=panic",
+      ]),
+    ),
+  ).toEqual([]);
 });
 
 function haltOf({
+  wroteMs = 0,
   log = [] as readonly string[],
   error = "no answer within 400 ms",
   blocked = [] as readonly string[],
 }) {
   const progress = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
-  const history: HistoryEvent[] = [{ type: "return", id: 1, client: 1, atMs: 1, outcome: "unknown", error }];
+  const put = new Recorder().put(9, "k", "v", 2).events.map((event) => ({ ...event, member: "n1", atMs: wroteMs }));
+  const history: HistoryEvent[] = [...put, { type: "return", id: 1, client: 1, atMs: 1, outcome: "unknown", error }];
   const [{ cause, isVague } = expect.unreachable()] = findingsOf({
     history,
     checks: logsOf(log).explainHalts([progress], () => blocked),
@@ -96,10 +123,12 @@ test("a halt has the cause of its logged error, its refusal or its blocked funct
     haltOf({ error: "the store is read-only since 17" }),
     haltOf({ log: noise, blocked: ["main.put", "main.compact", "main.put"] }),
     haltOf({ log: noise }),
+    haltOf({ log: ["config file not found"], wroteMs: 8 }),
   ]).toEqual([
-    "progress: no-progress (the log says: apply N failed)",
+    "progress: no-progress (the log says: apply N failed; blocked in main.put)",
     "progress: no-progress (writes fail with: the store is read-only since N)",
     "progress: no-progress (blocked in main.compact, main.put)",
+    "vague progress: no-progress",
     "vague progress: no-progress",
   ]);
 });

@@ -31,6 +31,12 @@ export const loggers: { readonly [name: string]: Logger } = {
     [`error: ${error}`, `flushed ${pid} tables`, "bye"].map((text) => `2026/01/01 ${time} ${text}`),
   "Go's log, with a general fatal message": (error, { time }) =>
     [`error: ${error}`, "the supervisor cannot revive its worker"].map((text) => `2026/01/01 ${time} ${text}`),
+  "Go's log, with a long shutdown": (error, { time }) =>
+    [error, "stopping replication", "releasing the lock file", "left the cluster", "failed to deregister"].map(
+      (text) => `2026/01/01 ${time} ${text}`,
+    ),
+  "go-multierror": (error, { time }) => [`2026/01/01 ${time} failed to open: 1 error occurred:`, `\t* ${error}`, ""],
+  "zap's list of errors": (error) => [json({ level: "fatal", msg: "recovery failed", errors: [{ error }] })],
   "no logger": (error) => [`Error: ${error}`, "exit status 1"],
   "slog's default": (error, { time }) => [
     `2026/01/01 ${time} ERROR cannot go on err=${json(error)}`,

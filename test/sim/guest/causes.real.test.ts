@@ -36,7 +36,7 @@ const expected: { readonly [server: string]: readonly unknown[] } = {
   recovers: ["member-logs: survived-panic: assignment to entry in nil map at main.fail"],
   deadlock: halt("blocked in main.answer"),
   waits: halt("blocked in main.answer, main.fail"),
-  "gives-up": halt("the log says: error: the index does not match the log"),
+  "gives-up": halt("the log says: error: the index does not match the log; blocked in main.answer, main.fail"),
   "port-error": ["members-stay-up: error: port-error in config"],
   "index-error": ["members-stay-up: error: index-error in config"],
 };
@@ -60,6 +60,14 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const findings = findingsOf(await runOf("goroutine-leak+second-leak", []));
     expect(findings.map(({ cause }) => [cause])).toEqual([expected["goroutine-leak"], expected["second-leak"]]);
     expect(findings[0]?.violation.text).toMatch(/more than mayGrow: \{ goroutines: 40 \} allows; if it is a pool/);
+  });
+
+  test("a watchdog that takes the skipped time for a stall is no crash", async () => {
+    const { verdict, untested } = await runOf("pool+watchdog", []);
+    expect(verdict).toBe("holds");
+    expect(untested).toContainEqual(
+      expect.objectContaining({ reason: expect.stringContaining("skipped time: fatal: stalled") }),
+    );
   });
 
   test.for(["garbage", "cache", "timers", "expiry", "pool", "large-pool"])("%s is no leak", async (server) => {

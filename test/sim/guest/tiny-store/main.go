@@ -157,6 +157,13 @@ func main() {
 		}
 	}
 	switch flaw {
+	case "pool+watchdog":
+		go func() {
+			for before := time.Now(); time.Since(before) < time.Minute; time.Sleep(time.Second) {
+				before = time.Now()
+			}
+			must(0, fmt.Errorf("stalled"))
+		}()
 	case "deaf":
 		fmt.Println("waiting for a licence")
 		config[0] = "127.0.0.1:1"

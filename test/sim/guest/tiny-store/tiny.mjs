@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { setting, store } from "faultline";
 
 const resources = ["goroutine-leak", "file-leak", "socket-leak", "memory-leak", "timers", "pool", "garbage", "cache"];
-const growths = ["second-leak", "goroutine-leak+second-leak", "open-files", "copy-leak", "expiry", "large-pool"];
+const growths = ["second-leak", "goroutine-leak+second-leak", "open-files", "pool+watchdog", "copy-leak", "expiry", "large-pool"];
 const failures = ["port-error", "index-error", "recovers", "gives-up", "waits"];
 const ends = ["nil-at-sigterm", "error-at-sigterm", "nil-at-disconnect", "drains", "loops", "reports"];
 const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources, ...growths, ...failures, ...ends]);
