@@ -26,7 +26,7 @@ const nameLengthMax = 120;
 const proposalsFolder = "new-causes";
 
 const vagueRemedy =
-  "other bugs can have this cause too, so it cannot be accepted. Repair the bug, or let the server log a constant message about it";
+  "other bugs can have this cause too, so it cannot be accepted. A crash or a halt gets a cause of its own if the server logs its reason";
 
 export class KnownCauses {
   readonly #failures: KnownFailures;

@@ -3,8 +3,8 @@
  * long after it happened, so the faults before that read say nothing. The times of the lost writes do.
  */
 import type { Violation } from "../check/verdict.ts";
-import type { HistoryEvent } from "../history/history.ts";
-import { compareText } from "../history/operations.ts";
+import type { HistoryEvent, Operation } from "../history/history.ts";
+import { answerWrote, compareText } from "../history/operations.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 import { operationsIn } from "./circumstances.ts";
 import { type Crash, crashesIn, crashTextOf } from "./crashes.ts";
@@ -76,6 +76,11 @@ export class FaultEvidence {
     });
   }
 
+  /** The circumstance of the first crash in which the store has lost all its data. */
+  get wipe(): string | undefined {
+    return crashTextOf(this.#wipingCrashes.slice(0, 1));
+  }
+
   #stepsBetween(fromMs: number, toMs: number): string[] {
     const steps = this.#steps.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
     return [...new Set(steps.map(({ words }) => words))].sort(compareText);
@@ -85,16 +90,14 @@ export class FaultEvidence {
   ofLosses({ calls: [first], losses }: Violation): LossEvidence | undefined {
     const [firstMs, lastMs] = [this.#returnedMs.get(first), this.#returnedMs.get(losses?.lastCall)];
     if (losses === undefined || firstMs === undefined || lastMs === undefined) return undefined;
-    const wiping = this.#wipingCrashes.find(({ event: { atMs } }) => firstMs <= atMs && atMs < lastMs);
-    if (wiping !== undefined) {
-      const circumstance = crashTextOf([wiping]) ?? "";
-      return { firstMs, lastMs, during: [], crashes: [wiping], next: undefined, circumstance };
-    }
     // The answer to the last write can arrive after the crash that lost it.
     const fromMs = this.#calledMs.get(losses.lastCall) ?? lastMs;
     const keptMs = this.#returnedMs.get(losses.keptCall) ?? Number.POSITIVE_INFINITY;
     const toMs = Math.max(keptMs, lastMs + lagMs);
     const crashes = this.#crashes.filter(({ event: { atMs } }) => fromMs <= atMs && atMs <= toMs);
+    const wiping = this.#wipingCrashes.find(({ event: { atMs } }) => firstMs <= atMs && atMs <= toMs);
+    if (wiping !== undefined)
+      return { firstMs, lastMs, during: [], crashes: [wiping], next: undefined, circumstance: this.wipe ?? "" };
     const slackMs = crashes.length === 0 ? lagMs : 0;
     const during = this.#periods.filter((period) => {
       if (isOutage(period)) return period.fromMs < (this.#calledMs.get(first) ?? 0) && lastMs <= period.toMs;
@@ -125,6 +128,7 @@ export class FaultEvidence {
     const crashesSince = (ms: number): Crash[] =>
       this.#crashes.filter(({ event }) => ms <= event.atMs && event.atMs <= toMs);
     const rightMs = this.#calledMs.get(calls.right) ?? calledMs;
+    if (crashesSince(rightMs).some((crash) => this.#wipingCrashes.includes(crash))) return this.wipe ?? "";
     const since = [crashTextOf(crashesSince(rightMs)) ?? [], this.#stepsBetween(rightMs, toMs)].flat().join(" and ");
     const latest = this.#periods.findLast((period) => period.fromMs <= toMs && calledMs <= period.toMs + recoveryMs);
     if (since !== "" || latest === undefined) return since;
@@ -134,24 +138,32 @@ export class FaultEvidence {
 }
 
 /**
- * The crashes of all members after which no read shows an older value. Such a store loses
- * its data in each crash, so the first one explains a loss, and not the last.
+ * The crashes of all members after which a read misses an acknowledged key, and no read shows an older value. Such a store
+ * loses all its data in each crash, so the first one explains its losses, and no other fault does.
  */
 function wipingCrashesOf(history: readonly HistoryEvent[], crashes: readonly Crash[]): Crash[] {
-  const writtenAt = new Map<string, number>();
-  const reads: { readonly position: number; readonly value: string | undefined }[] = [];
-  for (const [position, event] of history.entries()) {
-    if (event.type === "call") {
-      for (const it of operationsIn(event.operation)) if (it.op === "put") writtenAt.set(it.value, position);
-    } else if (event.type === "return" && event.outcome === "ok" && event.answer.op === "range") {
-      reads.push({ position, value: event.answer.kvs[0]?.value });
+  const operations = new Map<number, readonly Operation[]>();
+  // Positions in the history: of the call that wrote a value, and of the first answer to a write of a key.
+  const [writtenAt, acknowledgedAt] = [new Map<string, number>(), new Map<string, number>()];
+  const reads: { readonly at: number; readonly shownAt?: number; readonly missedAt?: number | undefined }[] = [];
+  for (const [at, event] of history.entries()) {
+    if (event.type === "call") operations.set(event.id, operationsIn(event.operation));
+    if (event.type !== "call" && (event.type !== "return" || event.outcome !== "ok")) continue;
+    for (const it of operations.get(event.id) ?? []) {
+      if (it.op === "put" && event.type === "call") writtenAt.set(it.value, at);
+      if (event.type === "call") continue;
+      if (it.op === "put" && answerWrote(event.answer) && !acknowledgedAt.has(it.key)) acknowledgedAt.set(it.key, at);
+      if (it.op !== "range" || event.answer.op !== "range") continue;
+      const [kv] = event.answer.kvs;
+      reads.push(kv ? { at, shownAt: writtenAt.get(kv.value) ?? 0 } : { at, missedAt: acknowledgedAt.get(it.key) });
     }
   }
   return crashes.filter(({ position, extent }) => {
-    const later = reads.filter((read) => read.position > position);
-    const isOlder = (value: string | undefined): boolean =>
-      value !== undefined && (writtenAt.get(value) ?? 0) < position;
-    return extent !== "one of several members" && later.length > 0 && !later.some(({ value }) => isOlder(value));
+    const later = reads.filter(({ at }) => at > position);
+    const missesKey = later.some(({ missedAt = position }) => missedAt < position);
+    return (
+      extent !== "one of several members" && missesKey && !later.some(({ shownAt = position }) => shownAt < position)
+    );
   });
 }
 

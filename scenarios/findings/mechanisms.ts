@@ -8,7 +8,8 @@ import type { Evidence, StoreFinding } from "./store-findings.ts";
 
 /** Undefined if nothing ties the finding to another cause. @param ofStore all findings of the stored data in its run */
 export function mechanismOf(evidence: Evidence, ofStore: readonly StoreFinding[]): string | undefined {
-  const { check, violation } = evidence;
+  const { check, violation, signs } = evidence;
+  if (signs !== undefined) return signs;
   const damages = ofStore.flatMap(({ damage }) => damage ?? []);
   const own = ofStore.find((finding) => finding === evidence);
   if (own !== undefined) {
@@ -17,8 +18,6 @@ export function mechanismOf(evidence: Evidence, ofStore: readonly StoreFinding[]
     return damage === undefined ? own.onset && ofRareEvent(own.onset) : ofDamage(damage);
   }
   if (check === "watch") return ofWatch(evidence);
-  // One halt stops both the writes and the final reads.
-  if (evidence.signs !== undefined) return `a halt: ${evidence.signs}`;
   if (check === "exercises") return ofExercise(evidence);
   // etcd refuses to start with data that differs from that of its peers.
   const refusesDamage = check === "members-stay-up" && violation.message?.includes("found data inconsistency");

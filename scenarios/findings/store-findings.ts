@@ -8,7 +8,7 @@ import type { CheckResult, Violation } from "../check/verdict.ts";
 import { unreported } from "../history/operations.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset } from "./circumstances.ts";
-import { type Circumstances, circumstancesIn } from "./fault-evidence.ts";
+import { type Circumstances, circumstancesIn, FaultEvidence } from "./fault-evidence.ts";
 
 /** A violation, with what the history shows about its mechanism. */
 export interface Evidence {
@@ -18,7 +18,7 @@ export interface Evidence {
   readonly circumstance: string;
   /** The circumstance that version 3 of the recorded causes had. Absent: the same. */
   readonly earlierCircumstance?: string | undefined;
-  /** For a halt: what the nodes show about it. */
+  /** What the run shows about a halt or a loss of all data. Findings with the same signs are reported together. */
   readonly signs?: string | undefined;
   /** Other bugs can have the same cause, so no recorded cause excuses this one. */
   readonly isVague?: boolean;
@@ -52,7 +52,10 @@ export function storeFindingsOf(run: CheckedRun): StoreFinding[] {
   const lacksRevisions = run.history.some(
     (it) => it.type === "return" && it.outcome === "ok" && it.revision === unreported,
   );
-  return lacksRevisions ? findingsByTimes(run) : findingsByRevisions(run);
+  if (!lacksRevisions) return findingsByRevisions(run);
+  const { wipe } = new FaultEvidence(run.history);
+  const showsWipe = ({ circumstance }: Evidence): boolean => wipe !== undefined && circumstance.startsWith(wipe);
+  return findingsByTimes(run).map((it) => (showsWipe(it) ? { ...it, signs: `all data is lost ${wipe}` } : it));
 }
 
 const violationsOf = ({ checks }: CheckedRun, name: string): readonly Violation[] =>

@@ -85,7 +85,7 @@ function entryOf(lines: readonly string[]): LogEntry {
   const failure = ofC ?? pythonFailureOf(lines) ?? rustFailureOf(lines) ?? exceptionOf(line, stack);
   // go-multierror lists the errors below their number.
   const message = [line.message, ...rest.filter((it) => /^\s+\* /.test(it)).map((it) => it.trim())].join(" ");
-  const entry = { ...line, message, function: goFunctionOf(stack), ...failure, lines };
+  const entry = { ...line, message, function: goFunctionOf(stack, runtimeErrors.test(message)), ...failure, lines };
   const isGoDump = goHead.test(head) && rest.some((it) => it.startsWith("goroutine ")) && !isOfRecovery(lines);
   const isRuntimeError = runtimeErrors.test(entry.message) || (isGoDump && head.startsWith("fatal error: "));
   const endsProcess = isGoDump || ofC !== undefined || head.startsWith("thread 'main' ");
@@ -114,7 +114,7 @@ const helper =
 const goLogger = /(?:^|\/)(?:zap|zapcore|zapgrpc|logrus|zerolog|[gk]log|go-hclog|log|logger|logging)(?:\/v\d+)?\./;
 const firstOwn = (names: readonly string[]): string | undefined => names.find((name) => !helper.test(name)) ?? names[0];
 
-function goFunctionOf(stack: readonly string[]): string | undefined {
+function goFunctionOf(stack: readonly string[], isRuntimeError: boolean): string | undefined {
   const [failed = ""] = stack
     .join("\n")
     .trim()
@@ -125,7 +125,8 @@ function goFunctionOf(stack: readonly string[]): string | undefined {
   // A program may recover from a panic, and raise another. The first one stands last in the stack.
   const below = frames.slice(frames.findLastIndex((frame) => frame.function === "panic") + 1);
   const own = below.filter((frame) => !isOfGo(frame) && !goLogger.test(frame.function));
-  return firstOwn(own.map((frame) => stableNameOf(frame.function)));
+  const names = own.map((frame) => stableNameOf(frame.function));
+  return isRuntimeError ? names[0] : firstOwn(names);
 }
 
 function cFailureOf([head = "", next = ""]: readonly string[]): Failure | undefined {

@@ -176,6 +176,25 @@ test("the report of lost writes counts them, names the first, and shows only the
   expect(page()).toMatch(/<h1[^>]*>12 acknowledged writes were lost<\/h1>.*All 12 were acknowledged/s);
 });
 
+test("a store that loses all data in each crash has the first crash in all its causes, which are one entry", () => {
+  const { causes, findings } = store()
+    .put("a")
+    .loses()
+    .crashAll()
+    .get(undefined)
+    .put("b")
+    .loses()
+    .killAll()
+    .get(undefined)
+    .end();
+  expect(causes).toEqual(
+    ["durable: lost-write", "linearizable: stale-read"].map((rule) => `${rule} after a crash of all members`),
+  );
+  expect(new Set(findings.map(({ mechanism }) => mechanism))).toEqual(
+    new Set(["all data is lost after a crash of all members"]),
+  );
+});
+
 const staleRead = () => store().put("old").put("new").keeps().killAll().get("old").get("new");
 
 test("lost writes are the headline also if a stale read came first, and each has a cause", () => {

@@ -149,6 +149,9 @@ export class LeakSearch {
     const canPassLimit = (suspect: Suspect): boolean => {
       const growth = suspect.holding.count - (suspect.counts.at(-1) ?? 0);
       const room = this.#roomOf(suspect);
+      // Leaked goroutines and sockets hold memory, which would only pass its limit much later.
+      const hasHolder = this.#suspects.some((it) => it.node === suspect.node && this.#roomOf(it) < 0);
+      if (suspect.holding.kind === "memory" && hasHolder) return false;
       const isSmall = suspect.holding.kind !== "memory" && surplusOf(suspect) <= smallPoolMax;
       return room >= 0 && (room < growth * (repetitions.max - turn) || (isSmall && turn < repetitions.ofSmallPool));
     };
@@ -157,7 +160,7 @@ export class LeakSearch {
       const limit = limitOf(suspect.holding, this.#world.mayGrow);
       const needsProof = limit?.isStated === true || suspect.holding.mayBeData === true;
       if (!needsProof || (limit !== undefined && this.#roomOf(suspect) < 0)) return true;
-      const why = limit ? `they grow too slowly to pass ${limit.text}` : "they may grow with its data";
+      const why = limit ? `the check has ended before they passed ${limit.text}` : "they may grow with its data";
       this.#leaveOut(suspect, `${growthText(suspect)}; ${why}`);
       return false;
     });
@@ -200,7 +203,7 @@ export class LeakSearch {
     const passed =
       this.#roomOf(suspect) < 0
         ? `That is more than ${limit?.text} allows`
-        : `They grow too slowly to reach ${limit?.text}`;
+        : `The check has ended before they reached ${limit?.text}`;
     return {
       ...suspect,
       remedy: limit && `${passed}; if it is a pool or a cache, give its limit in that field of the store file`,

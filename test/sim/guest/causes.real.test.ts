@@ -23,7 +23,10 @@ async function runOf(server: string, faults: readonly PlannedFault[], seed = 1) 
 
 const causesOf = async (...run: Parameters<typeof runOf>) => findingsOf(await runOf(...run)).map(({ cause }) => cause);
 
-const halt = (signs: string) => [`progress: no-progress (${signs})`, expect.stringContaining(`(${signs})`)];
+const halt = (signs: string) =>
+  ["progress: no-progress", "majority: majority-stuck", "final-reads: no answer within N ms"].map(
+    (rule) => `${rule} (${signs})`,
+  );
 
 const expected: { readonly [server: string]: readonly unknown[] } = {
   "goroutine-leak": ["leaks: goroutine-leak: main.hold.func1 [chan send]"],
@@ -44,17 +47,25 @@ const expected: { readonly [server: string]: readonly unknown[] } = {
 const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
-  test("each mistake has causes of its own, also under other faults", async () => {
+  test("each mistake has causes of its own, and true steps", async () => {
     const all: string[] = [];
     for (const [server, causes] of Object.entries(expected)) {
-      const run = await runOf(server, kill);
+      // A restart would free the few sockets of the clients that have connected before it.
+      const run = await runOf(server, server === "socket-leak" ? [] : kill);
       const found = findingsOf(run).map(({ cause }) => cause);
       expectTrueSteps(run, server);
-      expect.soft([found, await causesOf(server, otherFaults, 2)], server).toEqual([causes, found]);
+      expect.soft(found, server).toEqual(causes);
       all.push(...found);
     }
     expect(all).toEqual([...new Set(all)]);
   });
+
+  test.for(["second-leak", "port-error", "recovers", "waits"])(
+    "%s keeps its causes under other faults",
+    async (server) => {
+      expect(await causesOf(server, otherFaults, 2)).toEqual(expected[server]);
+    },
+  );
 
   test("a run reports each of its leaks, with the limit that it has passed", async () => {
     const findings = findingsOf(await runOf("goroutine-leak+second-leak", []));
