@@ -34,7 +34,13 @@ export function cyclePicture({ cycle = [], levels }: Pick<Violation, "cycle" | "
   return element(
     "div",
     { class: "cycle" },
-    words && element("p", { class: "levels" }, "This history meets", words),
+    words &&
+      element(
+        "p",
+        { class: "levels" },
+        levels?.isPartial ? "As far as its reads show, this history meets" : "This history meets",
+        words,
+      ),
     steps.length > 0 && [
       element("h2", {}, "Each transaction must precede the next, so no order exists"),
       element("ol", {}, steps),

@@ -14,6 +14,7 @@ import type { Violation } from "../check/verdict.ts";
 import { connectionLost, connectionRefused } from "../history/call-errors.ts";
 import { compileHistory } from "../history/compile-history.ts";
 import type { Operation, OperationAnswer, RangeOperation } from "../history/history.ts";
+import { operationText } from "../history/operation-text.ts";
 import { callsOf } from "../history/workload-calls.ts";
 import { workloadsOf } from "../workload/index.ts";
 import type { FinalRead, Offer } from "../workload/workload.ts";
@@ -315,7 +316,7 @@ export class FinalSession {
   /** @param calls the write that the member lacks. Empty: it gives no answer */
   #noteMissing(step: Step, error: string, calls: readonly number[] = []): void {
     const member = this.#nameOf(step);
-    const text = `${step.kind} through ${member}: ${error}`;
+    const text = `${step.read?.isOfEachNode ? operationText(step.read.request) : step.kind} through ${member}: ${error}`;
     // The errors of other stores are not known, so a slow machine may explain each.
     const late = (step.read !== undefined || lateErrors.includes(error)) && ({ isLate: true } as const);
     this.#missing.push({ rule: "final-reads", text, calls, watches: [], member, message: error, ...late });

@@ -60,8 +60,12 @@ export interface Anomaly {
   /** The part of the store file that is broken. */
   readonly place?: string;
   readonly cycle?: readonly CycleStep[];
-  /** The levels of isolation that the whole history still meets, and the others. */
-  readonly levels?: { readonly meets: readonly string[]; readonly breaks: readonly string[] };
+  /** The levels of isolation that the whole history still meets, and the others. `isPartial`: it can hide anomalies. */
+  readonly levels?: {
+    readonly meets: readonly string[];
+    readonly breaks: readonly string[];
+    readonly isPartial?: true;
+  };
 }
 
 export interface Judgement {

@@ -122,7 +122,7 @@ const edn = (...transactions: readonly string[]): string =>
 const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: string, says: string])[] } = {
   "invented-value": [
     [edn("[:append :x 1]", "[:r :x [1 7]]"), "no transaction wrote 7"],
-    [edn("[:w :x 1]", "[:r :x 7] [:r :y nil]"), "no transaction wrote 7"],
+    [edn("[:w :x 1]", "[:r :x 7]"), "no transaction wrote 7"],
   ],
   "repeated-item": [[edn("[:append :x 1]", "[:r :x [1 1]]"), "with 1 twice"]],
   "incompatible-order": [
@@ -158,6 +158,7 @@ const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: 
     [edn("[:append :x 1]", "[:r :x []] [:r :x [1]]"), "although it had read key :x as [] before"],
   ],
   "read-skew": [
+    [edn("[:r :x []] [:append :x 1] [:append :y 1]", "[:r :y []] [:append :x 2]"), "and line 1 wrote that key too"],
     [
       edn("[:append :x 1] [:append :y 1]", "[:r :x []] [:r :y [1]]"),
       "line 3 read key :x without 1, which line 1 appended",
@@ -170,11 +171,26 @@ const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: 
       "independent writes in different orders",
     ],
   ],
+  "nonadjacent-cycle": [
+    [
+      edn(
+        "[:r :x []] [:append :b 2]",
+        "[:append :x 1] [:append :a 1]",
+        "[:append :a 2] [:r :y []]",
+        "[:append :y 1] [:append :b 1]",
+        "[:r :a [1 2]] [:r :b [1 2]]",
+      ),
+      "no order of snapshots",
+    ],
+  ],
   "write-skew": [
     [edn("[:r :x []] [:append :y 1]", "[:r :y []] [:append :x 1]"), "still meets snapshot-isolation"],
-    [edn("[:r :x nil] [:w :y 1]", "[:r :y nil] [:w :x 1]"), "still meets snapshot-isolation"],
+    [edn("[:r :x nil] [:w :y 1]", "[:r :y nil] [:w :x 1]"), "shows no anomaly of snapshot-isolation"],
   ],
-  "real-time-cycle": [[edn("[:append :x 1]", "[:r :y []]", "[:r :x []]"), "line 1 returned before line 5 began"]],
+  "real-time-cycle": [
+    [edn("[:append :x 1]", "[:r :y []]", "[:r :x []]"), "line 1 returned before line 5 began"],
+    [edn("[:w :x 1]", "[:w :x 2] [:w :y 1]", "[:r :x 1] [:r :y 1]"), "after the older write had returned"],
+  ],
 };
 
 test.each(Object.entries(planted))("%s is named at each level that forbids it, and at no other", (rule, histories) => {
@@ -221,6 +237,7 @@ test("transactions may lack their calls and :f, or have a key of jepsen.independ
 test.each([
   [edn("[:append :x 1]", "[:w :x 2]"), "line 3: expected a transaction of list-append"],
   [edn("[:append :x 1]", "[:r :x 1]"), "got [:r :x 1]"],
+  [edn("[:append :x 1]").replace("1]]", "2]]"), "an answer with the step [:append :x 2]"],
   [edn("[:w :x 1] [:cas :x [1 2]]"), "got [:cas :x [1 2]]"],
 ])("a step that the workload lacks is refused", (text, message) => {
   expect(() => read(text)).toThrow(message);

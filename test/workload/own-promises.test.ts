@@ -1,9 +1,10 @@
 /*
  * Models and conditions of the user's own: the search for an order, the final reads, and the mistakes of a file.
  */
+
 import { expect, test } from "vitest";
 import { checksByNames } from "../../scenarios/check/all.ts";
-import { factsOf, validStore } from "../../scenarios/server/store/facts.ts";
+import { factsOf, type StoreFacts, validStore } from "../../scenarios/server/store/facts.ts";
 import { Settings } from "../../scenarios/server/store/settings.ts";
 import { storeFunctions } from "../../scenarios/server/store/store-functions.ts";
 import { FinalSession } from "../../scenarios/session/final.ts";
@@ -53,6 +54,31 @@ test("the search of a model agrees with a search over all orders, also with unkn
     verdicts.add(verdict);
   }
   expect(verdicts.size).toBe(2);
+});
+
+test("the search decides a set with overlapping calls and many unknown outcomes", () => {
+  const set = {
+    add: { step: (items: number[], item: number) => [...items, item].sort((a, b) => a - b) },
+    get: { allows: (items: number[], _: unknown, output: unknown) => `${items}` === `${output}` },
+  };
+  for (let seed = 1; seed <= 5; seed++) {
+    const random = new HistoryRandom(seed);
+    const items: number[] = [];
+    const calls = Array.from({ length: 70 }, (_, id): ModelCall => {
+      const call = { id, name: random.percent(25) ? "get" : "add", input: id, call: 10 * id - random.below(50) };
+      const isUnknown = call.name === "add" && random.percent(20);
+      if (call.name === "add" && (!isUnknown || random.percent(30))) items.push(id);
+      return isUnknown ? call : { ...call, ret: 10 * id + 0.5 + random.below(50), output: [...items] };
+    });
+    expect(
+      searchOrder(
+        [],
+        set,
+        calls.sort((a, b) => a.call - b.call),
+      ).verdict,
+      `seed ${seed}`,
+    ).toBe("holds");
+  }
 });
 
 const addThenGet = ["add", "get"].map((name, id) => ({ id, name, input: 1, call: 2 * id, ret: 2 * id + 1, output: 1 }));
@@ -107,16 +133,7 @@ test("a result of the wrong form is a mistake of the file", () => {
   expect(() => storeFunctions.afterHealing.checked(undefined, 1)).toThrow("it returned nothing");
 });
 
-test.each<[string, (member: number, nowMs: number) => unknown, string]>([
-  ["agree at once", (member) => (member === 0 ? { a: 1, b: 2 } : { b: 2, a: 1 }), "holds"],
-  ["agree after some time", (member, nowMs) => (nowMs < 3_000 ? member : 7), "holds"],
-  ["become true after some time", (_member, nowMs) => nowMs > 3_000, "holds"],
-  ["never agree", (member) => member, "nodes-disagree"],
-  ["agree on false", () => false, "condition-false"],
-])("the final reads ask each node for a condition, whose answers %s", (_case, valueAt, expected) => {
-  const recorder = new Recorder({ plan: { clients: [], watches: [] } });
-  recorder.record({ type: "phase", atMs: 0, phase: "final" });
-  const keyByKey = factsOf(fileWith({ afterHealing: { same: run } }));
+function finalReads(recorder: Recorder, keyByKey: StoreFacts, valueAt: (member: number, nowMs: number) => unknown) {
   const session = new FinalSession({ members: ["n1", "n2"], recorder, keyByKey, atLeader: true, boundMs: 5_000 });
   let outputs = session.step({ type: "wake", nowMs: 0 });
   for (let nowMs = 100; outputs[0]?.type !== "finished"; nowMs += 100) {
@@ -127,12 +144,25 @@ test.each<[string, (member: number, nowMs: number) => unknown, string]>([
         : { type: "wake", nowMs },
     );
   }
+  return outputs[0].missing;
+}
+
+test.each<[string, (member: number, nowMs: number) => unknown, string]>([
+  ["agree at once", (member) => (member === 0 ? { a: 1, b: 2 } : { b: 2, a: 1 }), "holds"],
+  ["agree after some time", (member, nowMs) => (nowMs < 3_000 ? member + 1 : 7), "holds"],
+  ["become true after some time", (_member, nowMs) => nowMs > 3_000, "holds"],
+  ["never agree", (member) => member + 1, "nodes-disagree"],
+  ["agree on null", () => null, "condition-false"],
+  ["agree on false", () => false, "condition-false"],
+])("the final reads ask each node for a condition, whose answers %s", (_case, valueAt, expected) => {
+  const recorder = new Recorder({ plan: { clients: [], watches: [] } });
+  recorder.record({ type: "phase", atMs: 0, phase: "final" });
+  const keyByKey = factsOf(fileWith({ afterHealing: { same: run } }));
+  const missing = finalReads(recorder, keyByKey, valueAt);
+  // A restart may cure the nodes. That excuses nothing.
+  finalReads(recorder, keyByKey, () => true);
   const result = checksByNames(["conditions"])?.[0]?.check(recorder.history, { steps: 1 });
-  expect([outputs[0].missing, result?.violations[0]?.rule ?? result?.verdict, result?.judged]).toEqual([
-    [],
-    expected,
-    1,
-  ]);
+  expect([missing, result?.violations[0]?.rule ?? result?.verdict, result?.judged]).toEqual([[], expected, 2]);
 });
 
 test("a loop with for await over the steps of a transaction makes their pauses", async () => {

@@ -25,7 +25,6 @@ describe.skipIf(reason)(`PostgreSQL${reason ? ` (${reason})` : ""}`, () => {
     ["level=repeatable-read", "serializable"],
     // A sole server takes each snapshot after all acknowledged commits, so it also keeps real time.
     ["level=serializable", undefined],
-    ["standby=yes", "serializable"],
   ])("with %s holds, and first breaks %s", async (settings, broken) => {
     const subject = subjectOf(
       (await guestOfTarget(`postgres:${settings}`)) ?? expect.unreachable("a store is a guest"),

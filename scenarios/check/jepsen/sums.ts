@@ -31,6 +31,15 @@ function amountOf(calls: JepsenCalls, index: number): bigint {
   return name.startsWith("dec") ? -amount : amount;
 }
 
+/** The keys of a JSON object are strings, while its transfers have numbers. */
+const accountOf = ({ values }: JepsenCalls, account: EdnValue): string =>
+  values.stringOf(account) ?? values.text(account);
+
+function accountsOfTransfer(calls: JepsenCalls, transfer: number): string[] {
+  const items = Array.from(calls.values.itemsOf(calls.request(transfer)), (item) => accountOf(calls, item));
+  return items.filter((_, at) => /^:?(?:from|to)$/.test(items[at - 1] ?? ""));
+}
+
 /** By account. A vector has the balances of the accounts 0, 1, and so on. Undefined: nil. @throws FormatError */
 function balancesOf(calls: JepsenCalls, read: number): Map<string, bigint | undefined> {
   const { values } = calls;
@@ -47,7 +56,7 @@ function balancesOf(calls: JepsenCalls, read: number): Map<string, bigint | unde
       : [...items.entries()];
   return new Map(
     entries.map(([account, balance]) => [
-      values.text(account),
+      accountOf(calls, account),
       balance === nil ? undefined : requireInteger(calls, read, balance),
     ]),
   );
@@ -61,8 +70,23 @@ export function requireSums(calls: JepsenCalls, workload: "counter" | "bank"): v
   }
 }
 
+/** A history does not record the value with which its test created the counter. A read before the first add shows it. */
+export function checkCounter(calls: JepsenCalls, initial: bigint | undefined): CheckResult {
+  const result = checkBounds(calls, initial ?? 0n);
+  const read = calls.find((index) => isRead(calls, index) && calls.outcome(index) === "ok");
+  if (result.verdict !== "violated" || initial !== undefined || read === undefined) return result;
+  const isEarly = calls.find((index) => !isRead(calls, index) && calls.call(index) < calls.ret(read)) === undefined;
+  const guess = amountOf(calls, read);
+  if (!isEarly || checkBounds(calls, guess).verdict === "violated") return result;
+  return unknownResult(
+    "counter",
+    result.judged,
+    `${result.violations[0]?.text}; if the test begins with that value, give --initial-value ${guess}`,
+  );
+}
+
 /** A read includes each add that had returned before its call, and may include each that was called before its return. */
-export function checkCounter(calls: JepsenCalls, initial = 0n): CheckResult {
+function checkBounds(calls: JepsenCalls, initial: bigint): CheckResult {
   const violations: Violation[] = [];
   let judged = 0;
   for (const [key, group] of calls.byKey) {
@@ -111,7 +135,7 @@ export function checkBank(
 ): CheckResult {
   const violations: Violation[] = [];
   const totals = new Set<bigint>();
-  let judged = 0;
+  let [judged, isGuessed] = [0, false];
   for (const group of calls.byKey.values()) {
     const reads = group
       .filter((index) => isRead(calls, index) && calls.outcome(index) === "ok")
@@ -121,9 +145,13 @@ export function checkBank(
       });
     const firstTransfer = group.find((index) => !isRead(calls, index) && calls.outcome(index) !== "fail");
     const beganAt = firstTransfer === undefined ? Number.POSITIVE_INFINITY : calls.call(firstTransfer);
-    const early = reads.filter(({ index }) => calls.ret(index) < beganAt);
+    const filled = reads.filter(({ balances }) => balances.length > 0);
+    const early = filled.filter(({ index }) => calls.ret(index) < beganAt);
+    const transferred = group.flatMap((index) => accountsOfTransfer(calls, index));
+    const accounts = new Set([...transferred, ...(filled[0]?.balances ?? []).map(([account]) => account)]);
+    isGuessed ||= options.total === undefined && early.length === 0;
     // Reads before the first transfer show the total even if a later one loses money for good.
-    const total = options.total ?? mostFrequent((early.length > 0 ? early : reads).map(({ sum }) => sum));
+    const total = options.total ?? mostFrequent((early.length > 0 ? early : filled).map(({ sum }) => sum));
     if (total !== undefined) totals.add(total);
     if (reads.length > 1 || options.total !== undefined) judged += reads.length - early.length;
     for (const { index, balances, sum } of reads) {
@@ -136,7 +164,10 @@ export function checkBank(
         });
       const missing = balances.find(([, balance]) => balance === undefined);
       const negative = options.allowsNegative ? undefined : balances.find(([, balance = 0n]) => balance < 0n);
-      if (missing) report("bank-total", `has no balance for account ${missing[0]}`);
+      const extra = balances.find(([account]) => !accounts.has(account));
+      if (balances.length === 0) report("bank-total", "has no accounts");
+      else if (extra) report("bank-total", `has account ${extra[0]}, which neither the first read nor a transfer has`);
+      else if (missing) report("bank-total", `has no balance for account ${missing[0]}`);
       else if (sum !== total) report("bank-total", `has a total of ${sum} instead of ${total}`);
       if (negative)
         report(
@@ -151,7 +182,7 @@ export function checkBank(
     "bank",
     violations,
     judged,
-    `${judged} reads after a transfer keep the total of ${[...totals].join(", ")}`,
+    `${judged} reads after a transfer keep the total of ${[...totals].join(", ")}${isGuessed ? "; no read shows the total before the first transfer, so give it with --initial-value" : ""}`,
   );
 }
 

@@ -41,7 +41,13 @@ export function transactionWorkloadOf(calls: JepsenCalls, given: TransactionWork
   for (let index = 0; index < calls.length; index++) {
     const steps = stepsOf(calls, index);
     const wrong = values.kindOf(steps) === "sequence" ? values.itemsOf(steps).find((step) => !fits(step)) : steps;
-    if (wrong === undefined) continue;
+    if (wrong === undefined) {
+      const [asked, answered] = [values.itemsOf(calls.request(index)), values.itemsOf(steps)];
+      const isWrite = (step: EdnValue): boolean => reader.kindOf(step) !== "read" && reader.valueOf(step) !== nil;
+      const changed = asked.find((step) => isWrite(step) && !answered.includes(step));
+      if (changed === undefined) continue;
+      throw new FormatError(calls.line(index), `an answer with the step ${shorten(values.text(changed))} of its call`);
+    }
     throw new FormatError(
       calls.line(index),
       `a transaction of ${workload} with steps ${example}, got ${shorten(values.text(wrong))}`,
@@ -69,8 +75,13 @@ export function checkTransactions(calls: JepsenCalls, options: Options): CheckRe
   const { table } = historyOf(calls, nil);
   const textOf = (step: number): string => `${table.keys[step]} ${table.valueAt(step)}`;
   const written = new Set(table.keys.flatMap((_, step) => (table.isWrite[step] ? textOf(step) : [])));
-  const initial = table.values.find((value, step) => value !== nil && !written.has(textOf(step))) ?? nil;
-  if (checkWith(calls, { ...options, initial }).verdict === "violated") return result;
+  const read = table.values.findIndex((value, step) => value !== nil && !written.has(textOf(step)));
+  const [initial, calledAt] = [table.valueAt(read), table.calls[table.ownerOf(read)] ?? 0];
+  const isOverwritten = table.keys.some(
+    (key, step) =>
+      key === table.keys[read] && table.isWrite[step] && (table.returns[table.ownerOf(step)] ?? never) < calledAt,
+  );
+  if (isOverwritten || checkWith(calls, { ...options, initial }).verdict === "violated") return result;
   const remedy = `if the test begins with that value, give --initial-value ${shellWord(calls.values.text(initial))}`;
   return unknownResult(result.name, result.judged, `${invented.text.split(". ")[0]}; ${remedy}`);
 }

@@ -1,9 +1,10 @@
 /*
  * Conditions of the user's own that must hold after the healing. Each is a function that all nodes must answer alike, and
- * not with false. The final reads ask the nodes again until they do, or until their time is over.
+ * not with a falsy value. The final reads ask the nodes again until they do, or until their time is over.
  */
+
 import { someOf } from "../../random-values.ts";
-import { aFunction, name, namedOf, objectOf } from "../../shape.ts";
+import { aFunction, name, namedOf, objectOf, wholeNumber } from "../../shape.ts";
 import { anyJson, jsonOf, jsonText, shownJson } from "../json.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
 
@@ -11,7 +12,7 @@ import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload }
 type Condition<Client, Node, Nodes> = { ask(client: Client, node: Node, nodes: Nodes): Awaitable<unknown> }["ask"];
 
 export interface ConditionFile<Client, Node, Nodes> {
-  /** After the healing, each of these must soon return the same JSON at all nodes, and not false. */
+  /** After the healing, each of these must soon return the same JSON at all nodes, and not a falsy value. */
   readonly afterHealing?: { readonly [name: string]: Condition<Client, Node, Nodes> };
 }
 
@@ -22,6 +23,8 @@ type ConditionOffer = Offer & {
 export interface ConditionRequest {
   readonly op: "observe";
   readonly condition: string;
+  /** Tells the series of final reads apart. Each must end in agreement, because a restart between two can cure a node. */
+  readonly series?: number;
 }
 export interface ConditionAnswer {
   readonly op: "observe";
@@ -47,7 +50,9 @@ export const conditions = {
         },
   checksOf: () => ["conditions"],
 
-  requestShapes: { observe: objectOf({ op: name, condition: name }) },
+  requestShapes: {
+    observe: objectOf({ op: name, condition: name }, { series: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }) }),
+  },
   answerShapes: { observe: objectOf({ op: name, value: anyJson }) },
   plannerOf: (store: ConditionOffer, random) => () => ({
     op: "observe",
@@ -65,17 +70,17 @@ export const conditions = {
     reads: (store.conditions ?? []).map((condition) => ({ method: "afterHealing", args: [condition] })),
   }),
 
-  finalReadsOf: (_history, store: ConditionOffer) =>
+  finalReadsOf: ({ calls }, store: ConditionOffer) =>
     (store.conditions ?? []).map((condition) => {
       /** The first answer of the current round. */
       let expected: string | undefined;
       const awaited = ({ value }: ConditionAnswer) => {
         expected ??= jsonText(value);
-        if (value !== false && jsonText(value) === expected) return undefined;
+        if (value && jsonText(value) === expected) return undefined;
         expected = undefined;
         return "agreement" as const;
       };
-      return { request: { op: "observe", condition }, awaited, isOfEachNode: true };
+      return { request: { op: "observe", condition, series: calls.length }, awaited, isOfEachNode: true };
     }),
   check: checkConditions,
 
@@ -83,7 +88,7 @@ export const conditions = {
   requestText: ({ condition }) => `observe ${condition}`,
   answerText: ({ value }) => shownJson(value),
   texts: {
-    meaning: "Soon after the healing, all nodes answer each condition of a store alike, and not with false.",
+    meaning: "Soon after the healing, all nodes answer each condition of a store alike, and not with a falsy value.",
     lack: "no condition was answered with true, or by two nodes",
     reads: "observations",
     writes: "observations",
@@ -99,20 +104,22 @@ function observedOf(result: unknown): unknown {
 
 /** Compares the last answers of the nodes. The final reads report a node that gives none. */
 function checkConditions({ calls, finalAt }: Calls<ConditionRequest, ConditionAnswer>): Judgement {
-  const lastAnswers = new Map<string, Map<string, { readonly call: Call; readonly value: unknown }>>();
+  const lastAnswers = new Map<
+    string,
+    Map<string, { readonly call: Call<ConditionRequest>; readonly value: unknown }>
+  >();
   for (const call of calls) {
     const { request, answer, member } = call;
     if (call.call < finalAt || answer === undefined) continue;
-    lastAnswers.set(
-      request.condition,
-      (lastAnswers.get(request.condition) ?? new Map()).set(member, { call, value: answer.value }),
-    );
+    const series = `${request.series} ${request.condition}`;
+    lastAnswers.set(series, (lastAnswers.get(series) ?? new Map()).set(member, { call, value: answer.value }));
   }
   let judged = 0;
-  const anomalies = [...lastAnswers].flatMap(([condition, byMember]): Anomaly[] => {
+  const anomalies = [...lastAnswers.values()].flatMap((byMember): Anomaly[] => {
     const answers = [...byMember.values()];
     const [first] = answers;
-    const denied = answers.find(({ value }) => value === false);
+    const condition = first?.call.request.condition ?? "";
+    const denied = answers.find(({ value }) => !value);
     const other = answers.find(({ value }) => jsonText(value) !== jsonText(first?.value));
     if (denied !== undefined || answers.length > 1 || first?.value === true) judged++;
     const shown = denied ? [denied] : first && other ? [first, other] : [];
@@ -121,5 +128,5 @@ function checkConditions({ calls, finalAt }: Calls<ConditionRequest, ConditionAn
     const rule = denied ? "condition-false" : "nodes-disagree";
     return shown.length === 0 ? [] : [{ rule, text, calls: shown.map(({ call }) => call.id), place: condition }];
   });
-  return { anomalies, judged, detail: `${judged} conditions hold at all nodes after the healing` };
+  return { anomalies, judged, detail: `the nodes agree in ${judged} tests of a condition after the healing` };
 }

@@ -15,7 +15,7 @@ import { type ModelCall, type ModelVerdict, type Rule, searchOrder } from "./sea
 interface CallOfModel<Client, State> extends Rule<State> {
   /** Makes the call, and returns its output as JSON. Each key is an object of its own, which begins in the initial state. */
   run(client: Client, key: string, input: unknown): Awaitable<unknown>;
-  /** Each call gets one of these. Absent: a number that no other call has. */
+  /** Each call gets one of these. Absent: a call with `step` gets a number that no other has, and a read gets null. */
   readonly inputs?: readonly unknown[];
 }
 
@@ -123,7 +123,7 @@ export const model = {
     return ({ id, isRead }) => {
       const fitting = modelCalls.filter(({ writes }) => writes !== isRead);
       const [call] = someOf(random, fitting.length > 0 ? fitting : modelCalls, 1);
-      const [input = id] = someOf(random, call?.inputs ?? [], 1);
+      const [input = call?.writes ? id : null] = someOf(random, call?.inputs ?? [], 1);
       const key = `m${hasSingleModel ? 0 : 2 * Math.floor(made++ / callsPerPair) + random.below(2)}`;
       return { op: "invoke", name: call?.name ?? "", key, input, writes: call?.writes === true };
     };
@@ -149,7 +149,10 @@ export const model = {
     const probes = (writes: boolean) =>
       modelCalls
         .filter((call) => call.writes === writes)
-        .map(({ name: call, inputs = [0] }) => ({ method: "model", args: [call, key, inputs[0]] }) as const);
+        .map(
+          ({ name: call, inputs = [writes ? 0 : null] }) =>
+            ({ method: "model", args: [call, key, inputs[0]] }) as const,
+        );
     // The history lacks the probes, so they must not change a single object.
     const writes = hasSingleModel ? [] : probes(true);
     return { keys: [key], reads: probes(false), writes, rewrites: writes };
@@ -159,7 +162,7 @@ export const model = {
     [...byKey(history).keys()].flatMap((key) =>
       modelCalls
         .filter(({ writes }) => !writes)
-        .map(({ name: call, inputs = [0] }) => ({
+        .map(({ name: call, inputs = [null] }) => ({
           request: { op: "invoke", name: call, key, input: inputs[0], writes: false } as const,
         })),
     ),
@@ -179,7 +182,7 @@ export const model = {
   writes: (item) => item.op === "invoke" && item.writes,
   requestText: (request) =>
     request.op === "invoke"
-      ? `${request.name}(${shownJson(request.input)}) on ${quoteBytes(request.key)}`
+      ? `${request.name}(${request.input === null ? "" : shownJson(request.input)}) on ${quoteBytes(request.key)}`
       : `check the ${request.calls.length} calls of ${quoteBytes(request.key)}`,
   answerText: (answer) => (answer.op === "invoke" ? shownJson(answer.output) : answer.verdict),
   texts: {
@@ -223,7 +226,11 @@ function checkModel(history: ModelHistory): Judgement {
   const [open] = unchecked;
   if (open === undefined)
     return { anomalies, judged, detail: `${judged} outputs fit one order of the calls of each key` };
-  const detail = `the calls of ${quoteBytes(open)} are not checked: the run ended early, or their search reached its limit`;
+  const wasSearched = history.calls.some(({ request, answer }) => answer?.op === "checkModel" && request.key === open);
+  const reason = wasSearched
+    ? "their search reached its limit; keep states small, and sort what has no order"
+    : "the run ended before their search";
+  const detail = `the calls of ${quoteBytes(open)} are not checked: ${reason}`;
   return { anomalies, judged, detail, isUndecided: true };
 }
 

@@ -39,6 +39,11 @@ export type ModelVerdict =
 /** About a third of a second. A drill allows a file to block its process for three. */
 const stepsMax = 100_000;
 const lastShownMax = 3;
+/**
+ * To place an unanswered call costs as much as to take back this many answered ones. A search in depth would try all
+ * subsets of the unanswered calls before it corrects the order of two others.
+ */
+const unknownCost = 2;
 
 interface Configuration {
   readonly state: string;
@@ -61,42 +66,46 @@ export function searchOrder(
 ): ModelVerdict {
   const model = new Model(rules);
   const answered = all.filter(({ ret }) => ret !== undefined);
-  // Answered calls are tried first, because an order rarely needs the others.
   const calls = [...answered, ...all.filter(({ ret }) => ret === undefined)];
+  const unknown = [...calls.keys()].slice(answered.length);
   const bitOf = (at: number): bigint => 1n << BigInt(at);
   const twins = twinsOf(calls);
   let longest: Configuration = { state: jsonText(initial, "model.initial has"), placed: 0n, first: 0, length: 0 };
-  const open = [longest];
+  const open = new Agenda();
+  open.add({ from: longest, rank: 0, isOfUnknown: false });
   const seen = new Set<string>();
-  for (let now = open.pop(); now !== undefined; now = open.pop()) {
+  for (let task = open.take(); task !== undefined; task = open.take()) {
+    const { from: now, rank, isOfUnknown } = task;
     const { placed, state } = now;
     if (now.length === answered.length) return { verdict: "holds", judged: judgedIn(now, model) };
     if (now.length > longest.length) longest = now;
     if (model.steps > stepsMax) return { verdict: "unknown" };
     const isFree = (at: number): boolean => (placed & bitOf(at)) === 0n;
     const { ready, deadline } = readyOf(answered, now.first, isFree);
-    for (let at = answered.length; at < calls.length; at++) {
-      const twin = twins[at];
-      if (isFree(at) && (calls[at]?.call ?? 0) < deadline && (twin === undefined || !isFree(twin))) ready.push(at);
-    }
-    const next: Configuration[] = [];
-    for (const at of ready) {
+    const mayBeNext = (at: number, twin = twins[at]): boolean =>
+      isFree(at) && (calls[at]?.call ?? 0) < deadline && (twin === undefined || !isFree(twin));
+    let next: Configuration[] = [];
+    let hasRead = false;
+    for (const at of isOfUnknown ? unknown.filter((each) => mayBeNext(each)) : ready) {
       const call = calls[at];
       const after = call && model.after(state, call);
-      if (call === undefined || after === undefined || (call.ret === undefined && after === state)) continue;
+      if (call === undefined || after === undefined || (isOfUnknown && after === state)) continue;
       let { first } = now;
       while (first < answered.length && (first === at || !isFree(first))) first++;
-      const length = now.length + (call.ret === undefined ? 0 : 1);
-      const configuration = { state: after, placed: placed | bitOf(at), first, length, by: { call, parent: now } };
+      const length = now.length + (isOfUnknown ? 0 : 1);
       // A read that fits now never needs a later place.
-      const isRead = model.isRead(call);
-      if (isRead) next.length = 0;
-      next.push(configuration);
-      if (isRead) break;
+      hasRead = model.isRead(call);
+      next = [
+        ...(hasRead ? [] : next),
+        { state: after, placed: placed | bitOf(at), first, length, by: { call, parent: now } },
+      ];
+      if (hasRead) break;
     }
-    for (const each of next.reverse()) {
-      const name = `${each.placed.toString(32)} ${each.state}`;
-      if (!seen.has(name)) open.push(each);
+    if (!isOfUnknown && !hasRead && unknown.length > 0)
+      open.add({ from: now, rank: rank - unknownCost, isOfUnknown: true });
+    for (const from of next.reverse()) {
+      const name = `${from.placed.toString(32)} ${from.state}`;
+      if (!seen.has(name)) open.add({ from, rank: isOfUnknown ? rank : rank + 1, isOfUnknown: false });
       seen.add(name);
     }
   }
@@ -106,6 +115,33 @@ export function searchOrder(
     .map(({ call }) => call.id);
   const rejected = answered.find(({ ret }) => ret === deadline)?.id ?? 0;
   return { verdict: "violated", last, state: shownJson(JSON.parse(longest.state)), rejected };
+}
+
+/** Continues a configuration with an answered call, or with an unanswered one. */
+interface Task {
+  readonly from: Configuration;
+  readonly rank: number;
+  readonly isOfUnknown: boolean;
+}
+
+/** Gives the newest task of the highest rank first. */
+class Agenda {
+  readonly #byRank = new Map<number, Task[]>();
+  #highest = 0;
+  #size = 0;
+
+  add(task: Task): void {
+    if (this.#byRank.get(task.rank)?.push(task) === undefined) this.#byRank.set(task.rank, [task]);
+    this.#highest = Math.max(this.#highest, task.rank);
+    this.#size++;
+  }
+
+  take(): Task | undefined {
+    if (this.#size === 0) return undefined;
+    while (!this.#byRank.get(this.#highest)?.length) this.#highest--;
+    this.#size--;
+    return this.#byRank.get(this.#highest)?.pop();
+  }
 }
 
 /** The answered calls that real time allows next: those that began before the earliest return without a place. */

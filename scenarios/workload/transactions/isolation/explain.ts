@@ -17,10 +17,11 @@ const leads: { readonly [Rule in IsolationRule]?: string } = {
   "lost-update": "a transaction writes a key that another has changed since its read",
   "read-skew": "a transaction misses a write that it depends on",
   "long-fork": "transactions see independent writes in different orders",
+  "nonadjacent-cycle": "transactions miss writes in a way that no order of snapshots explains",
   "write-skew": "transactions miss each other's writes, so no serial order exists",
-  "real-time-cycle": "a transaction takes effect before one that had already returned",
+  "real-time-cycle": "no order of the transactions respects real time",
 };
-const kindNames = ["ww", "wr", "rw", "real time"] as const;
+const kindNames = ["ww", "wr", "rw", "rw", "real time", "rw"] as const;
 
 export function anomalyOfCycle(
   history: TransactionHistory,
@@ -42,14 +43,15 @@ export function anomalyOfCycle(
 
 function ruleOf({ table }: TransactionHistory, cycle: readonly Dependency[]): IsolationRule {
   const count = (kind: number): number => cycle.filter((dependency) => dependency.kind === kind).length;
-  if (count(kinds.realTime) > 0) return "real-time-cycle";
-  if (count(kinds.rw) === 0) return count(kinds.wr) === 0 ? "write-cycle" : "circular-flow";
-  if (count(kinds.rw) === 1) {
+  if (count(kinds.realTime) + count(kinds.rwByTime) > 0) return "real-time-cycle";
+  if (count(kinds.rw) + count(kinds.update) === 0) return count(kinds.wr) === 0 ? "write-cycle" : "circular-flow";
+  if (count(kinds.rw) <= 1) {
     const keys = new Set(cycle.map(({ fromStep }) => table.keys[fromStep]));
     return keys.size === 1 && count(kinds.wr) === 0 ? "lost-update" : "read-skew";
   }
   const isAdjacent = cycle.some(({ kind }, at) => kind === kinds.rw && cycle.at(at - 1)?.kind === kinds.rw);
-  return isAdjacent ? "write-skew" : "long-fork";
+  if (isAdjacent) return "write-skew";
+  return count(kinds.rw) + count(kinds.wr) === cycle.length ? "long-fork" : "nonadjacent-cycle";
 }
 
 function reasonOf(history: TransactionHistory, { kind, from, to, fromStep, toStep }: Dependency): string {
@@ -58,9 +60,12 @@ function reasonOf(history: TransactionHistory, { kind, from, to, fromStep, toSte
   const { written, wrote, key, read } = wordsOf(history);
   if (kind === kinds.ww) return `${first} ${wrote(fromStep)} before ${second} appended ${written(toStep)}`;
   if (kind === kinds.wr) return `${first} ${wrote(fromStep)}, and ${second} read that`;
-  return "initial" in history.data
-    ? `${first} ${read(fromStep)} before ${second} wrote ${written(toStep)} to it`
-    : `${first} read ${key(fromStep)} without ${written(toStep)}, which ${second} appended`;
+  const missed =
+    "initial" in history.data
+      ? `${first} ${read(fromStep)} before ${second} wrote ${written(toStep)} to it`
+      : `${first} read ${key(fromStep)} without ${written(toStep)}, which ${second} appended`;
+  if (kind === kinds.update) return `${missed}, and ${first} wrote that key too`;
+  return kind === kinds.rwByTime ? `${missed}, and ${second} began after the older write had returned` : missed;
 }
 
 export function anomalyOfRead(history: TransactionHistory, versions: Versions, wrong: WrongRead): IsolationAnomaly {

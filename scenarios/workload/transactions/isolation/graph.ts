@@ -9,11 +9,13 @@ import type { TransactionTable } from "./table.ts";
 /**
  * - ww: the second overwrites a write of the first.
  * - wr: the second reads a write of the first.
+ * - update: an rw edge whose first transaction also writes the key. Under snapshot isolation, its write comes first.
  * - rw: the first reads a version that a write of the second replaces.
  * - realTime: the first returned before the second was called.
+ * - rwByTime: an rw edge, for which only real time shows that the write came after the version that was read.
  * - onward: leaves a hub, and continues the edge that has led there.
  */
-export const kinds = { ww: 0, wr: 1, rw: 2, realTime: 3, onward: 4 } as const;
+export const kinds = { ww: 0, wr: 1, update: 2, rw: 3, realTime: 4, rwByTime: 5, onward: 6 } as const;
 
 /** A dependency between two transactions, with the steps that cause it. Real time has no steps. */
 export interface Dependency {

@@ -14,7 +14,7 @@ const forbiddenCycles: { readonly [Level in IsolationLevel]: CycleClass } = {
   "read-committed": { upTo: kinds.wr },
   "snapshot-isolation": { upTo: kinds.rw, withoutAdjacentRw: true },
   serializable: { upTo: kinds.rw },
-  "strict-serializable": { upTo: kinds.realTime },
+  "strict-serializable": { upTo: kinds.rwByTime },
 };
 
 const readsShownMax = 3;
@@ -29,7 +29,8 @@ export function checkIsolation(history: TransactionHistory, promised: IsolationL
   for (const level of isolationLevels.slice(0, rankOf(promised) + 1)) {
     const cycle = ofPromised && level !== promised ? search.find(forbiddenCycles[level]) : ofPromised;
     const found = [...wrongReadsOf(history, versions, level), ...(cycle ? [anomalyOfCycle(history, cycle)] : [])];
-    if (found.length > 0) return { anomalies: found.map((it) => withLevels(it, level, versions)), judged, detail: "" };
+    if (found.length > 0)
+      return { anomalies: found.map((it) => withLevels(it, level, history, versions)), judged, detail: "" };
   }
   const detail = `${graph.transactions} transactions show no anomaly that ${promised} forbids`;
   if (repeatedWrite === undefined) return { anomalies: [], judged, detail };
@@ -51,13 +52,20 @@ function wrongReadsOf(history: TransactionHistory, versions: Versions, level: Is
 }
 
 /** A key that was left out may break the weaker levels too. */
-function withLevels(anomaly: IsolationAnomaly, broken: IsolationLevel, { repeatedWrite }: Versions): IsolationAnomaly {
+function withLevels(
+  anomaly: IsolationAnomaly,
+  broken: IsolationLevel,
+  { data }: TransactionHistory,
+  { repeatedWrite }: Versions,
+): IsolationAnomaly {
   if (repeatedWrite !== undefined) return anomaly;
   const meets = isolationLevels.slice(0, rankOf(broken));
-  const levels = meets.length === 0 ? "meets no level" : `still meets ${meets.at(-1)}`;
+  const isPartial = "initial" in data;
+  const levels =
+    meets.length === 0 ? "meets no level" : `${isPartial ? "shows no anomaly of" : "still meets"} ${meets.at(-1)}`;
   return {
     ...anomaly,
     text: `${anomaly.text}. The history ${levels}`,
-    levels: { meets, breaks: isolationLevels.slice(meets.length) },
+    levels: { meets, breaks: isolationLevels.slice(meets.length), ...(isPartial && { isPartial }) },
   };
 }

@@ -24,6 +24,7 @@ export const anomalies = {
   "non-repeatable-read": ["snapshot-isolation", "non-repeatable read (P2)"],
   "read-skew": ["snapshot-isolation", "read skew (G-single)"],
   "long-fork": ["snapshot-isolation", "long fork (G-nonadjacent)"],
+  "nonadjacent-cycle": ["snapshot-isolation", "cycle of missed writes (G-nonadjacent)"],
   "write-skew": ["serializable", "write skew (G2-item)"],
   "real-time-cycle": ["strict-serializable", "transactions contradict real time"],
 } as const satisfies { readonly [rule: string]: readonly [IsolationLevel, string] };

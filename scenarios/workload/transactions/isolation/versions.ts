@@ -7,6 +7,7 @@
  *
  * Source: Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations" (2020).
  */
+import { firstIndex } from "../../../binary-search.ts";
 import { Graph, kinds, noStep } from "./graph.ts";
 import type { IsolationRule } from "./levels.ts";
 import { groupsOf, type TransactionHistory, type TransactionTable } from "./table.ts";
@@ -18,6 +19,9 @@ export interface WrongRead {
   readonly other: number;
   readonly item: number;
 }
+
+/** Of the writes that began after a version was written, only the first get an edge. Most others follow them in real time. */
+const laterWritesMax = 4;
 
 export class Versions {
   readonly graph: Graph;
@@ -155,12 +159,17 @@ export class Versions {
       if (write !== noStep) this.#linkRead(write, read);
       if (byValue.get(value)?.push(read) === undefined) byValue.set(value, [read]);
     }
+    const writes = [...this.#writes.values()].filter((write) => !this.#hasFailed(write)).sort((a, b) => a - b);
     for (const [value, ofValue] of byValue) {
-      const later =
-        value === initial ? [...this.#writes.values()] : ofValue.map((read) => this.ownAfter[read] ?? noStep);
+      const writtenAt = table.returns[table.ownerOf(this.#writes.get(value) ?? noStep)] ?? Number.POSITIVE_INFINITY;
+      const first = firstIndex(writes, (write) => (table.calls[table.ownerOf(write)] ?? 0) > writtenAt);
+      for (const write of writes.slice(first, first + laterWritesMax)) {
+        for (const read of ofValue) this.graph.link(kinds.rwByTime, read, write);
+      }
+      const later = value === initial ? writes : ofValue.map((read) => this.ownAfter[read] ?? noStep);
       this.#precede(
         ofValue,
-        later.filter((write) => write !== noStep && !this.#hasFailed(write)),
+        later.filter((write) => write !== noStep),
       );
     }
   }
@@ -173,7 +182,7 @@ export class Versions {
       writes,
     );
     if (update === undefined) return;
-    for (const write of writes) this.graph.link(kinds.rw, update, write);
+    for (const write of writes) this.graph.link(kinds.update, update, write);
     const rival = others.find((read) => !this.#isOfOne(read, update));
     if (rival !== undefined) this.#note("lost-update", rival, update);
   }
