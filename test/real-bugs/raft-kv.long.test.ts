@@ -37,7 +37,7 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     ["no-barrier", /^found +stale read/m],
     ["live-snapshot", /^found +a write took effect twice/m],
   ])("finds the mistake %s", async ([mistake, finding]) => {
-    const { code, stderr } = await search(plantMistake(mistake, temporaryFolder()), 100);
+    const { code, stderr } = await search(plantMistake(mistake, temporaryFolder()), 200);
     expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);
   });
 });

@@ -33,10 +33,7 @@ export const failoverMsOf = ({ failoverMs = 1_000 }: StoreFacts): number => fail
 /** Time limit for progress after healing, and for each node's final reads. */
 export const recoveryMsOf = (store: StoreFacts): number => Math.max(20_000, 15 * failoverMsOf(store));
 
-/** The pace is made for etcd, whose search has no cheaper runs. */
-const steadily: AimedLoad = (_, { pace, ...context }, shape) => [
-  ...storeLoad(callsPerSecond, shape)({ ...context, pace: { ...pace, callsMax: pace.callsMax / 2 } }).clients,
-];
+const steadily: AimedLoad = (_, context, shape) => [...storeLoad(callsPerSecond, shape)(context).clients];
 
 /** The parts of each load. */
 const loads = {
