@@ -100,7 +100,14 @@ test("combined runs make every fault of the table, except those that are listed 
   const made = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.fault)));
   const missing = faultNames.filter((name) => !made.has(name) && faultTable[name].isRepair !== true);
   // generate/fault-classes.ts has the reasons.
-  expect(missing).toEqual(["flipValue", "changeRelease", "enableDowngrade", "damageDisk", "operation"]);
+  expect(missing).toEqual([
+    "flipValue",
+    "changeRelease",
+    "enableDowngrade",
+    "lagConnections",
+    "damageDisk",
+    "operation",
+  ]);
 });
 
 test("leases are checked, except on an etcd whose members may have unequal election timeouts", () => {
