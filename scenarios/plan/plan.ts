@@ -193,7 +193,7 @@ export interface Plan {
    * Absent: none.
    */
   readonly contenders?: PlannedContenders;
-  /** Only drills run them. Absent: none. */
+  /** Drills and a simulated etcd run them. Absent: none. */
   readonly exercises?: PlannedExercises;
   /** The programs of the members in the simulator. Absent: Faultline's core. Drills ignore them. */
   readonly builds?: readonly PlannedBuild[];

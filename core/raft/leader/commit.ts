@@ -27,6 +27,16 @@ export function leaderApplied(state: RaftState, leadership: Leadership): void {
 /**
  * Commits what a quorum has, if that includes an entry of this term. Entries after a membership change need a quorum of the
  * new voters, so they wait until it is applied (recovery/README.md, counterexample 7). Source: Raft thesis §3.6.2.
+ *
+ * Without that wait, with the voters n1, n2 and n3:
+ * 1. n1 leads. It appends entry k, which demotes n2, and then entry k + 1. n3 receives only k.
+ * 2. n2 acknowledges both entries at once. n1 has not applied k, so it counts n2 and commits both.
+ * 3. The disk of n1 is wiped. Only n3 must register it, and its log contains k. n1 votes for n3, which leads without k
+ *    + 1.
+ *
+ * The rule only delays commits. A leader that inherits k still needs an entry of its own term on a quorum. A leader
+ * that the change removes leaves the later entries to its successor.
+ * Tests: configuration-limits-commit.txt, test/sim/raft/plans/entry-after-lost-change.json.
  */
 export function maybeCommit(state: RaftState, leadership: Leadership): void {
   const log = state.log;

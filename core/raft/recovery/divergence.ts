@@ -12,6 +12,12 @@
  * Such a leader sends only `hello` to a member that has not answered yet. A refusal with its higher term would depose a
  * working leader, and a learner of its configuration may be a voter of the cluster. It reports no commit index to
  * candidates, which may have another, uncommitted entry with the same index and term, and would commit it.
+ *
+ * With two histories, an equal index and term no longer imply an equal entry: both leaders may write in the same term.
+ * So such a leader serves only members that follow it. When it recovers, it compares all its entries with those of the
+ * leader, and takes a snapshot if it has compacted its log.
+ * Tests: the interaction files whose names contain `sole-voter`, and
+ * test/sim/raft/plans/commit-of-another-history.json.
  */
 
 import { equalBytes } from "../../bytes/bytes.ts";

@@ -1,7 +1,10 @@
 /*
  * Determines which incarnation of a member is the latest: the one with the highest number. The number comes from the disk
  * and the clock (next-incarnation.ts). Both can be wrong, so a member that hears of a later incarnation than its own starts
- * again with a higher number. README.md, "Incarnations out of order", says why that is enough.
+ * again with a higher number.
+ *
+ * That is enough: once a member is registered, its number is above every number that those voters have ever registered,
+ * and two such sets of voters have a member in common. Test: incarnations-out-of-order.txt.
  */
 
 import { reached } from "../../coverage/reached.ts";

@@ -4,7 +4,7 @@
  * - `checking`: the member asks the others what they know of it and takes no part in Raft.
  * - `recovering`: it follows a leader but does not campaign, and its replies neither commit entries nor confirm reads.
  * - `normal`: plain Raft.
- * README.md has the proof, the limits, and the counterexamples whose numbers appear below.
+ * README.md has the proof and the limits, and numbers the counterexamples.
  * Source: Viewstamped Replication Revisited §4.3.
  */
 import { reached } from "../../coverage/reached.ts";
@@ -77,7 +77,22 @@ export function askOnContact(state: MemberState, procedure: RecoveryProcedure, i
 /** Limits the questions to members that are not known as voters, per tick. */
 const othersAskedMax = 8;
 
-/** The newest known configuration: this member's own, or one from an answer. */
+/**
+ * The newest known configuration: this member's own, or one from an answer.
+ *
+ * It decides whose answers count, and how many are needed. This is safe because an old message of this member can
+ * matter only in a quorum of the newest configuration, within the limits in README.md:
+ * 1. The change to the newer configuration was committed in some term T by a quorum of the older one. All members of
+ *    that quorum are in term T or later.
+ * 2. So the older configuration can decide nothing more in a term below T.
+ * 3. The leader of term T held everything that the older configuration had decided before.
+ *
+ * This member can miss the last change, because the voters that register it may hold its entry without knowing that it
+ * is committed. They do know that of the change before it, and a member applies all committed changes before it
+ * registers another. Missing one change is harmless with an odd number of voters: those that register this member then
+ * share a voter with each quorum of a configuration that has one voter more or less.
+ * Tests: old-configuration.txt, configuration-without-this-member.txt, registration-waits-for-change.txt.
+ */
 function newestConfiguration(state: MemberState, procedure: RecoveryProcedure): Configuration {
   const { applied, sharedIndex } = procedure;
   // A sole voter commits entries alone, so a higher applied index does not make its configuration newer.
@@ -124,12 +139,30 @@ function recordChange(
   if (isFirst || isAtLeastAsUpToDate(change, reported)) procedure.change = reported;
 }
 
-/** Whether a log is known to contain the membership changes that this member has only heard of (counterexample 6). */
+/**
+ * Whether a log is known to contain the membership changes that this member has only heard of (counterexample 6).
+ *
+ * The voters that register this member share a voter with each quorum of the newest configuration, but not of the
+ * previous one. Without this rule, with the voters n1, n2 and n3:
+ * 1. n2 leads and commits entry k, which demotes n3, with the acknowledgement of n3. n1 does not receive k.
+ * 2. The disk of n2 is wiped. n3 answers that the voters are n1 and n2, so the registration at n1 is enough.
+ * 3. n2 compares candidates only with the log of n1, and votes for n1. n1 leads without k.
+ * Test: test/sim/raft/plans/vote-after-lost-change.json.
+ */
 function containsChange(state: MemberState, procedure: RecoveryProcedure, log: LogEnd): boolean {
   if (procedure.change === undefined || isAtLeastAsUpToDate(log, procedure.change)) return true;
   return isSameConfiguration(newestConfiguration(state, procedure), state.cluster.configuration);
 }
 
+/**
+ * The term of every answer counts, also that of a former voter (counterexample 8). Otherwise, with the voters n1, n2
+ * and n3:
+ * 1. n2 and n3 commit the removal of n1. n3 restarts, and its disk does not say that the removal is committed.
+ * 2. n3 wins term 3 with the vote of n1. n2 is cut off and stays in term 2.
+ * 3. The disk of n3 is wiped. The voters are n2 and n3, so only n2 registers it, and reports term 2.
+ * 4. n3 votes for n2 in term 3. Term 3 has had two leaders.
+ * Test: test/sim/raft/plans/election-with-former-voter.json.
+ */
 export function handleHelloReply(state: MemberState, procedure: RecoveryProcedure, message: HelloReply): void {
   if (message.incarnation !== state.incarnation || provesDivergence(state, message)) return;
   learnConfiguration(state, procedure, message.applied);

@@ -3,6 +3,11 @@
  * calm cluster. A surplus alone proves nothing: a pool stops growing, and a timer ends later. So a leak must survive all
  * timeouts, and grow again in each repetition of the plan until it passes the limit of pools and caches. Only a run with
  * a surplus pays for that proof.
+ *
+ * A surplus is listed as not tested if a fault cannot be repeated, if a node takes the skipped time for a stall and
+ * ends, or if the growth is too slow to reach a stated limit. A run with exercises counts after them, and before the
+ * procedures that restart its members. If it has procedures and a surplus, a second run without them takes the other
+ * steps.
  */
 import { type CheckResult, resultOf, untestedResult } from "../../../scenarios/check/verdict.ts";
 import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";

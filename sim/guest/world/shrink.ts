@@ -1,6 +1,17 @@
 /*
  * Shrinks a plan for Go servers. A run takes seconds, so the cuts with the highest expected gain come first, and a run
  * ends soon after the time at which the last one failed. Each stall is narrowed to the functions that matter.
+ *
+ * 1. If an exercise has failed, it runs that exercise without load and faults.
+ * 2. It removes all that follows the violation, and then most of what precedes it. Calls keep the times at which the
+ *    run made them.
+ * 3. It tries simpler faults: one isolated member if the run has installed a snapshot, and fixed times in place of
+ *    interrupts.
+ * 4. It removes faults and calls in large groups. Reads go first, and the parts that are furthest from the violation in
+ *    time and key. If a large removal loses the failure, it is tried again with other random numbers.
+ *
+ * A fault that the cause names, as in "after a crash", always stays. An attempt looks for leaks only if the failure is
+ * a leak. A whole run confirms the result.
  */
 
 import {
