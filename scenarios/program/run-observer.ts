@@ -1,6 +1,11 @@
 /*
  * Follows one run of a program in any world. It learns from a calm run or makes a situation, waits for the program's
  * recovery, and applies the rules for programs. It has no clock of its own.
+ *
+ * In `faultline run`, the run without faults lasts `--faults-s`. It lasts up to three times as long while an instance
+ * has made no call, has slow calls, or starts new leases or watches. After the healing, a run with `checks` waits until
+ * the program keeps all rules again. If an instance neither replaces nor revokes an expired lease, the run waits a TTL
+ * for a renewal.
  */
 
 import type { HistoryEvent } from "../history/history.ts";

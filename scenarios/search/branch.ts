@@ -1,6 +1,12 @@
 /*
  * A branch of a plan repeats its run exactly up to a landmark, and then does something else to the node that has reached
  * it. Nothing that a branch adds or removes lies before that moment.
+ *
+ * The usual step depends on the landmark:
+ * - After a change of a file, the node crashes or its disk fails.
+ * - At a function, only the goroutine that has reached it stalls, while another fault happens.
+ * - At a log line or an assertion, the node crashes, is cut off or gets an operation. Or the last faults end, or come
+ *   again.
  */
 import type { Random } from "../../core/index.ts";
 import { type ClassRow, classesOf } from "../generate/fault-classes.ts";

@@ -1,5 +1,8 @@
 /*
  * Faults that last until the leases of an instance have expired.
+ *
+ * If holders of a lock put a key, the fault of a holder begins just before its next such put. If other instances poll
+ * for the lock, the fault lasts until one has taken it.
  */
 import type { MessageMoment } from "../faults.ts";
 import { directoryOf, overlaps } from "../rules/key-ranges.ts";

@@ -1,6 +1,9 @@
 /*
  * The signs that a fault has reached an instance. Without one, a rule does not accuse it: a program may end a lease or a
  * watch on purpose while some unrelated fault occurs.
+ *
+ * A lost lease or lock needs a sign from the time when its renewal was due: a call or a watch that failed or was slow,
+ * or a fault of the instance or of its member.
  */
 import type { FaultEvent } from "../../history/history.ts";
 import type { Lease } from "./leases.ts";

@@ -5,6 +5,10 @@
  * A kind of moment is a side, a message and a call, such as "before the reply to a txn". Consecutive seeds take the kinds
  * in rotation, so each fault is tried at each kind before any pair is repeated. The rotation depends only on the number
  * of the seed, and a seed therefore has the same faults whichever seeds ran before it.
+ *
+ * Every third seed has only such faults, because others can keep a program from reaching a rare step. In many seeds,
+ * breaks last only milliseconds and often come twice in a row, so that the second one interrupts the recovery from the
+ * first.
  */
 import type { Random } from "../../../core/index.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";

@@ -4,6 +4,17 @@
  *
  * Under faults only a wrong answer counts. On the healed cluster a story must also succeed, in one of three attempts. All
  * attempts make the same random choices. Otherwise a retry would avoid the member, the route or the size that fails.
+ *
+ * A story ends at its first failed call, so it always knows the right answer. Only `rights` tries all its forbidden
+ * calls before it ends. A story may leave a fact, such as the roles of its user, which the run verifies again later. A
+ * violation is:
+ * - Beside the load: a wrong answer. Exercises that write keys run here only if the plan does not check
+ *   linearizability.
+ * - On the healed cluster, after the final reads: also a story that never succeeds, or
+ *   a member that cannot defragment. Its rule ends in `-when-healed`, and is unknown on a busy machine.
+ * - At the end: members that disagree on leases, users, roles, alarms, the membership or a downgrade.
+ * - After each procedure: a change of that state or of the keys, or a failing probe. Faultline's member must also end
+ *   in time and without an error at each SIGTERM.
  */
 
 import { defaultMemberConfig, type Random } from "../../../../core/index.ts";
