@@ -46,13 +46,15 @@ function goSuite(name: string): Suite {
   };
 }
 
+/** It leaves out the families of sockets beside IP and Unix, because a network namespace does not confine all of them. */
 const pythonDriver = `
-import importlib, sys, unittest
+import importlib, re, sys, unittest
 def cases(suite):
     for each in suite:
         yield from cases(each) if isinstance(each, unittest.TestSuite) else [each]
 for case in cases(unittest.defaultTestLoader.loadTestsFromModule(importlib.import_module("test." + sys.argv[1]))):
     name = case.id().split(".", 2)[2]
+    if re.search("VSOCK|HyperV|Bluetooth|Qipcrtr|CAN|ISOTP|J1939|RDS|TIPC|CryptoAPI", name): continue
     if len(sys.argv) > 2 and name not in sys.argv: continue
     result = unittest.TestSuite([case]).run(unittest.TestResult())
     for _, text in result.errors + result.failures: print(text)
