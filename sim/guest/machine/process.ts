@@ -40,8 +40,6 @@ export interface GuestProcess {
   /** From its sockets and files, since its start. */
   readonly readBytes: number;
   readonly heap?: GuestHeap | undefined;
-  /** Whether it obeys the stalls of its machine. */
-  readonly canStall?: boolean;
   /**
    * The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. Asking does not
    * change the run.

@@ -42,7 +42,6 @@ let calls: ExecutionOptions["calls"] | undefined;
 
 /** Starts its commands at once. The caller must end it with `kill`, unless it exits. */
 export class NativeGuest implements GuestProcess {
-  readonly canStall = true;
   /** The check of leaks sees none of its descriptors. */
   readonly descriptors = [];
   readonly readBytes = 0;

@@ -71,7 +71,6 @@ class Lack {
 }
 
 export class WasmProcess implements GuestProcess {
-  readonly canStall = true;
   /** Undefined if the host cannot find the variables of its runtime. */
   readonly heap: Heap | undefined;
   #onHeapFrame: ((name: string, bytes: number) => void) | undefined;
