@@ -35,6 +35,7 @@ const program = (name: string, source: string): ProcessStart => ({
 });
 const counter = 'let n = 0; setInterval(() => console.log("tick " + n++), 10)';
 
+const killed = { how: "SIGKILL", exitCode: null, signal: "SIGKILL", expected: true, askedBy: "SIGKILL" };
 const ticksOf = (name: string) => readFileSync(join(directory, `${name}.log`), "utf8").split("\n").length - 1;
 
 test("a process writes to its log, and kill returns after its end", async () => {
@@ -44,7 +45,7 @@ test("a process writes to its log, and kill returns after its end", async () => 
   await supervisor.kill("a");
   expect(isAlive(pid)).toBe(false);
   expect(supervisor.stateOf("a")).toBe("down");
-  expect(ends).toEqual([{ name: "a", how: "SIGKILL", exitCode: null, signal: "SIGKILL", expected: true }]);
+  expect(ends).toEqual([{ name: "a", ...killed }]);
 });
 
 test("a paused process does nothing until it is resumed", async () => {
@@ -97,7 +98,7 @@ test("stop sends SIGTERM first and kills a process that ignores it", async () =>
   await supervisor.start(program("deaf", `process.on("SIGTERM", () => {}); ${counter}`));
   await waitUntil(() => ticksOf("deaf") > 0, "ticks in the log");
   await supervisor.stop("deaf");
-  expect(ends.at(-1)).toEqual({ name: "deaf", how: "SIGKILL", exitCode: null, signal: "SIGKILL", expected: true });
+  expect(ends.at(-1)).toEqual({ name: "deaf", ...killed });
 });
 
 /** A shell script whose child writes its id to the log when it has set its handlers. */

@@ -26,6 +26,8 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
     await file.sync().finally(() => file.close());
   }
 
+  const losesBytes = async () => (await disks.losePower("n1", random)).includes("unsynced bytes of /kept");
+
   test("keeps what was synced in a power loss, and the kernel's cache hides no loss", async () => {
     await writeFile(join(data, "kept"), "synced");
     await sync(join(data, "kept"));
@@ -35,10 +37,10 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
       await writeFile(join(data, "kept"), " and more", { flag: "a" });
       await writeFile(join(data, "new"), "");
       await readFile(join(data, "kept"));
-    } while ((await disks.losePower("n1", random)).startsWith("0 "));
+    } while (!(await losesBytes()));
     expect(await readFile(join(data, "kept"), "utf8")).toMatch(/^synced( and more)*$/);
     await writeFile(join(data, "kept"), "!", { flag: "a" });
-    const hasLost = !(await disks.losePower("n1", random)).startsWith("0 ");
+    const hasLost = await losesBytes();
     expect((await readFile(join(data, "kept"), "utf8")).endsWith("!")).toBe(!hasLost);
   });
 
