@@ -1,6 +1,12 @@
 /*
  * Names what a user suffers from a violation. Very different bugs break the same rule about the stored data, so for those
  * rules the history decides: a write was lost, a member went back, or members disagree.
+ *
+ * - Acknowledged writes were lost: the final reads lack them.
+ * - Stale read: a linearizable read returns an old revision, or a value that another write had replaced.
+ * - Lost in a restart: a member came back behind an acknowledged revision, and no other member showed that it kept it.
+ * - A member went back: the same happened, but the other members kept that revision.
+ * - Members disagree: two members showed different changes for one revision, or have different hashes.
  */
 
 import { lostWritesText } from "../../scenarios/check/guarantees/lost-writes.ts";

@@ -5,6 +5,9 @@
  *
  * An observer is one watch, or all serializable reads together. If no order agrees with all observers, they are added
  * one by one, each up to its first wrong revision. One wrong watch then does not discredit the others.
+ *
+ * If this search reaches its limit, the verdict is unknown. If two observers contradict only each other, the verdict
+ * names one of them.
  */
 import { type CompactHistory, never, type Op, type Watch } from "../../history/operations.ts";
 import { buildLog, changesOf, type RevisionLog } from "../revision-log.ts";

@@ -2,6 +2,11 @@
  * The run without faults that precedes the drills of a store. If it breaks a check, the file is wrong: its client, or
  * its promises. Every later run would repeat that failure, and blame the faults for it. The trial must also show that
  * each call has its effect, because no check can fail on a store whose reads never see a write.
+ *
+ * - `read`, or else `compareAndSet`, sees a value of each function that writes, and sees a key's value change.
+ * - `compareAndSet` returns `true` at least once, and `false` or "stale" at least once.
+ * - `readAll` sees an appended item.
+ * A trial that shows too little is repeated once, for longer.
  */
 
 import { assert } from "../../../core/index.ts";

@@ -1,6 +1,9 @@
 /*
  * Chooses the runs of a search: new seeds of all scopes, and variations of interesting runs. The choice depends
  * only on the options and on earlier results, never on time, so a search repeats exactly.
+ *
+ * Most clusters run `mixed-everything`. The others run a named scenario, or a plan of the search that all worlds share.
+ * Variations prefer rare pairs of points, and early moments, which are cheap to reach again.
  */
 
 import type { Random } from "../../../core/index.ts";

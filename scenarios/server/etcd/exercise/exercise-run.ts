@@ -10,8 +10,8 @@
  * violation is:
  * - Beside the load: a wrong answer. Exercises that write keys run here only if the plan does not check
  *   linearizability.
- * - On the healed cluster, after the final reads: also a story that never succeeds, or
- *   a member that cannot defragment. Its rule ends in `-when-healed`, and is unknown on a busy machine.
+ * - On the healed cluster, after the final reads: also a story that never succeeds, or a member that cannot defragment.
+ *   Its rule ends in `-when-healed`, and is unknown on a busy machine.
  * - At the end: members that disagree on leases, users, roles, alarms, the membership or a downgrade.
  * - After each procedure: a change of that state or of the keys, or a failing probe. Faultline's member must also end
  *   in time and without an error at each SIGTERM.
