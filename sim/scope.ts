@@ -1,5 +1,5 @@
 import type { DirectoryNode } from "../scenarios/disk/file-tree.ts";
-import type { Attempts, SmallestPlan } from "../scenarios/findings/smallest-plan.ts";
+import type { Attempts, SmallestPlan } from "../scenarios/findings/shrink/smallest-plan.ts";
 import type { MemberSnapshot, TraceEvent } from "../scenarios/history/trace.ts";
 import type { AnyPlan } from "../scenarios/plan/any-plan.ts";
 import type { ScopeName } from "../scenarios/plan/step-plan.ts";

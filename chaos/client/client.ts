@@ -26,7 +26,7 @@ import {
   type KeepAliveResult,
   type WatchHandlers,
   type WatchStream,
-} from "../../scenarios/drive/member-client.ts";
+} from "../../scenarios/drive/clients/member-client.ts";
 
 export type { BytesResult, CallFailure, CallResult, KeepAliveResult, WatchHandlers, WatchStream };
 

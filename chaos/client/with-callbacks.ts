@@ -1,7 +1,7 @@
 /*
  * Gives a client the interface that the pure code of `scenarios/drive` calls.
  */
-import type { Cancel, MemberClient } from "../../scenarios/drive/member-client.ts";
+import type { Cancel, MemberClient } from "../../scenarios/drive/clients/member-client.ts";
 import type { EtcdClient, Pending } from "./client.ts";
 
 /** What the sessions of a plan need of a client. */

@@ -6,7 +6,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { CheckResult } from "../../scenarios/check/verdict.ts";
 import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../scenarios/drive/crash-log.ts";
+import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import type { Tested } from "../../scenarios/history/tested.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";

@@ -12,8 +12,13 @@ import { faultlineLine } from "../../reports/command-line.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
 import { type BuiltPackage, buildPackage, type RealTimeAdvice } from "../../sim/guest/compile/build-package.ts";
-import { type GoPackage, goPackageOf, meantTestsOf, nativeBuildOf } from "../../sim/guest/compile/go-package.ts";
-import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
+import { sortTestArguments } from "../../sim/guest/compile/go/test-flags.ts";
+import {
+  type GoPackage,
+  goPackageOf,
+  meantTestsOf,
+  nativeBuildOf,
+} from "../../sim/guest/compile/sources/go-package.ts";
 import type { Build } from "../../sim/guest/world/target.ts";
 
 /** By the words that name them. */

@@ -40,8 +40,8 @@ import { noDemands, ProgramTally } from "../../scenarios/program/program-tally.t
 import { programRuleNames } from "../../scenarios/program/rules/concern.ts";
 import { hidesWrites } from "../../scenarios/program/seeds/seed-plans.ts";
 import { defaultJobs } from "../../sim/campaign/default-jobs.ts";
-import { type GoPackage, goPackageOf, patternsIn, whyNoGoCommand } from "../../sim/guest/compile/go-package.ts";
-import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
+import { sortTestArguments } from "../../sim/guest/compile/go/test-flags.ts";
+import { type GoPackage, goPackageOf, patternsIn, whyNoGoCommand } from "../../sim/guest/compile/sources/go-package.ts";
 import type { Build } from "../../sim/guest/world/target.ts";
 import { onBuilds, type Settings, settingsOf } from "../../sim/program/options.ts";
 import { seedsMax } from "../../sim/program/seeds.ts";

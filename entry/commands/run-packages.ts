@@ -13,8 +13,8 @@ import { writeCampaign } from "../../reports/files/campaign.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import { NoCallError } from "../../scenarios/program/misuse.ts";
-import { BuildError } from "../../sim/guest/compile/build-error.ts";
-import { sortTestArguments } from "../../sim/guest/compile/test-flags.ts";
+import { BuildError } from "../../sim/guest/compile/go/build-error.ts";
+import { sortTestArguments } from "../../sim/guest/compile/go/test-flags.ts";
 import { type FoundPackage, testedPackagesOf } from "../../sim/guest/compile/tested-packages.ts";
 
 export interface Ended {

@@ -7,7 +7,7 @@
  * from that of one.
  */
 import { assertionsCheck } from "../../scenarios/drive/assertions.ts";
-import { failedFunctionOf } from "../../scenarios/drive/crash-log.ts";
+import { failedFunctionOf } from "../../scenarios/drive/logs/crash-log.ts";
 import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
 import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/findings/circumstances.ts";
 import { type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";

@@ -1,7 +1,7 @@
 /*
  * report.md: the shrunk failure of a simulated Go server as a text that its owner can file as an issue.
  */
-import { shortened } from "../../scenarios/drive/crash-log.ts";
+import { shortened } from "../../scenarios/drive/logs/crash-log.ts";
 import { testedOf, testedText } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";

@@ -5,7 +5,6 @@
 import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
-import { crashReasonIn } from "./crash-log.ts";
 import { damage } from "./disk-damage.ts";
 import { type FaultResult, phaseEnded, skipped, terminateWithinMs } from "./fault-effect.ts";
 import { type FaultLog, skippedFault } from "./fault-log.ts";
@@ -19,6 +18,7 @@ import {
   withoutMember,
 } from "./fault-targets.ts";
 import { Interrupts, type InterruptWorld, type Occasion } from "./interrupts.ts";
+import { crashReasonIn } from "./logs/crash-log.ts";
 import { type Link, linksBetween, type Machines, type Operator } from "./machines.ts";
 import type { End } from "./process-ends.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";

@@ -11,10 +11,10 @@ import type { Later } from "../later.ts";
 import type { PlannedClient } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
-import { ClientLinks, type LinkOptions } from "./client-links.ts";
+import { ClientLinks, type LinkOptions } from "./clients/client-links.ts";
+import { PlannedSessions } from "./clients/sessions.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
 import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
-import { PlannedSessions } from "./sessions.ts";
 
 export interface PlanWorld extends FaultWorld, FinalReads, WriterWorld, Pick<LinkOptions, "clientsOf"> {
   /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */

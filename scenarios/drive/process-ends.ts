@@ -3,7 +3,7 @@
  * or has one of the excuses in process-exit.ts.
  */
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
-import { crashViolation } from "./crash-log.ts";
+import { crashViolation } from "./logs/crash-log.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
 
 export const stayUpCheck = "members-stay-up";

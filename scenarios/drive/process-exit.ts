@@ -3,8 +3,8 @@
  * mechanism, and ends with its fault. Every other end is a crash.
  */
 
-import { crashReasonIn, isRuntimeError } from "./crash-log.ts";
 import { prematureJoin } from "./join-rules.ts";
+import { crashReasonIn, isRuntimeError } from "./logs/crash-log.ts";
 
 export interface Pause {
   readonly fromMs: number;

@@ -1,8 +1,8 @@
 /*
  * Searches for the fewest faults with which a program fails in the same way.
  */
-import { shrinkFaults } from "../findings/shrink-plan.ts";
-import { type Attempts, SmallestPlan } from "../findings/smallest-plan.ts";
+import { shrinkFaults } from "../findings/shrink/shrink-plan.ts";
+import { type Attempts, SmallestPlan } from "../findings/shrink/smallest-plan.ts";
 import { isMemberFault, type ProgramFault } from "./faults.ts";
 import type { Failure, Runs } from "./trial.ts";
 

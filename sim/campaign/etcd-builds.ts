@@ -6,7 +6,7 @@ import { isAbsolute } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { buildNativeCommand } from "../guest/compile/build-command.ts";
 import { buildEtcd, buildNativeEtcd } from "../guest/compile/build-etcd.ts";
-import { type EtcdSource, etcdSourceOf } from "../guest/compile/etcd-source.ts";
+import { type EtcdSource, etcdSourceOf } from "../guest/compile/sources/etcd-source.ts";
 import type { Build } from "../guest/world/target.ts";
 import { type ObserverOf, whileCompiling } from "./compiling.ts";
 

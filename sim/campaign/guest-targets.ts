@@ -9,8 +9,8 @@ import { presentTargetOf } from "../../reports/files/scenario-file/compile-store
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/server/store/store-name.ts";
-import { BuildError } from "../guest/compile/build-error.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
+import { BuildError } from "../guest/compile/go/build-error.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";

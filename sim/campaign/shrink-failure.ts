@@ -5,7 +5,7 @@
 import { effortOf } from "../../reports/campaign/budget.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { causeOf } from "../../scenarios/findings/causes.ts";
-import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
+import { SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isGuestPlan } from "../guest/world/target.ts";

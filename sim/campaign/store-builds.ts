@@ -8,8 +8,8 @@ import { storePathOf } from "../../reports/files/scenario-file/compile-store.ts"
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { readStoreName } from "../../scenarios/server/store/store-name.ts";
 import { buildNativeCommand, type GoCommand } from "../guest/compile/build-command.ts";
-import { BuildError } from "../guest/compile/build-error.ts";
 import type { BuildObserver } from "../guest/compile/builder.ts";
+import { BuildError } from "../guest/compile/go/build-error.ts";
 import { whileCompiling } from "./compiling.ts";
 
 type Packages = NonNullable<StoreFacts["go"]>;

@@ -8,7 +8,7 @@ import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { programOf, versionIn } from "../../scenarios/server/store/command.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
-import { NoWebAssembly } from "../guest/compile/build-error.ts";
+import { NoWebAssembly } from "../guest/compile/go/build-error.ts";
 import { findProgram } from "../guest/native/command.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { initialized, runOnNode } from "../guest/servers/store/first-start.ts";

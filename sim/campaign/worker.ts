@@ -15,7 +15,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Landmark } from "../../scenarios/search/landmarks.ts";
 import { planOf } from "../cluster/runner.ts";
-import { BuildError } from "../guest/compile/build-error.ts";
+import { BuildError } from "../guest/compile/go/build-error.ts";
 import { guestScope, runOnGuests } from "../guest/scope.ts";
 import type { GuestSubject } from "../guest/servers/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";

@@ -4,7 +4,7 @@
 
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
 import mixedEverything from "../../scenarios/catalog/mixed-everything.ts";
-import { shrinkPlan, sizeOf } from "../../scenarios/findings/shrink-plan.ts";
+import { shrinkPlan, sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import { varyPlan } from "../../scenarios/generate/short/vary-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";

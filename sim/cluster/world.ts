@@ -23,7 +23,7 @@ import {
   unreachable,
 } from "../../core/index.ts";
 import type { BrokenRule, Violation } from "../../scenarios/check/verdict.ts";
-import { PlannedSessions, type SessionsWorld } from "../../scenarios/drive/sessions.ts";
+import { PlannedSessions, type SessionsWorld } from "../../scenarios/drive/clients/sessions.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan, PlannedClient } from "../../scenarios/plan/plan.ts";

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { shellWord } from "../../core/text.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
-import { sizeOf } from "../../scenarios/findings/shrink-plan.ts";
+import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";

@@ -3,7 +3,7 @@
  */
 
 import type { Random } from "../../core/index.ts";
-import type { StepChanges } from "../../scenarios/findings/shrink-steps.ts";
+import type { StepChanges } from "../../scenarios/findings/shrink/shrink-steps.ts";
 import type { MemberSnapshot } from "../../scenarios/history/trace.ts";
 import type { SmallScopeName } from "../../scenarios/plan/step-plan.ts";
 import type { StoryStep } from "../../scenarios/run.ts";

@@ -4,7 +4,7 @@
 
 import { type BrokenRule, resultOfRule } from "../../scenarios/check/verdict.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
-import { shrinkSteps } from "../../scenarios/findings/shrink-steps.ts";
+import { shrinkSteps } from "../../scenarios/findings/shrink/shrink-steps.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";
 import type { RunResult, StoryStep, Trace } from "../../scenarios/run.ts";
 import { listOf } from "../../scenarios/shape.ts";

@@ -12,7 +12,7 @@ import { parseArgs } from "node:util";
 import { spending } from "../../reports/campaign/budget.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { findingsOf, focusedOn, groupOfCause, toldCausesOf } from "../../scenarios/findings/causes.ts";
-import { callsOf, sizeOf } from "../../scenarios/findings/shrink-plan.ts";
+import { callsOf, sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { readPlan } from "../../sim/campaign/read-plan.ts";

@@ -11,7 +11,7 @@ import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { summaryOf } from "../../reports/files/run-directory.ts";
 import { type CheckResult, resultOf, type Violation } from "../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../scenarios/drive/crash-log.ts";
+import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import { causeOf, type Finding, findingsOf, focusedOn, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import { upgradedEvent } from "../../scenarios/history/upgrade.ts";

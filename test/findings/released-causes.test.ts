@@ -8,7 +8,7 @@ import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { type CheckResult, resultOf } from "../../scenarios/check/verdict.ts";
 import { Assertions } from "../../scenarios/drive/assertions.ts";
-import { crashViolation } from "../../scenarios/drive/crash-log.ts";
+import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { Holding } from "../../sim/guest/world/holdings.ts";

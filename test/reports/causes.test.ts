@@ -8,7 +8,7 @@ import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { causeAnchor } from "../../reports/page/cause-sections.ts";
 import { pageOf } from "../../reports/page/page.ts";
 import { resultOf } from "../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../scenarios/drive/crash-log.ts";
+import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { syntheticRun } from "./synthetic.ts";
 

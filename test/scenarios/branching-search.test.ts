@@ -12,7 +12,7 @@ import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { BranchingSearch, type Descent, type SearchedRun } from "../../scenarios/search/branching-search.ts";
 import { formOfPath, type Landmark, Landmarks } from "../../scenarios/search/landmarks.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
-import { storeScenario } from "../../scenarios/server/store/store-scenario.ts";
+import { storeScenario } from "../../scenarios/server/store/search/store-scenario.ts";
 import { readLearned, writeLearned } from "../../sim/campaign/corpus-files.ts";
 import { profileWith } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";

@@ -2,8 +2,8 @@
  * etcd's operator on fake members, in virtual time.
  */
 import { expect, test } from "vitest";
+import type { BytesResult } from "../../scenarios/drive/clients/member-client.ts";
 import type { FaultResult } from "../../scenarios/drive/fault-effect.ts";
-import type { BytesResult } from "../../scenarios/drive/member-client.ts";
 import { atOnce, launch, ready, type Work } from "../../scenarios/drive/work.ts";
 import { EtcdOperator, type OperatedMember } from "../../scenarios/server/etcd/operator.ts";
 import { virtualClock } from "./drive/virtual-clock.ts";

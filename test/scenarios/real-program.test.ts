@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { slowCallsText } from "../../reports/explain/program/slow-calls.ts";
 import { findingOf } from "../../reports/explain/verdict.ts";
-import { SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
+import { SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { ProgramFault } from "../../scenarios/program/faults.ts";
 import { longestFirst } from "../../scenarios/program/shrink-failure.ts";

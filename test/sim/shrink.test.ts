@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { scenarioNamed } from "../../scenarios/catalog/index.ts";
-import { shrinkFaults, shrinkPlan, sizeOf } from "../../scenarios/findings/shrink-plan.ts";
-import { type Attempts, SmallestPlan } from "../../scenarios/findings/smallest-plan.ts";
+import { shrinkFaults, shrinkPlan, sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
+import { type Attempts, SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { StepPlan } from "../../scenarios/plan/step-plan.ts";

@@ -3,8 +3,8 @@
  * and is never started again.
  */
 import { setTimeout as pause } from "node:timers/promises";
+import type { Cancel } from "../../../scenarios/drive/clients/member-client.ts";
 import { terminateWithinMs } from "../../../scenarios/drive/fault-effect.ts";
-import type { Cancel } from "../../../scenarios/drive/member-client.ts";
 import { EtcdOperator, type OperatedMember, type Release } from "../../../scenarios/server/etcd/operator.ts";
 import { joiningOf, type MemberChange } from "../../../scenarios/session/operator.ts";
 import type { EtcdClient, Pending } from "../../client/client.ts";

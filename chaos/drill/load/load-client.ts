@@ -6,9 +6,9 @@ import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
 import type { LeaseId } from "../../../core/index.ts";
-import type { ByteSocket, SocketListener } from "../../../scenarios/drive/connection.ts";
-import { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
-import type { Cancel } from "../../../scenarios/drive/member-client.ts";
+import type { ByteSocket, SocketListener } from "../../../scenarios/drive/clients/connection.ts";
+import { GrpcClient } from "../../../scenarios/drive/clients/grpc-client.ts";
+import type { Cancel } from "../../../scenarios/drive/clients/member-client.ts";
 import {
   type BytesResult,
   type CallFailure,

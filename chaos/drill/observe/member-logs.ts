@@ -4,8 +4,8 @@
  */
 
 import { readFileSync, statSync } from "node:fs";
-import { noSpaceLine } from "../../../scenarios/drive/crash-log.ts";
-import type { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { noSpaceLine } from "../../../scenarios/drive/logs/crash-log.ts";
+import type { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { alarmIn, rolesIn } from "../../../scenarios/server/etcd/member-log.ts";
 import { tailOf } from "../../cluster/process/crash-reason.ts";

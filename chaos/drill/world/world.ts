@@ -6,7 +6,7 @@
 import type { Random } from "../../../core/index.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import { type Outcome, skipped } from "../../../scenarios/drive/fault-effect.ts";
-import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { killedBy, stayUpCheck } from "../../../scenarios/drive/process-ends.ts";
 import { Run, type RunWorld } from "../../../scenarios/drive/run.ts";
 import type { BesideLoad, Server } from "../../../scenarios/drive/server.ts";

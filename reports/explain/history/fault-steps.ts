@@ -3,7 +3,7 @@
  * run, the steps have the last faults, those that still last, and those of the members that failed.
  */
 import { faultPeriodsOf } from "../../../scenarios/findings/fault-periods.ts";
-import { isSleepOf } from "../../../scenarios/findings/made-plan.ts";
+import { isSleepOf } from "../../../scenarios/findings/shrink/made-plan.ts";
 import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
 import { faultText } from "../../../scenarios/plan/fault-text.ts";
 import { type Fault, isFaultName, isRepairName, type PlannedFault } from "../../../scenarios/plan/faults.ts";

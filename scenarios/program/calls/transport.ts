@@ -4,7 +4,7 @@
  * each direction.
  */
 import { type RefusalName, refusals, rpcCodeNumbers } from "../../../core/index.ts";
-import type { CallFailure } from "../../drive/member-client.ts";
+import type { CallFailure } from "../../drive/clients/member-client.ts";
 
 /** The gRPC status with which a call ends. */
 export interface Status {

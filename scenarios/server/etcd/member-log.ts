@@ -4,7 +4,7 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
-import { logMessageOf, shortened } from "../../drive/crash-log.ts";
+import { logMessageOf, shortened } from "../../drive/logs/crash-log.ts";
 import type { Belief } from "../../history/trace.ts";
 import type { LogMoment } from "../../plan/moments.ts";
 

@@ -3,10 +3,10 @@
  * defragmentations, changes of release, and the disarming of alarms. The world starts and stops the processes.
  */
 import type { MemberId, Request } from "../../../core/index.ts";
+import type { GrpcClient } from "../../drive/clients/grpc-client.ts";
+import type { BytesResult, CallResult, Cancel } from "../../drive/clients/member-client.ts";
 import { type FaultResult, skipped } from "../../drive/fault-effect.ts";
-import type { GrpcClient } from "../../drive/grpc-client.ts";
 import type { Operator } from "../../drive/machines.ts";
-import type { BytesResult, CallResult, Cancel } from "../../drive/member-client.ts";
 import { sleep, type Work, waitFor } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
 import type { RequestMoment } from "../../plan/moments.ts";

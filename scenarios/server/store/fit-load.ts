@@ -25,8 +25,8 @@ import {
 } from "../../workload/index.ts";
 import { readOf, registers } from "../../workload/registers/registers.ts";
 import type { StoreFacts } from "./facts.ts";
-import { callsPerSecond, compareAndSet, storeLoad } from "./store-load.ts";
-import { recoveryMsOf } from "./store-scenario.ts";
+import { callsPerSecond, compareAndSet, storeLoad } from "./search/store-load.ts";
+import { recoveryMsOf } from "./search/store-scenario.ts";
 
 type RandomOf = (seed: string) => Random;
 

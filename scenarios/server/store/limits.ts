@@ -5,7 +5,7 @@ import type { Violation } from "../../check/verdict.ts";
 import { exitTakesMsMax, stopsWithinMs } from "../../drive/process-exit.ts";
 import { callMsOf } from "../../session/final.ts";
 import type { StoreFacts } from "./facts.ts";
-import { recoveryMsOf } from "./store-scenario.ts";
+import { recoveryMsOf } from "./search/store-scenario.ts";
 
 export const startMsOf = ({ startMs = 8_000 }: StoreFacts): number => startMs;
 

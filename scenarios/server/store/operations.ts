@@ -8,7 +8,7 @@ import { callMsOf } from "../../session/final.ts";
 import type { StoreFacts } from "./facts.ts";
 import { progressMsOf } from "./limits.ts";
 import { retryMs } from "./readiness.ts";
-import { failoverMsOf } from "./store-scenario.ts";
+import { failoverMsOf } from "./search/store-scenario.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 
 interface OperationsWorld extends CallingWorld {

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../../../core/index.ts";
-import type { Cancel } from "../../drive/member-client.ts";
+import type { Cancel } from "../../drive/clients/member-client.ts";
 import type { Wait } from "../../workload/workload.ts";
 import { type Connection, Connections } from "./connections.ts";
 import type { Store, StoreNodes } from "./store.ts";

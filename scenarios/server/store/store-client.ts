@@ -2,7 +2,7 @@
  * Carries the calls of a plan to one node of a store.
  */
 
-import type { MemberClient, OperationResult } from "../../drive/member-client.ts";
+import type { MemberClient, OperationResult } from "../../drive/clients/member-client.ts";
 import type { OperationAnswer } from "../../history/history.ts";
 import { isOfStore, workloadOf } from "../../workload/index.ts";
 import { isOfRegister } from "../../workload/registers/calls.ts";

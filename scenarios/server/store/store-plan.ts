@@ -15,8 +15,8 @@ import { type Pace, profiles } from "../../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
 import { loadOnStore } from "./fit-load.ts";
 import { progressMsOf } from "./limits.ts";
+import { canHave, survives } from "./search/store-topics.ts";
 import type { StoreFault } from "./store.ts";
-import { canHave, survives } from "./store-topics.ts";
 
 /** A fault without a row needs etcd's API, its files or its log. */
 const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {

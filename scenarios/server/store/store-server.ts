@@ -5,8 +5,8 @@
 import type { Random } from "../../../core/index.ts";
 import type { Violation } from "../../check/verdict.ts";
 import type { AuditedServer } from "../../drive/audits/audited.ts";
+import type { MemberClient } from "../../drive/clients/member-client.ts";
 import type { Operations } from "../../drive/machines.ts";
-import type { MemberClient } from "../../drive/member-client.ts";
 import type { Server } from "../../drive/server.ts";
 import { all, type Work } from "../../drive/work.ts";
 import type { PlannedOperation } from "../../plan/plan.ts";
@@ -16,10 +16,10 @@ import { progressWritesOf } from "./fit-load.ts";
 import { remedyFor } from "./limits.ts";
 import { storeOperations } from "./operations.ts";
 import { type NotReady, untilReady, type Wait } from "./readiness.ts";
+import { failoverMsOf } from "./search/store-scenario.ts";
+import { survives } from "./search/store-topics.ts";
 import type { StoreCall } from "./store-calls.ts";
 import { storeClient } from "./store-client.ts";
-import { failoverMsOf } from "./store-scenario.ts";
-import { survives } from "./store-topics.ts";
 import { findStuckCall } from "./stuck-calls.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
 

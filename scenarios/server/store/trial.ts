@@ -23,10 +23,10 @@ import { callMsOf } from "../../session/final.ts";
 import { workloadsOf } from "../../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
 import { slownessMsOf } from "./limits.ts";
-import { compareAndSet, storeLoad } from "./store-load.ts";
+import { compareAndSet, storeLoad } from "./search/store-load.ts";
+import { failoverMsOf, storeScenario } from "./search/store-scenario.ts";
 import { builtInStores } from "./store-name.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
-import { failoverMsOf, storeScenario } from "./store-scenario.ts";
 
 export interface Trial {
   /** The second is longer. It runs only if the first has shown too little. */

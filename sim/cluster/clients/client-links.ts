@@ -18,7 +18,7 @@ import {
   streamIdOf,
   unreachable,
 } from "../../../core/index.ts";
-import type { CallOptions, SessionLinks } from "../../../scenarios/drive/session-links.ts";
+import type { CallOptions, SessionLinks } from "../../../scenarios/drive/clients/session-links.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { combine32, remainder } from "../../random.ts";
 import { kindOrders, kinds } from "../event-kinds.ts";

@@ -10,7 +10,7 @@ import type {
   StreamReply,
   StreamRequest,
 } from "../../../core/index.ts";
-import type { CallerId } from "../../../scenarios/drive/session-links.ts";
+import type { CallerId } from "../../../scenarios/drive/clients/session-links.ts";
 
 export type { CallerId };
 

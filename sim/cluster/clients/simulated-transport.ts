@@ -12,7 +12,7 @@ import {
   type StreamRequest,
 } from "../../../core/index.ts";
 import { callsByPath, streamCalls, type UnaryCall, unaryCalls } from "../../../core/wire/calls.ts";
-import type { CallOptions } from "../../../scenarios/drive/session-links.ts";
+import type { CallOptions } from "../../../scenarios/drive/clients/session-links.ts";
 import { connectionRefused } from "../../../scenarios/history/call-errors.ts";
 import {
   type CallHead,

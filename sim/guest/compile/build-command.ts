@@ -4,23 +4,23 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { arch, env, platform } from "node:process";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
-import { BuildError } from "./build-error.ts";
 import { type BuildObserver, build, type Recipe, requireUnchanged, type Workshop } from "./builder.ts";
 import { type CachedProgram, factsPathOf, hashOf, isCachedAs } from "./cache.ts";
-import { type CommandSource, commandSourceOf, type GoCommand } from "./command-source.ts";
-import { declareAssertions } from "./declared-assertions.ts";
-import { failedAs } from "./go-failure.ts";
-import { goSetting } from "./go-flags.ts";
-import type { GoPackage } from "./go-package.ts";
-import { goReleases } from "./go-releases.ts";
+import { BuildError } from "./go/build-error.ts";
+import { failedAs } from "./go/go-failure.ts";
+import { goSetting } from "./go/go-flags.ts";
+import { goReleases } from "./go/go-releases.ts";
 import { onLinux } from "./linux-files.ts";
-import { goVersionsOf } from "./local-modules.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
 import { openForOverlay } from "./overlaid-modules.ts";
 import { Overlay } from "./overlay.ts";
 import { compileGuest } from "./package-build.ts";
 import { changeModules, isOfAssertions, packageOverlayHash } from "./package-overlay.ts";
 import { unpack } from "./published-module.ts";
+import { type CommandSource, commandSourceOf, type GoCommand } from "./sources/command-source.ts";
+import { declareAssertions } from "./sources/declared-assertions.ts";
+import type { GoPackage } from "./sources/go-package.ts";
+import { goVersionsOf } from "./sources/local-modules.ts";
 
 export type { GoCommand };
 

@@ -7,11 +7,11 @@ import { arch, platform } from "node:process";
 import { type BuildObserver, build, requireUnchanged, type Workshop } from "./builder.ts";
 import { type CachedProgram, hashOf, isCachedAs } from "./cache.ts";
 import { copyLinkedFiles, copyMainPackage, localModulesOf, refuseEditedVendor, takeLinuxFiles } from "./checkout.ts";
-import { debugSettingsOf, type EtcdSource, etcdSourceOf, serverModule } from "./etcd-source.ts";
-import { failedAs, GoFailure } from "./go-failure.ts";
-import { oldestGo } from "./go-releases.ts";
+import { failedAs, GoFailure } from "./go/go-failure.ts";
+import { oldestGo } from "./go/go-releases.ts";
+import type { Toolchain } from "./go/toolchain.ts";
 import { etcdOverlay, overlayFolder, overlayHash } from "./overlay.ts";
-import type { Toolchain } from "./toolchain.ts";
+import { debugSettingsOf, type EtcdSource, etcdSourceOf, serverModule } from "./sources/etcd-source.ts";
 
 export type { BuildObserver };
 

@@ -2,12 +2,12 @@
  * Explains why a package does not compile for the simulator: one reason, with its own errors and chain of imports.
  */
 import { join } from "node:path";
-import { type BuildError, NoWebAssembly } from "./build-error.ts";
-import { type Complaint, complaintsIn } from "./complaints.ts";
-import type { GoFailure } from "./go-failure.ts";
-import { textOf } from "./go-mod.ts";
-import { newestGo } from "./go-releases.ts";
-import { importChainTo, type Listed } from "./listed-packages.ts";
+import { type BuildError, NoWebAssembly } from "./go/build-error.ts";
+import { type Complaint, complaintsIn } from "./go/complaints.ts";
+import type { GoFailure } from "./go/go-failure.ts";
+import { textOf } from "./go/go-mod.ts";
+import { newestGo } from "./go/go-releases.ts";
+import { importChainTo, type Listed } from "./go/listed-packages.ts";
 
 interface FailedBuild {
   readonly written: string;

@@ -8,13 +8,13 @@ import { join } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { explainFailure } from "./build-failure.ts";
 import { type BuildObserver, inWorkshop } from "./builder.ts";
-import { GoFailure } from "./go-failure.ts";
-import { type GoPackage, type NativeBuild, nativeBuildOf } from "./go-package.ts";
+import { GoFailure } from "./go/go-failure.ts";
+import { readWholeProgram } from "./go/toolchain.ts";
 import { onLinux } from "./linux-files.ts";
-import { goVersionsOf } from "./local-modules.ts";
 import { copyModule, type ModuleCopy } from "./module-copy.ts";
 import { compileGuest } from "./package-build.ts";
-import { readWholeProgram } from "./toolchain.ts";
+import { type GoPackage, type NativeBuild, nativeBuildOf } from "./sources/go-package.ts";
+import { goVersionsOf } from "./sources/local-modules.ts";
 
 export interface BuiltPackage extends GoPackage {
   readonly bytes: Uint8Array;

@@ -3,11 +3,11 @@
  */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { BuildError, NoWebAssembly } from "./build-error.ts";
 import { type CachedProgram, type CacheRequest, cachedOrBuilt, hintOnFirstBuild } from "./cache.ts";
-import { GoTooOld } from "./go-failure.ts";
-import { exactReleaseFor, newestGo, releaseFor } from "./go-releases.ts";
-import { findToolchain, readWholeProgram, type Toolchain } from "./toolchain.ts";
+import { BuildError, NoWebAssembly } from "./go/build-error.ts";
+import { GoTooOld } from "./go/go-failure.ts";
+import { exactReleaseFor, newestGo, releaseFor } from "./go/go-releases.ts";
+import { findToolchain, readWholeProgram, type Toolchain } from "./go/toolchain.ts";
 
 export interface BuildObserver {
   readonly signal: AbortSignal;

@@ -16,7 +16,7 @@ import {
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { BuildError } from "./build-error.ts";
+import { BuildError } from "./go/build-error.ts";
 
 export interface CachedProgram {
   readonly path: string;

@@ -4,13 +4,13 @@
  */
 import { copyFileSync, existsSync, lstatSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join, relative } from "node:path";
-import { BuildError } from "./build-error.ts";
-import { type EtcdSource, serverModule, vendorFoldersOf } from "./etcd-source.ts";
+import { BuildError } from "./go/build-error.ts";
+import { type Listed, listFlags, packagesInOutput } from "./go/listed-packages.ts";
+import type { Toolchain } from "./go/toolchain.ts";
 import { changeOf, codeOf, onLinux, useLinuxFiles } from "./linux-files.ts";
-import { type Listed, listFlags, packagesInOutput } from "./listed-packages.ts";
 import type { Overlay } from "./overlay.ts";
-import { sourceFilesOf } from "./source-files.ts";
-import type { Toolchain } from "./toolchain.ts";
+import { type EtcdSource, serverModule, vendorFoldersOf } from "./sources/etcd-source.ts";
+import { sourceFilesOf } from "./sources/source-files.ts";
 
 /** The files of etcd and bbolt that need calls of Linux, or have its limits. Their packages have others for WebAssembly. */
 const needsLinux =

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Listed } from "./listed-packages.ts";
+import type { Listed } from "./go/listed-packages.ts";
 import type { Overlay } from "./overlay.ts";
 
 export interface LinuxFiles {

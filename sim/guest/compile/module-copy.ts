@@ -5,16 +5,16 @@
 
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { BuildError } from "./build-error.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
-import { GoFailure } from "./go-failure.ts";
-import { type GoFlags, goFlagsOf } from "./go-flags.ts";
-import { directivesIn, textOf } from "./go-mod.ts";
-import { isLaterGo } from "./go-releases.ts";
-import { type Listed, type ListedModule, listFlags, packagesInOutput } from "./listed-packages.ts";
-import { ownModulesOf } from "./local-modules.ts";
+import { BuildError } from "./go/build-error.ts";
+import { GoFailure } from "./go/go-failure.ts";
+import { type GoFlags, goFlagsOf } from "./go/go-flags.ts";
+import { directivesIn, textOf } from "./go/go-mod.ts";
+import { isLaterGo } from "./go/go-releases.ts";
+import { type Listed, type ListedModule, listFlags, packagesInOutput } from "./go/listed-packages.ts";
+import type { GoPlace, Toolchain } from "./go/toolchain.ts";
 import { Overlay } from "./overlay.ts";
-import type { GoPlace, Toolchain } from "./toolchain.ts";
+import { ownModulesOf } from "./sources/local-modules.ts";
 
 interface WorkFile {
   readonly Use?: readonly { readonly DiskPath: string }[] | null;

@@ -3,7 +3,7 @@
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { Listed } from "./listed-packages.ts";
+import type { Listed } from "./go/listed-packages.ts";
 import type { ModuleCopy } from "./module-copy.ts";
 import type { Overlay } from "./overlay.ts";
 

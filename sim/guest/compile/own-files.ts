@@ -8,13 +8,13 @@
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
-import { blamedIn } from "./complaints.ts";
-import { textOf } from "./go-mod.ts";
-import type { GoPackage } from "./go-package.ts";
+import { blamedIn } from "./go/complaints.ts";
+import { textOf } from "./go/go-mod.ts";
+import { importChainTo, type Listed } from "./go/listed-packages.ts";
 import { changeOf, codeOf, type LinuxFiles, nameOnWasm, onLinux, onPortableLinux } from "./linux-files.ts";
-import { importChainTo, type Listed } from "./listed-packages.ts";
 import type { ModuleCopy } from "./module-copy.ts";
 import { withRivals } from "./rival-files.ts";
+import type { GoPackage } from "./sources/go-package.ts";
 
 /** The code of a package, or its tests. */
 interface Part {

@@ -5,21 +5,21 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
-import { BuildError } from "./build-error.ts";
 import { explainFailure } from "./build-failure.ts";
 import type { Workshop } from "./builder.ts";
 import { hashOf } from "./cache.ts";
-import { blamedIn, complaintsIn } from "./complaints.ts";
-import { declareAssertions } from "./declared-assertions.ts";
 import { storagePackages } from "./file-edits.ts";
-import { GoFailure } from "./go-failure.ts";
-import type { GoPackage } from "./go-package.ts";
+import { BuildError } from "./go/build-error.ts";
+import { blamedIn, complaintsIn } from "./go/complaints.ts";
+import { GoFailure } from "./go/go-failure.ts";
+import type { Listed } from "./go/listed-packages.ts";
 import { changeOf, type LinuxFiles, onPortableLinux, useLinuxFiles } from "./linux-files.ts";
-import type { Listed } from "./listed-packages.ts";
 import type { ModuleCopy } from "./module-copy.ts";
 import { openForOverlay } from "./overlaid-modules.ts";
 import { isOwn, OwnFiles } from "./own-files.ts";
 import { changedPackages, changeModules, packageOverlay } from "./package-overlay.ts";
+import { declareAssertions } from "./sources/declared-assertions.ts";
+import type { GoPackage } from "./sources/go-package.ts";
 
 interface GuestJob {
   readonly source: GoPackage;

@@ -4,12 +4,12 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { BuildError } from "./build-error.ts";
 import type { Workshop } from "./builder.ts";
 import { cacheFolder, hashOf } from "./cache.ts";
-import type { PublishedPackage } from "./command-source.ts";
-import { GoFailure } from "./go-failure.ts";
-import { directivesIn, replacedIn, textOf } from "./go-mod.ts";
+import { BuildError } from "./go/build-error.ts";
+import { GoFailure } from "./go/go-failure.ts";
+import { directivesIn, replacedIn, textOf } from "./go/go-mod.ts";
+import type { PublishedPackage } from "./sources/command-source.ts";
 
 /** As `go mod download -json` describes it. */
 interface Download {

@@ -2,7 +2,7 @@
  * Finds the files of a package that take each other's place on different systems, such as signal.go and signal_wasm.go.
  */
 import { join } from "node:path";
-import { textOf } from "./go-mod.ts";
+import { textOf } from "./go/go-mod.ts";
 
 /** Returns the given files, and all of `others` that declare a name of theirs, also through a further file. */
 export function withRivals(folder: string, given: readonly string[], others: readonly string[]): ReadonlySet<string> {

@@ -6,11 +6,11 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { type BuildObserver, inWorkshop } from "./builder.ts";
-import { failedAs } from "./go-failure.ts";
-import { goPackageOf, isPattern } from "./go-package.ts";
+import { failedAs } from "./go/go-failure.ts";
 import { onLinux } from "./linux-files.ts";
-import { goVersionsOf } from "./local-modules.ts";
 import { copyModule } from "./module-copy.ts";
+import { goPackageOf, isPattern } from "./sources/go-package.ts";
+import { goVersionsOf } from "./sources/local-modules.ts";
 
 export interface FoundPackage {
   /** The word with which `faultline run` runs its tests. */

@@ -1,7 +1,7 @@
 /*
  * Lets the host's own code use a simulated socket, without regard to its window.
  */
-import type { ByteSocket, SocketListener } from "../../../scenarios/drive/connection.ts";
+import type { ByteSocket, SocketListener } from "../../../scenarios/drive/clients/connection.ts";
 import { errno } from "./errno.ts";
 import type { Socket } from "./socket.ts";
 

@@ -4,7 +4,7 @@
 import { basename, join } from "node:path";
 import { seedVariable } from "../../../scenarios/program/program-failure.ts";
 import type { BuiltPackage } from "../compile/build-package.ts";
-import { argumentsFor } from "../compile/go-package.ts";
+import { argumentsFor } from "../compile/sources/go-package.ts";
 import type { Invocation } from "../wasm/invocation.ts";
 import { Program, useBaselineCompiler } from "../wasm/program.ts";
 

@@ -4,7 +4,7 @@
  * and lines instead of bytes, because periodic work may grow with the data.
  */
 import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { shortened } from "../../../scenarios/drive/crash-log.ts";
+import { shortened } from "../../../scenarios/drive/logs/crash-log.ts";
 import { sleep, type Work } from "../../../scenarios/drive/work.ts";
 import { identityOf } from "../../../scenarios/log/identity.ts";
 import { logLineOf } from "../../../scenarios/log/lines.ts";

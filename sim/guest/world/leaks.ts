@@ -10,7 +10,7 @@
  * steps.
  */
 import { type CheckResult, resultOf, untestedResult } from "../../../scenarios/check/verdict.ts";
-import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
+import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import { sleep, type Work } from "../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { type Goroutine, stableNameOf } from "../../../scenarios/log/go-stacks.ts";

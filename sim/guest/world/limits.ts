@@ -1,7 +1,7 @@
 /*
  * Tells a process that has met a limit of the simulation from one that has crashed.
  */
-import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
+import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import { heapBytesMax, mappingBytes } from "../wasm/instance.ts";
 
 const stackLinesMax = 40;

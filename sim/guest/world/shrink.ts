@@ -19,11 +19,11 @@ import {
   keepingExercises,
   withNamedExercise,
   withoutExercises,
-} from "../../../scenarios/findings/exercise-cuts.ts";
-import { failureOf } from "../../../scenarios/findings/first-sign.ts";
-import { LikelyCuts } from "../../../scenarios/findings/likely-cuts.ts";
-import { asMade, withAlikeClientsMerged } from "../../../scenarios/findings/made-plan.ts";
-import { callIdOf, type Failure, partsOf, withoutParts } from "../../../scenarios/findings/plan-parts.ts";
+} from "../../../scenarios/findings/shrink/exercise-cuts.ts";
+import { failureOf } from "../../../scenarios/findings/shrink/first-sign.ts";
+import { LikelyCuts } from "../../../scenarios/findings/shrink/likely-cuts.ts";
+import { asMade, withAlikeClientsMerged } from "../../../scenarios/findings/shrink/made-plan.ts";
+import { callIdOf, type Failure, partsOf, withoutParts } from "../../../scenarios/findings/shrink/plan-parts.ts";
 import {
   callsOf,
   firstHalf,
@@ -35,15 +35,15 @@ import {
   sizeOf,
   withoutSpan,
   withSnapshotsAfter,
-} from "../../../scenarios/findings/shrink-plan.ts";
-import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/simpler-faults.ts";
-import type { Attempts, SmallestPlan } from "../../../scenarios/findings/smallest-plan.ts";
+} from "../../../scenarios/findings/shrink/shrink-plan.ts";
+import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/shrink/simpler-faults.ts";
+import type { Attempts, SmallestPlan } from "../../../scenarios/findings/shrink/smallest-plan.ts";
 import {
   schedulesOf,
   withoutBeginning,
   withoutIdleTime,
   withPromptInterrupt,
-} from "../../../scenarios/findings/time-cuts.ts";
+} from "../../../scenarios/findings/shrink/time-cuts.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";

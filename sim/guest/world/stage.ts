@@ -5,7 +5,7 @@
 import type { Random } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
-import type { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import type { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";

@@ -4,8 +4,8 @@
 
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
-import { crashReasonIn } from "../../../scenarios/drive/crash-log.ts";
-import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
+import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
 import { Run } from "../../../scenarios/drive/run.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";

@@ -5,11 +5,11 @@
 import { resolve } from "node:path";
 import { shellWord } from "../../../core/text.ts";
 import { MisuseError } from "../../../scenarios/program/misuse.ts";
-import { BuildError } from "../../guest/compile/build-error.ts";
 import { type BuildObserver, buildEtcd } from "../../guest/compile/build-etcd.ts";
 import { type BuiltPackage, buildPackage } from "../../guest/compile/build-package.ts";
-import { etcdSourceOf } from "../../guest/compile/etcd-source.ts";
-import { goPackageOf, type NativeBuild } from "../../guest/compile/go-package.ts";
+import { BuildError } from "../../guest/compile/go/build-error.ts";
+import { etcdSourceOf } from "../../guest/compile/sources/etcd-source.ts";
+import { goPackageOf, type NativeBuild } from "../../guest/compile/sources/go-package.ts";
 import type { Build } from "../../guest/world/target.ts";
 
 /** By absolute path. */

@@ -4,7 +4,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { callsByPath } from "../../../core/wire/calls.ts";
-import { GrpcClient } from "../../../scenarios/drive/grpc-client.ts";
+import { GrpcClient } from "../../../scenarios/drive/clients/grpc-client.ts";
 import { launch } from "../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { okStatus, statusOfFailure, type Transport } from "../../../scenarios/program/calls/transport.ts";

@@ -6,8 +6,8 @@ import { withoutUnpromised } from "../../../chaos/drill/faults/unpromised.ts";
 import { excuseFullDisk } from "../../../chaos/drill/observe/full-machine.ts";
 import { FaultPoints } from "../../../chaos/member/disk/fault-points.ts";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../../scenarios/drive/crash-log.ts";
 import { faultEventOf } from "../../../scenarios/drive/fault-effect.ts";
+import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
 import { Recorder } from "../../check/history-kit.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 

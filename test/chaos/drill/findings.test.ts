@@ -10,7 +10,7 @@ import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { reduce } from "../../../chaos/drill/search/reduce.ts";
 import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
-import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { excuseFullDisk } from "../../../chaos/drill/observe/full-machine.ts";
 import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
-import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { Ability } from "../../../scenarios/plan/abilities.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
-import { crashReasonIn, crashViolation, isRuntimeError } from "../../../scenarios/drive/crash-log.ts";
+import { crashReasonIn, crashViolation, isRuntimeError } from "../../../scenarios/drive/logs/crash-log.ts";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import { identityOf } from "../../../scenarios/log/identity.ts";
 import { loggers, type Run, runs, runtimes } from "../log/loggers.ts";

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { flagBits, frameTypes, preface } from "../../../core/wire/http2/frames.ts";
-import { Connection, type SocketListener } from "../../../scenarios/drive/connection.ts";
+import { Connection, type SocketListener } from "../../../scenarios/drive/clients/connection.ts";
 
 const emptySettings = Uint8Array.of(0, 0, 0, frameTypes.settings, 0, 0, 0, 0, 0);
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import steady from "../../../scenarios/catalog/steady.ts";
 import { checkRun } from "../../../scenarios/check/check-run.ts";
+import type { MemberClient } from "../../../scenarios/drive/clients/member-client.ts";
 import { faultEventOf } from "../../../scenarios/drive/fault-effect.ts";
-import type { MemberClient } from "../../../scenarios/drive/member-client.ts";
 import { PlanRunner } from "../../../scenarios/drive/plan-runner.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";

@@ -3,8 +3,8 @@
  */
 import { expect, test } from "vitest";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
-import { crashViolation } from "../../../scenarios/drive/crash-log.ts";
-import { NodeLogs } from "../../../scenarios/drive/node-logs.ts";
+import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
+import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { Recorder } from "../../check/history-kit.ts";

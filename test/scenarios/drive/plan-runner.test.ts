@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import steady from "../../../scenarios/catalog/steady.ts";
-import type { CallResult, MemberClient } from "../../../scenarios/drive/member-client.ts";
+import type { CallResult, MemberClient } from "../../../scenarios/drive/clients/member-client.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";

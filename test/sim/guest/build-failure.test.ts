@@ -3,13 +3,13 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { NoWebAssembly } from "../../../sim/guest/compile/build-error.ts";
 import { explainFailure } from "../../../sim/guest/compile/build-failure.ts";
-import { blamedIn } from "../../../sim/guest/compile/complaints.ts";
-import { failureOf, GoFailure } from "../../../sim/guest/compile/go-failure.ts";
-import { exactReleaseFor, releaseFor } from "../../../sim/guest/compile/go-releases.ts";
-import type { Listed } from "../../../sim/guest/compile/listed-packages.ts";
-import { goVersionsOf } from "../../../sim/guest/compile/local-modules.ts";
+import { NoWebAssembly } from "../../../sim/guest/compile/go/build-error.ts";
+import { blamedIn } from "../../../sim/guest/compile/go/complaints.ts";
+import { failureOf, GoFailure } from "../../../sim/guest/compile/go/go-failure.ts";
+import { exactReleaseFor, releaseFor } from "../../../sim/guest/compile/go/go-releases.ts";
+import type { Listed } from "../../../sim/guest/compile/go/listed-packages.ts";
+import { goVersionsOf } from "../../../sim/guest/compile/sources/local-modules.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 test.for([

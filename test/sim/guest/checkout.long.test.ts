@@ -5,7 +5,7 @@ import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { buildEtcd } from "../../../sim/guest/compile/build-etcd.ts";
-import { etcdSourceOf } from "../../../sim/guest/compile/etcd-source.ts";
+import { etcdSourceOf } from "../../../sim/guest/compile/sources/etcd-source.ts";
 import { Program } from "../../../sim/guest/wasm/program.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";

@@ -5,9 +5,9 @@ import { readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { cachedOrBuilt, cacheFolder, factsPathOf } from "../../../sim/guest/compile/cache.ts";
-import { commandSourceOf } from "../../../sim/guest/compile/command-source.ts";
-import { goFlagsOf, goSetting } from "../../../sim/guest/compile/go-flags.ts";
+import { goFlagsOf, goSetting } from "../../../sim/guest/compile/go/go-flags.ts";
 import { modulesThatMayHold } from "../../../sim/guest/compile/published-module.ts";
+import { commandSourceOf } from "../../../sim/guest/compile/sources/command-source.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 afterEach(() => void vi.unstubAllEnvs());

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { assertionsIn } from "../../../sim/guest/compile/declared-assertions.ts";
+import { assertionsIn } from "../../../sim/guest/compile/sources/declared-assertions.ts";
 
 test("the assertions that a run must meet are found by their literal messages", () => {
   const source = `package kv

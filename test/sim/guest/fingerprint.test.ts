@@ -4,7 +4,7 @@
 import { appendFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { etcdSourceOf } from "../../../sim/guest/compile/etcd-source.ts";
+import { etcdSourceOf } from "../../../sim/guest/compile/sources/etcd-source.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const files = {

@@ -2,7 +2,7 @@
  * Which words of `faultline run` are Go packages. A test binary ignores its arguments, so no package may become one.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { patternsIn, whyNoGoCommand } from "../../../sim/guest/compile/go-package.ts";
+import { patternsIn, whyNoGoCommand } from "../../../sim/guest/compile/sources/go-package.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 function enterModule(): void {

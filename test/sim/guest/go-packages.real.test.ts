@@ -4,7 +4,7 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { goPackageOf, meantTestsOf } from "../../../sim/guest/compile/go-package.ts";
+import { goPackageOf, meantTestsOf } from "../../../sim/guest/compile/sources/go-package.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";
 import { copyOfPrograms, historyOf } from "./go-programs.ts";
 

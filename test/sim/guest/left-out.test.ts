@@ -4,11 +4,11 @@
 
 import { expect, test } from "vitest";
 import { GoTests } from "../../../scenarios/program/go/go-tests.ts";
-import { goFlagsOf } from "../../../sim/guest/compile/go-flags.ts";
-import type { Listed } from "../../../sim/guest/compile/listed-packages.ts";
+import { goFlagsOf } from "../../../sim/guest/compile/go/go-flags.ts";
+import type { Listed } from "../../../sim/guest/compile/go/listed-packages.ts";
+import { sortTestArguments } from "../../../sim/guest/compile/go/test-flags.ts";
 import type { ModuleCopy } from "../../../sim/guest/compile/module-copy.ts";
 import { OwnFiles } from "../../../sim/guest/compile/own-files.ts";
-import { sortTestArguments } from "../../../sim/guest/compile/test-flags.ts";
 
 test("tags and the linker's flags are passed on, and each flag that changes something else is named", () => {
   const { tags, linker, dropped } = goFlagsOf("-mod=mod -tags=a,b '-ldflags=-X main.version=1' -race --run=One");

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
-import { oldestGo } from "../../../sim/guest/compile/go-releases.ts";
+import { oldestGo } from "../../../sim/guest/compile/go/go-releases.ts";
 import { loneMachine } from "../../../sim/guest/wasm/program.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { buildMsMax, whyNoGo } from "./go.ts";

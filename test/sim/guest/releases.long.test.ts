@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { causeOf } from "../../../scenarios/findings/causes.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { buildNativeCommand } from "../../../sim/guest/compile/build-command.ts";
-import { newestGo } from "../../../sim/guest/compile/go-releases.ts";
+import { newestGo } from "../../../sim/guest/compile/go/go-releases.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";

@@ -2,7 +2,7 @@
  * The connections of the exercises to a simulated member: gRPC, and HTTP/1.1 with one connection for each request.
  */
 import { StringDecoder } from "node:string_decoder";
-import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
+import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import { type Source, type Work, waitFor } from "../../../../scenarios/drive/work.ts";
 import type { Later } from "../../../../scenarios/later.ts";
 import type {

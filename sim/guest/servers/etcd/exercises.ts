@@ -4,7 +4,7 @@
 
 import { createHash } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
-import type { GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
+import type { GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { atOnce, ready } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";

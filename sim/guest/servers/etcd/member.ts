@@ -2,7 +2,7 @@
  * A node that runs etcd: its flags, and what its log tells about it.
  */
 import { type MemberId, memberIdOf } from "../../../../core/index.ts";
-import { logMessageOf } from "../../../../scenarios/drive/crash-log.ts";
+import { logMessageOf } from "../../../../scenarios/drive/logs/crash-log.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import { logMomentNames, momentFinder, rolesIn, showsServing } from "../../../../scenarios/server/etcd/member-log.ts";
 import type { MemberSettings } from "../../../../scenarios/server/etcd/member-settings.ts";

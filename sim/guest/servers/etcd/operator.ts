@@ -1,8 +1,9 @@
 /*
  * The simulated members, as etcd's operator changes them.
  */
+
+import type { GrpcClient } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import { terminateWithinMs } from "../../../../scenarios/drive/fault-effect.ts";
-import type { GrpcClient } from "../../../../scenarios/drive/grpc-client.ts";
 import { atOnce, launch, ready } from "../../../../scenarios/drive/work.ts";
 import type { PlannedBuild } from "../../../../scenarios/plan/plan.ts";
 import { EtcdOperator, type OperatedMember, type Release } from "../../../../scenarios/server/etcd/operator.ts";

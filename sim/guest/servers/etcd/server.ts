@@ -2,7 +2,7 @@
  * Describes stock etcd to the world: its members, its clients, and the errors in its logs that a member survives.
  */
 
-import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
+import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";

@@ -5,8 +5,8 @@
 import { createHmac } from "node:crypto";
 import { type Request, refusals } from "../../../../core/index.ts";
 import type { FileTree } from "../../../../scenarios/disk/file-tree.ts";
-import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/grpc-client.ts";
-import type { CallMetadata, CallResult, Cancel } from "../../../../scenarios/drive/member-client.ts";
+import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
+import type { CallMetadata, CallResult, Cancel } from "../../../../scenarios/drive/clients/member-client.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 
 const key = "the key of a simulated cluster";

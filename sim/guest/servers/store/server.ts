@@ -4,10 +4,10 @@
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { failoverMsOf } from "../../../../scenarios/server/store/search/store-scenario.ts";
 import { textsOfSettings } from "../../../../scenarios/server/store/settings.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
 import type { StoreSource } from "../../../../scenarios/server/store/store-error.ts";
-import { failoverMsOf } from "../../../../scenarios/server/store/store-scenario.ts";
 import { answerMs, StoreServer } from "../../../../scenarios/server/store/store-server.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { GuestServer } from "../../world/server.ts";

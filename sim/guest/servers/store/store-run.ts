@@ -18,7 +18,7 @@ import {
 } from "../../../../scenarios/server/store/store-calls.ts";
 import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../scenarios/server/store/store-error.ts";
 import { stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
-import { BuildError } from "../../compile/build-error.ts";
+import { BuildError } from "../../compile/go/build-error.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { advance, isTimeLimit } from "../../world/watchdog.ts";
 import { GuestWorld, type WorldOptions } from "../../world/world.ts";

@@ -13,8 +13,8 @@ import { type StoreFacts, validStore } from "../../../../scenarios/server/store/
 import { type GivenSettings, Settings } from "../../../../scenarios/server/store/settings.ts";
 import { type Store, store } from "../../../../scenarios/server/store/store.ts";
 import type { StoreSource } from "../../../../scenarios/server/store/store-error.ts";
-import { BuildError } from "../../compile/build-error.ts";
 import { hashOf } from "../../compile/cache.ts";
+import { BuildError } from "../../compile/go/build-error.ts";
 import { keepFile, keptPathOf } from "./kept.ts";
 
 export interface StoreCode {

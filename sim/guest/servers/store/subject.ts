@@ -4,11 +4,11 @@
 
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
+import { storeScenario } from "../../../../scenarios/server/store/search/store-scenario.ts";
 import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
-import { storeScenario } from "../../../../scenarios/server/store/store-scenario.ts";
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
 import { hashName, SimRandom } from "../../../random.ts";
-import { BuildError } from "../../compile/build-error.ts";
+import { BuildError } from "../../compile/go/build-error.ts";
 import { profileWith } from "../../world/profile.ts";
 import type { Build } from "../../world/target.ts";
 import type { GuestSubject } from "../subject.ts";

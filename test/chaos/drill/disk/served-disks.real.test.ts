@@ -26,7 +26,7 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
     await file.sync().finally(() => file.close());
   }
 
-  const losesBytes = async () => (await disks.losePower("n1", random)).includes("unsynced bytes of /kept");
+  const losesBytes = async () => /unsynced bytes of \S*\/kept\b/.test(await disks.losePower("n1", random));
 
   test("keeps what was synced in a power loss, and the kernel's cache hides no loss", async () => {
     await writeFile(join(data, "kept"), "synced");

@@ -3,7 +3,7 @@
  * it never runs in the drill's own process. `../store-process.ts` is the other end.
  */
 import { inspect } from "node:util";
-import type { Cancel } from "../../../../../scenarios/drive/member-client.ts";
+import type { Cancel } from "../../../../../scenarios/drive/clients/member-client.ts";
 import { factsOf } from "../../../../../scenarios/server/store/facts.ts";
 import type { Store, StoreNodes } from "../../../../../scenarios/server/store/store.ts";
 import { type CallWorld, StoreCalls, type StoreResult } from "../../../../../scenarios/server/store/store-calls.ts";

@@ -10,8 +10,8 @@ import type {
   Request,
   StreamRequest,
   WatchReply,
-} from "../../core/index.ts";
-import type { Operation } from "../history/history.ts";
+} from "../../../core/index.ts";
+import type { Operation } from "../../history/history.ts";
 import type { OperationResult } from "./member-client.ts";
 
 /** Identifies a caller: its position in the order in which callers were connected. */

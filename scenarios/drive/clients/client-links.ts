@@ -1,8 +1,8 @@
 /*
  * Carries the calls and watches of sessions to the clients of the members, with one stream for each watch.
  */
-import { assert, type LeaseId, type Request } from "../../core/index.ts";
-import type { Operation } from "../history/history.ts";
+import { assert, type LeaseId, type Request } from "../../../core/index.ts";
+import type { Operation } from "../../history/history.ts";
 import type {
   CallMetadata,
   CallResult,

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Listed } from "./listed-packages.ts";
-import type { Overlay } from "./overlay.ts";
+import type { Listed } from "../go/listed-packages.ts";
+import type { Overlay } from "../overlay.ts";
 
 const assertPackage = "github.com/antithesishq/antithesis-sdk-go/assert";
 

@@ -2,9 +2,9 @@
  * Changes the times of a failed plan. A shorter plan has fewer parts, and each of its runs is faster.
  */
 
-import type { PlannedFault } from "../plan/faults.ts";
-import { repairOf } from "../plan/faults.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { repairOf } from "../../plan/faults.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { eventsOfFaults, withRevisionsKept } from "./made-plan.ts";
 import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";

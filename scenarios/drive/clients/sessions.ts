@@ -3,15 +3,15 @@
  * machines of scenarios/session; this file wakes them, sends what they ask for, and hands them the results.
  */
 
-import { assert, unreachable } from "../../core/index.ts";
-import type { Violation } from "../check/verdict.ts";
-import type { Plan, PlannedClient } from "../plan/plan.ts";
-import { type ClientInput, type ClientOutput, ClientSession } from "../session/client.ts";
-import { requestOf } from "../session/convert.ts";
-import { type FinalReads, FinalSession } from "../session/final.ts";
-import type { Recorder } from "../session/recorder.ts";
-import { type WatchInput, type WatchOutput, WatchSession } from "../session/watch.ts";
-import { isOfStore } from "../workload/index.ts";
+import { assert, unreachable } from "../../../core/index.ts";
+import type { Violation } from "../../check/verdict.ts";
+import type { Plan, PlannedClient } from "../../plan/plan.ts";
+import { type ClientInput, type ClientOutput, ClientSession } from "../../session/client.ts";
+import { requestOf } from "../../session/convert.ts";
+import { type FinalReads, FinalSession } from "../../session/final.ts";
+import type { Recorder } from "../../session/recorder.ts";
+import { type WatchInput, type WatchOutput, WatchSession } from "../../session/watch.ts";
+import { isOfStore } from "../../workload/index.ts";
 import type { CallerId, SessionLinks, SessionResult } from "./session-links.ts";
 
 type Session = { readonly requireLeader: boolean } & (

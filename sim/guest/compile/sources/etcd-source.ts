@@ -5,8 +5,8 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join, resolve } from "node:path";
-import { BuildError } from "./build-error.ts";
-import { directivesIn, replacedIn, textOf } from "./go-mod.ts";
+import { BuildError } from "../go/build-error.ts";
+import { directivesIn, replacedIn, textOf } from "../go/go-mod.ts";
 import { sourceFilesOf } from "./source-files.ts";
 
 export const serverModule = "go.etcd.io/etcd/server/v3";

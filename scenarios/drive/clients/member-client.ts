@@ -2,9 +2,17 @@
  * The client of one member, as the sessions of a plan need it. It never retries, because a history must show each
  * attempt.
  */
-import type { Answer, Header, KeepAliveReply, LeaseId, Request, StreamRequest, WatchReply } from "../../core/index.ts";
-import { messageOf } from "../../core/text.ts";
-import type { Operation, OperationAnswer } from "../history/history.ts";
+import type {
+  Answer,
+  Header,
+  KeepAliveReply,
+  LeaseId,
+  Request,
+  StreamRequest,
+  WatchReply,
+} from "../../../core/index.ts";
+import { messageOf } from "../../../core/text.ts";
+import type { Operation, OperationAnswer } from "../../history/history.ts";
 
 /** The result of a call: the inputs of a session, without time and call id. */
 export type CallResult =

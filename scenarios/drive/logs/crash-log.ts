@@ -2,12 +2,12 @@
  * Turns the log of a process that has ended by itself into a violation, for any server.
  */
 
-import type { Violation } from "../check/verdict.ts";
-import { type EndReason, endReasonOf } from "../log/end-reason.ts";
-import { entriesIn, type LogEntry } from "../log/entries.ts";
-import { identityOf, printable } from "../log/identity.ts";
-import { jsonFieldsOf, logLineOf } from "../log/lines.ts";
-import { isAssertionLine } from "./assertions.ts";
+import type { Violation } from "../../check/verdict.ts";
+import { type EndReason, endReasonOf } from "../../log/end-reason.ts";
+import { entriesIn, type LogEntry } from "../../log/entries.ts";
+import { identityOf, printable } from "../../log/identity.ts";
+import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
+import { isAssertionLine } from "../assertions.ts";
 
 export const noSpaceLine = /no space left on device|disk quota exceeded|disk is full/i;
 

@@ -2,16 +2,16 @@
  * Reads the logs of all nodes of a run, in any world and for any server. It finds what no client sees: broken assertions,
  * panics that a server has recovered from, and the errors that tell one halt from another.
  */
-import { haltChecks } from "../check/further-checks.ts";
-import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
-import type { Untested } from "../findings/untested.ts";
-import { compareText } from "../history/operations.ts";
-import { isOfNetwork, mayReportError, reportsError, saysNothing } from "../log/end-reason.ts";
-import { isStackLine, type LogEntry } from "../log/entries.ts";
-import { identityOf } from "../log/identity.ts";
-import { logLineOf } from "../log/lines.ts";
-import { PanicReader } from "../log/panics.ts";
-import { Assertions, type Circumstances, diskError, isAssertionLine } from "./assertions.ts";
+import { haltChecks } from "../../check/further-checks.ts";
+import { type CheckResult, resultOf, type Violation } from "../../check/verdict.ts";
+import type { Untested } from "../../findings/untested.ts";
+import { compareText } from "../../history/operations.ts";
+import { isOfNetwork, mayReportError, reportsError, saysNothing } from "../../log/end-reason.ts";
+import { isStackLine, type LogEntry } from "../../log/entries.ts";
+import { identityOf } from "../../log/identity.ts";
+import { logLineOf } from "../../log/lines.ts";
+import { PanicReader } from "../../log/panics.ts";
+import { Assertions, type Circumstances, diskError, isAssertionLine } from "../assertions.ts";
 import { identityOfEnd, logMessageOf, shortened, stackFrom } from "./crash-log.ts";
 
 const check = "member-logs";

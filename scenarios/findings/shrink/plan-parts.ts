@@ -3,12 +3,12 @@
  * from the violation: its calls, their keys, and their times. They decide only which cut is tried first.
  */
 
-import type { Violation } from "../check/verdict.ts";
-import { type CallEvent, type HistoryEvent, isKv } from "../history/history.ts";
-import { type Fault, isRepair, type PlannedFault, repairOf } from "../plan/faults.ts";
-import type { Plan, PlannedCall, PlannedOperation } from "../plan/plan.ts";
-import { isOfStore, isStoreWrite } from "../workload/index.ts";
-import { operationsIn } from "./circumstances.ts";
+import type { Violation } from "../../check/verdict.ts";
+import { type CallEvent, type HistoryEvent, isKv } from "../../history/history.ts";
+import { type Fault, isRepair, type PlannedFault, repairOf } from "../../plan/faults.ts";
+import type { Plan, PlannedCall, PlannedOperation } from "../../plan/plan.ts";
+import { isOfStore, isStoreWrite } from "../../workload/index.ts";
+import { operationsIn } from "../circumstances.ts";
 import { eventsOfFaults, writtenRevisionsOf } from "./made-plan.ts";
 import { readable } from "./shrink-plan.ts";
 

@@ -1,8 +1,8 @@
 /*
  * Removes the exercises that a failure does not need.
  */
-import type { Violation } from "../check/verdict.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { Violation } from "../../check/verdict.ts";
+import type { Plan } from "../../plan/plan.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
 const lists = ["during", "after", "procedures"] as const;

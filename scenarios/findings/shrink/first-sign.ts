@@ -2,10 +2,10 @@
  * Finds the time from which a run shows its cause. Later faults and calls cannot be needed, and a run of a similar plan
  * may end there.
  */
-import { checkRun, prefixBudget } from "../check/check-run.ts";
-import type { HistoryEvent } from "../history/history.ts";
-import type { RunResult } from "../run.ts";
-import { findingsOf } from "./causes.ts";
+import { checkRun, prefixBudget } from "../../check/check-run.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import type { RunResult } from "../../run.ts";
+import { findingsOf } from "../causes.ts";
 import type { Failure } from "./plan-parts.ts";
 
 const precisionMs = 100;

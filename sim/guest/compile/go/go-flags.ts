@@ -4,7 +4,7 @@
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { env, platform } from "node:process";
-import type { Untested } from "../../../scenarios/findings/untested.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { textOf } from "./go-mod.ts";
 
 export interface GoFlags {

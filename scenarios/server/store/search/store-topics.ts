@@ -1,28 +1,28 @@
 /*
  * The topics and the features of a store's search. They have only the faults that the store promises to survive.
  */
-import type { Random } from "../../../core/index.ts";
+import type { Random } from "../../../../core/index.ts";
 import {
   type ClassRow,
   type ClassRows,
   classesOf,
   sequenceClasses,
   singleClasses,
-} from "../../generate/fault-classes.ts";
-import { laggingConnections, lastingStalls, rareStalls } from "../../generate/host-faults.ts";
-import { laggingMembers, type Outage, outageOf, overlapping } from "../../generate/outages.ts";
-import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../generate/recipe.ts";
-import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
-import { anyMember } from "../../generate/swarm.ts";
-import type { Ability } from "../../plan/abilities.ts";
-import type { DamageKind } from "../../plan/fault-fields.ts";
-import type { PlannedFault } from "../../plan/faults.ts";
-import type { WorldProfile } from "../../plan/profile.ts";
-import type { GenerationContext } from "../../plan/scenario.ts";
-import { at } from "../../plan/timeline.ts";
-import { anyMagnitude, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import type { StoreFacts } from "./facts.ts";
-import type { StoreFault } from "./store.ts";
+} from "../../../generate/fault-classes.ts";
+import { laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
+import { laggingMembers, type Outage, outageOf, overlapping } from "../../../generate/outages.ts";
+import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../../generate/recipe.ts";
+import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../../generate/sequence.ts";
+import { anyMember } from "../../../generate/swarm.ts";
+import type { Ability } from "../../../plan/abilities.ts";
+import type { DamageKind } from "../../../plan/fault-fields.ts";
+import type { PlannedFault } from "../../../plan/faults.ts";
+import type { WorldProfile } from "../../../plan/profile.ts";
+import type { GenerationContext } from "../../../plan/scenario.ts";
+import { at } from "../../../plan/timeline.ts";
+import { anyMagnitude, oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
+import type { StoreFacts } from "../facts.ts";
+import type { StoreFault } from "../store.ts";
 
 /** A power loss is a kill too. */
 export const survives = ({ exceptFaults = [] }: StoreFacts, kind: StoreFault): boolean =>

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { chmodSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { wasm } from "../wasm/wasm.ts";
+import { wasm } from "../../wasm/wasm.ts";
 import { BuildError } from "./build-error.ts";
 import { failureOf, fullDisk, GoFailure } from "./go-failure.ts";
 

@@ -5,8 +5,8 @@
  *
  * Source: probabilistic delta debugging (Wang, Shen, Chen, Xiong, Zhang 2021).
  */
-import { isRepair } from "../plan/faults.ts";
-import type { Plan } from "../plan/plan.ts";
+import { isRepair } from "../../plan/faults.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { withRevisionsKept } from "./made-plan.ts";
 import { type Failure, type Part, type PartId, partsOf, withoutParts } from "./plan-parts.ts";
 import type { Attempts, SmallestPlan } from "./smallest-plan.ts";

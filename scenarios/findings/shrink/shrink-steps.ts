@@ -3,9 +3,9 @@
  * deliveries of an election. A random walk then changes the plan and its setup, until a step can go: for example, it
  * replaces these deliveries by one step that lets all messages arrive.
  */
-import type { Random } from "../../core/index.ts";
-import type { StepPlan } from "../plan/step-plan.ts";
-import { oneOf, withProbability } from "../random-values.ts";
+import type { Random } from "../../../core/index.ts";
+import type { StepPlan } from "../../plan/step-plan.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
 /** The changes that a small scope offers for its own setups and steps. */

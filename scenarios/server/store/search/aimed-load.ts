@@ -3,14 +3,14 @@
  * load meet a fault. So each fault gets a few clients of its own, which make some calls and end. A call that hangs then
  * delays no other.
  */
-import { electionMsOf } from "../../generate/sequence.ts";
-import { positionOf } from "../../generate/workload/mix.ts";
-import { gets } from "../../generate/workload/register.ts";
-import { keyNames, type OperationSource } from "../../generate/workload/source.ts";
-import { isRepair, type PlannedFault } from "../../plan/faults.ts";
-import type { PlannedClient } from "../../plan/plan.ts";
-import type { GenerationContext } from "../../plan/scenario.ts";
-import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { electionMsOf } from "../../../generate/sequence.ts";
+import { positionOf } from "../../../generate/workload/mix.ts";
+import { gets } from "../../../generate/workload/register.ts";
+import { keyNames, type OperationSource } from "../../../generate/workload/source.ts";
+import { isRepair, type PlannedFault } from "../../../plan/faults.ts";
+import type { PlannedClient } from "../../../plan/plan.ts";
+import type { GenerationContext } from "../../../plan/scenario.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
 import { type LoadShape, largeWrites, newKeys, writes } from "./store-load.ts";
 
 /** The calls of one client. */

@@ -5,9 +5,9 @@
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join, relative, resolve } from "node:path";
-import { BuildError } from "./build-error.ts";
-import { goSetting } from "./go-flags.ts";
-import { bytesOf, directivesIn, replacedIn, textOf } from "./go-mod.ts";
+import { BuildError } from "../go/build-error.ts";
+import { goSetting } from "../go/go-flags.ts";
+import { bytesOf, directivesIn, replacedIn, textOf } from "../go/go-mod.ts";
 import { embeddedBy } from "./source-files.ts";
 
 /** The packages whose import paths begin with the prefix lie below the folder. */

@@ -5,8 +5,8 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, relative, resolve } from "node:path";
-import { BuildError } from "./build-error.ts";
-import { sortTestArguments } from "./test-flags.ts";
+import { BuildError } from "../go/build-error.ts";
+import { sortTestArguments } from "../go/test-flags.ts";
 
 export interface GoPackage {
   /** As the user has written it. */

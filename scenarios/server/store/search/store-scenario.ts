@@ -2,7 +2,7 @@
  * The scenario of a store's search: its loads, and how they meet the topics of faults. Its times grow with `failoverMs`.
  */
 
-import type { Random } from "../../../core/index.ts";
+import type { Random } from "../../../../core/index.ts";
 import {
   faultsOfTopic,
   featuresFor,
@@ -10,15 +10,15 @@ import {
   type GuidedScenario,
   type MainTopic,
   type Menu,
-} from "../../generate/recipe.ts";
-import { joinTopics } from "../../generate/topic.ts";
-import type { Plan, PlannedClient } from "../../plan/plan.ts";
-import type { WorldProfile } from "../../plan/profile.ts";
-import type { Scenario, Workload } from "../../plan/scenario.ts";
-import { oneOf, someOf, withProbability } from "../../random-values.ts";
-import { isOffered, storeWorkloads } from "../../workload/index.ts";
+} from "../../../generate/recipe.ts";
+import { joinTopics } from "../../../generate/topic.ts";
+import type { Plan, PlannedClient } from "../../../plan/plan.ts";
+import type { WorldProfile } from "../../../plan/profile.ts";
+import type { Scenario, Workload } from "../../../plan/scenario.ts";
+import { oneOf, someOf, withProbability } from "../../../random-values.ts";
+import { isOffered, storeWorkloads } from "../../../workload/index.ts";
+import type { StoreFacts } from "../facts.ts";
 import { type AimedLoad, contention, floods, nearFaults, nearOperations, opening } from "./aimed-load.ts";
-import type { StoreFacts } from "./facts.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
 import { classRowsOf, storeFeatures, storeTopics } from "./store-topics.ts";
 

@@ -3,11 +3,11 @@
  * options of members, and shortens the fault phase. It also lowers the thresholds that make a failure need many calls.
  */
 
-import { memberConfigFields } from "../../core/index.ts";
-import { compareText } from "../history/operations.ts";
-import { isRepair } from "../plan/faults.ts";
-import type { Plan, PlannedMember, PlannedOperation } from "../plan/plan.ts";
-import { checkPlan } from "../plan/plan-format.ts";
+import { memberConfigFields } from "../../../core/index.ts";
+import { compareText } from "../../history/operations.ts";
+import { isRepair } from "../../plan/faults.ts";
+import type { Plan, PlannedMember, PlannedOperation } from "../../plan/plan.ts";
+import { checkPlan } from "../../plan/plan-format.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
 /** Number of parts that shrinking can remove: faults, watches, clients and calls. */

@@ -2,11 +2,11 @@
  * Replaces faults by simpler ones with the same effect. A failure that many faults have caused together is lost by almost
  * any cut, because each cut changes what the others do.
  */
-import type { HistoryEvent } from "../history/history.ts";
-import { isRole } from "../plan/fault-fields.ts";
-import type { PlannedFault } from "../plan/faults.ts";
-import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { HistoryEvent } from "../../history/history.ts";
+import { isRole } from "../../plan/fault-fields.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { eventsOfFaults } from "./made-plan.ts";
 import type { Failure } from "./plan-parts.ts";
 import { readable, withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";

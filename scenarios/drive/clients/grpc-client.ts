@@ -2,9 +2,9 @@
  * A gRPC client of one member, over the sockets that a world gives it. It connects at the first call, and again after
  * each lost connection. It has no time limits: the sessions have their own.
  */
-import type { LeaseId, Request } from "../../core/index.ts";
-import { streamCalls, unaryCalls } from "../../core/wire/calls.ts";
-import { encodeHeaders } from "../../core/wire/http2/hpack.ts";
+import type { LeaseId, Request } from "../../../core/index.ts";
+import { streamCalls, unaryCalls } from "../../../core/wire/calls.ts";
+import { encodeHeaders } from "../../../core/wire/http2/hpack.ts";
 import { Connection, type ConnectionOptions, type Dial, type Stream, type StreamHandlers } from "./connection.ts";
 import {
   type BytesResult,

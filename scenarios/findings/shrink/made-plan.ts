@@ -2,11 +2,11 @@
  * Writes into a plan what its run has decided. A busy client calls seconds after the planned time, and a role selects its
  * member only at the fault. Without this step, a cut would also move the remaining calls, and aim faults at other members.
  */
-import type { FaultEvent, HistoryEvent } from "../history/history.ts";
-import { answerWrote } from "../history/operations.ts";
-import { isRole } from "../plan/fault-fields.ts";
-import type { Fault, PlannedFault } from "../plan/faults.ts";
-import type { Plan, PlannedCall, PlannedClient } from "../plan/plan.ts";
+import type { FaultEvent, HistoryEvent } from "../../history/history.ts";
+import { answerWrote } from "../../history/operations.ts";
+import { isRole } from "../../plan/fault-fields.ts";
+import type { Fault, PlannedFault } from "../../plan/faults.ts";
+import type { Plan, PlannedCall, PlannedClient } from "../../plan/plan.ts";
 import { callsOf } from "./shrink-plan.ts";
 
 /** Gives each call the time at which the run has made it, and each fault its member. That seldom changes the run. */

@@ -3,7 +3,7 @@
  */
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { BuildError } from "./build-error.ts";
+import { BuildError } from "../go/build-error.ts";
 import { localFingerprintOf } from "./local-modules.ts";
 
 export interface GoCommand {

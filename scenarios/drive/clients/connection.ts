@@ -2,9 +2,9 @@
  * The client side of one HTTP/2 connection that carries gRPC calls. A gRPC library spends more processor time on a call
  * than the member that answers it, so it would limit the load of a drill. Source: RFC 9113; gRPC over HTTP/2.
  */
-import { ByteSlab, bytesOfText, emptyBytes, rpcCodeNumbers, utf8Decode } from "../../core/index.ts";
-import { type Allocate, joined, uint16At, uint32At } from "../../core/wire/http2/buffers.ts";
-import { ConnectionError, FrameReader, type FrameTarget, unpadded } from "../../core/wire/http2/frame-reader.ts";
+import { ByteSlab, bytesOfText, emptyBytes, rpcCodeNumbers, utf8Decode } from "../../../core/index.ts";
+import { type Allocate, joined, uint16At, uint32At } from "../../../core/wire/http2/buffers.ts";
+import { ConnectionError, FrameReader, type FrameTarget, unpadded } from "../../../core/wire/http2/frame-reader.ts";
 import {
   errorCodes,
   flagBits,
@@ -17,10 +17,10 @@ import {
   settingIds,
   windowBytesLimit,
   windowBytesStandard,
-} from "../../core/wire/http2/frames.ts";
-import { HpackDecoder, HpackError } from "../../core/wire/http2/hpack.ts";
-import { framed, MessageReader } from "../../core/wire/http2/messages.ts";
-import type { Later } from "../later.ts";
+} from "../../../core/wire/http2/frames.ts";
+import { HpackDecoder, HpackError } from "../../../core/wire/http2/hpack.ts";
+import { framed, MessageReader } from "../../../core/wire/http2/messages.ts";
+import type { Later } from "../../later.ts";
 import type { CallFailure } from "./member-client.ts";
 
 /** A TCP connection, with or without TLS. */
