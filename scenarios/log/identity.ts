@@ -48,7 +48,7 @@ function withoutPath(word: string): string {
   if (!/^(?:\.{0,2}\/|\w+:\/\/)\S|\/.*\/|\/.*\.\w/.test(word)) return word;
   const [, name = "", end = ""] = /([^/]*?)\/?([.:]?)$/.exec(word) ?? [];
   // The worlds have different names for the directory of a node.
-  const isDirectory = name === "data" || /^(?:\w*\d\w*\W*)*$/.test(name);
+  const isDirectory = name === "data" || (name.match(/\w+/g) ?? []).every((part) => /\d/.test(part));
   return `${isDirectory ? "PATH" : name}${end}`;
 }
 

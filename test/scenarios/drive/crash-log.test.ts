@@ -87,6 +87,7 @@ test.for([
   ["read tcp 10.0.0.1:80->10.0.0.2:4711: i/o timeout after 1.5s", "read tcp N->N: i/o timeout after N"],
   ["member 8e9e05c52164694d of 123e4567-e89b-abcd-a456-426614174000 at 2026-01-01T00:00:01.5Z", "member N of N at N"],
   ["crc32 of /data/wal/0001.wal is 0x1f, errno 5", "crc32 of N.wal is N, errno 5"],
+  ["write /data/wal/0000000000000000-0000000000000000.wal: no space", "write N.wal: no space"],
   ["lock /data at store.go:12: busy \x1b[2J\0", "lock PATH busy \\x1b[N\\x00"],
 ])("the identity of %j is %j", ([message = "", identity]) => {
   expect(identityOf(message)).toBe(identity);
