@@ -4,7 +4,7 @@
  */
 import type { Progress } from "../cli/command.ts";
 import { readShrunk } from "../files/run-directory.ts";
-import type { Budget } from "./budget.ts";
+import { type Budget, isEmpty } from "./budget.ts";
 import type { RunList } from "./run-list.ts";
 import type { Stage } from "./world.ts";
 
@@ -31,7 +31,8 @@ export async function shrinkCauses(list: RunList, { stages, shrinking, progress 
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
         const shareMs = (endMs - performance.now()) / Math.ceil((waiting.length + 1) / jobs);
         const budget = { ...shrinking.cause, ms: Math.min(shrinking.cause.ms, shareMs) };
-        progress.show(`shrinking cause ${examples.length - waiting.length} of ${examples.length}`);
+        const work = isEmpty(budget) ? "explaining" : "shrinking";
+        progress.show(`${work} cause ${examples.length - waiting.length} of ${examples.length}`);
         const listed = await world.shrink({ run: next.run, listed: list.at(next.position) }, budget, progress);
         list.runs[next.position] = listed;
         const shrunk = listed.directory === undefined ? undefined : readShrunk(listed.directory);

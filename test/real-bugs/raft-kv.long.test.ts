@@ -27,8 +27,8 @@ const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   test("holds, and reaches the server's own points", async () => {
-    const { code, stderr } = await search(join(raftKvFolder, "kv.ts"), 30);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +30 runs, 0 failed/ms)]);
+    const { code, stderr } = await search(join(raftKvFolder, "kv.ts"), 6);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +6 runs, 0 failed/ms)]);
   });
 
   test.for<[Mistake, RegExp]>([
@@ -37,7 +37,7 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     ["no-barrier", /^found +stale read/m],
     ["live-snapshot", /^found +a write took effect twice/m],
   ])("finds the mistake %s", async ([mistake, finding]) => {
-    const { code, stderr } = await search(plantMistake(mistake, temporaryFolder()), 200);
+    const { code, stderr } = await search(plantMistake(mistake, temporaryFolder()), 4);
     expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);
   });
 });

@@ -84,9 +84,9 @@ describe("the plans of a store", () => {
     expect(simulated.filter((plan) => faultsOf([plan]).length === 0).map(({ seed }) => seed)).toEqual([]);
   });
 
-  test("have few calls in most runs, and hundreds at once in some", () => {
+  test("have few calls in some runs, and hundreds at once in others", () => {
     const light = simulated.filter(({ features = [] }) => features.includes("load-of/light"));
-    expect(light.length).toBeGreaterThan(0.6 * simulated.length);
+    expect(light.length).toBeGreaterThan(0.2 * simulated.length);
     expect(light.flatMap(callsOf).length / light.length).toBeLessThan(70);
     const heavy = simulated.find(({ features = [] }) => features.includes("load-of/heavy")) ?? expect.unreachable();
     const starts = heavy.clients.map(({ calls }) => calls[0]?.atMs);

@@ -43,12 +43,13 @@ const loads = {
 } as const;
 
 /**
- * Light runs count for the topic of their faults, and the others for their load. A search begins with the largest share,
- * so its first run has all kinds of faults, and enough calls to give each check its evidence.
+ * Steady runs count for the topic of their faults, and the others for their load. A light run costs half as much as a
+ * steady one, but misses a short window of wrong answers more often. A search begins with the largest share, so its
+ * first run has all kinds of faults, and enough calls to give each check its evidence.
  */
 const turns = {
-  broad: { name: "broad", share: 2.1 },
-  steady: { name: "steady", share: 1 },
+  broad: { name: "broad", share: 3 },
+  light: { name: "light", share: 2.5 },
   heavy: { name: "heavy", share: 0.5 },
 } as const;
 
@@ -93,9 +94,8 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };
       if (percent < 16) return { load: loadOf("steady"), faults: anyFaults, turn: turns.broad };
       // In real time, calls cost little, and faults come too late for calls that are aimed at them.
-      if (profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
-      if (percent < 24) return { load: loadOf("steady"), faults, turn: turns.steady, isTuned: true };
-      return { load: loadOf("light"), faults, turn: faults, isTuned: true };
+      if (percent < 70 || profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
+      return { load: loadOf("light"), faults, turn: turns.light, isTuned: true };
     },
     combine(random, profile, recipe) {
       const { pace } = profile;
