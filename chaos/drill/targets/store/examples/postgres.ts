@@ -71,6 +71,8 @@ export default store({
          $user pg_basebackup --pgdata="$1/pg" --dbname="$2" --checkpoint=fast --no-sync --write-recovery-conf --create-slot --slot=standby || sleep 0.2
        done
        data=$1/pg; shift 2
+       # A power loss during a start can leave an empty lock file, which PostgreSQL expects its operator to remove.
+       if [ -e "$data/postmaster.pid" ] && [ ! -s "$data/postmaster.pid" ]; then rm "$data/postmaster.pid"; fi
        exec $user postgres -D "$data" $memory "$@"`,
       ...[
         directory,
