@@ -20,8 +20,21 @@ export function quoteBytes(bytes: string, shownMax = 64): string {
   return bytes.length > shownMax ? `"${escaped}…" (${bytes.length} bytes)` : `"${escaped}"`;
 }
 
-/** Shows the end of a long list, where two reads usually differ. */
-export function itemsText(items: readonly string[]): string {
-  const last = items.slice(-listShownMax).map((item) => quoteBytes(item));
-  return items.length > last.length ? `${items.length} items: …, ${last.join(", ")}` : last.join(", ") || "no items";
+/**
+ * The texts of a list's items, with "…" for each gap. A long list shows its end, where two reads usually differ, and the
+ * items at these positions with their neighbours.
+ */
+export function excerptOf<Item>(
+  items: ArrayLike<Item>,
+  textOf: (item: Item) => string,
+  positions: readonly number[] = [],
+): string[] {
+  const isShown = (at: number): boolean =>
+    at >= items.length - listShownMax || positions.some((position) => Math.abs(position - at) <= 1);
+  return Array.from(items).flatMap((item, at) => (isShown(at) ? textOf(item) : at === 0 || isShown(at - 1) ? "…" : []));
+}
+
+export function itemsText(items: readonly string[], positions?: readonly number[]): string {
+  const text = excerptOf(items, quoteBytes, positions).join(", ");
+  return items.length > listShownMax ? `${items.length} items: ${text}` : text || "no items";
 }

@@ -49,7 +49,7 @@ test.each<[string, string, string, CheckOptions?]>([
 test("a wrong value or option is refused with its place or its remedy", () => {
   const counter = historyOfText("history", log("add 1", "read → ok 1"));
   expect(() => historyOfText("history", log("add :a", "read → ok 1"))).toThrow("line 1: expected an integer, got :a");
-  expect(() => historyOfText("history", log(transfer, "read → ok 1"))).toThrow("line 3: expected a map from accounts");
+  expect(() => historyOfText("history", log(transfer, "read → ok 1"))).toThrow("line 4: expected a map from accounts");
   expect(() => checkHistory(counter, { level: "serializable" })).toThrow("leave out the level");
   expect(() => checkHistory(counter, { initialValue: "nil" })).toThrow("not one integer");
 });

@@ -21,7 +21,8 @@ export const transactionsOf = (events: readonly Event[]): Transaction[] =>
       : { steps: value, outcome: type, call, ret: type === "ok" ? ret : Number.POSITIVE_INFINITY };
   });
 
-export function someOrderMeets(level: IsolationLevel, all: readonly Transaction[]): boolean {
+/** @param shown how many of a list's last items a read must match; 1 for registers */
+export function someOrderMeets(level: IsolationLevel, all: readonly Transaction[], shown = Infinity): boolean {
   const search = (left: readonly Transaction[], states: readonly State[], now: State): boolean =>
     left.every(({ outcome }) => outcome !== "ok") ||
     left.some((next) => {
@@ -30,7 +31,7 @@ export function someOrderMeets(level: IsolationLevel, all: readonly Transaction[
       for (const [name, key, item] of next.steps)
         if (name === "append") after.set(key, [...(after.get(key) ?? []), item]);
       return (
-        mayCommit(level, next, states, now) &&
+        mayCommit(level, next, states, now, shown) &&
         search(
           left.filter((other) => other !== next),
           [...states, after],
@@ -51,13 +52,14 @@ function mayCommit(
   { steps, outcome }: Transaction,
   states: readonly State[],
   now: State,
+  shown: number,
 ): boolean {
   const readsFrom = (visible: readonly State[]): boolean =>
     steps.every(([name, key, items], at) => {
       if (name === "append" || outcome !== "ok") return true;
       const own = steps.slice(0, at).flatMap((step) => (step[0] === "append" && step[1] === key ? step[2] : []));
       return (own.length > 0 ? [now] : visible).some(
-        (state) => `${[...(state.get(key) ?? []), ...own]}` === `${items}`,
+        (state) => `${[...(state.get(key) ?? []), ...own].slice(-shown)}` === `${items?.slice(-shown)}`,
       );
     });
   if (level === "read-committed") return readsFrom(states);

@@ -21,6 +21,11 @@ const read = (text: string) => historyOfText("history", text);
 const resultOf = (text: string, level?: IsolationLevel) => checkHistory(read(text), { level }).checks[0];
 const jsonOf = (events: Iterable<Event>): string => Array.from(events, (event) => JSON.stringify(event)).join("\n");
 
+const asRegister = ([name, key, value]: Step) =>
+  name === "r" ? [name, key, value?.at(-1) ?? null] : ["w", key, value];
+const asRegisters = (events: readonly Event[]): string =>
+  events.map((event) => JSON.stringify({ ...event, value: event.value.map(asRegister) })).join("\n");
+
 /** Changes a few reads and outcomes in ways that no database would. */
 function damaged(events: readonly Event[], random: HistoryRandom): Event[] {
   const change = (step: Step): Step => {
@@ -104,10 +109,23 @@ test.each([
 ] as const)("unknown outcomes cause no false alarm at %s, also in registers", (level, database) => {
   const events = [...eventsOf(1, database)];
   expect(resultOf(jsonOf(events), level)?.verdict).toBe("holds");
-  const asRegister = (step: Step) =>
-    step[0] === "r" ? ["r", step[1], step[2]?.at(-1) ?? null] : ["w", step[1], step[2]];
-  const registers = events.map((event) => JSON.stringify({ ...event, value: event.value.map(asRegister) }));
-  expect(resultOf(registers.join("\n"), level)?.verdict).toBe("holds");
+  expect(resultOf(asRegisters(events), level)?.verdict).toBe("holds");
+});
+
+test("no order explains a history of registers in which the check finds an anomaly", () => {
+  const rules = new Set<string>();
+  for (let seed = 1; seed <= repetitions({ short: 200, full: 30_000 }); seed++) {
+    const database = { ...large, transactions: 7, clients: 3, keys: 2, stalePercent: 30, lostPercent: 10 };
+    const events = [...eventsOf(seed, { ...database, snapshotPercent: 100 * (seed % 2) })];
+    const history = historyOfText("history", asRegisters(events), { workload: "rw-register" });
+    const violations = checkHistory(history).checks[0]?.violations ?? [];
+    for (const { rule, text, levels } of violations) {
+      const level = isolationLevels.find((it) => it === levels?.breaks[0]) ?? "strict-serializable";
+      expect(someOrderMeets(level, transactionsOf(events), 1), `seed ${seed}: ${text}`).toBe(false);
+      rules.add(rule);
+    }
+  }
+  expect(rules).toContain("fractured-read");
 });
 
 /** One transaction after the other. A prefix such as "fail " gives another outcome than ok. */
@@ -165,6 +183,13 @@ const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: 
     ],
     [edn("info [:w :x 1] [:w :y 1]", "[:r :x nil] [:r :y 1]"), "before line 1 wrote 1"],
   ],
+  "fractured-read": [
+    [
+      edn("info [:w :x 1] [:w :y 1]", "info [:w :x 2] [:w :y 2]", "[:r :x 1] [:r :y 2]"),
+      "line 3 wrote 2 to key :x, and line 5 saw another of its writes, but read key :x as 1, which line 1 wrote",
+    ],
+    [edn("[:w :x 1] [:w :y 1]", "[:r :x 1] [:w :x 2] [:w :y 2]", "[:r :x 2] [:r :y 1]"), "but read key :y as 1"],
+  ],
   "long-fork": [
     [
       edn("[:append :x 1]", "[:append :y 1]", "[:r :x [1]] [:r :y []]", "[:r :x []] [:r :y [1]]"),
@@ -189,7 +214,7 @@ const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: 
   ],
   "real-time-cycle": [
     [edn("[:append :x 1]", "[:r :y []]", "[:r :x []]"), "line 1 returned before line 5 began"],
-    [edn("[:w :x 1]", "[:w :x 2] [:w :y 1]", "[:r :x 1] [:r :y 1]"), "after the older write had returned"],
+    [edn("[:w :x 1]", "[:w :x 2]", "[:r :x 1]"), "after the older write had returned"],
   ],
 };
 
@@ -202,6 +227,17 @@ test.each(Object.entries(planted))("%s is named at each level that forbids it, a
       else expect(first).toMatchObject({ rule, text: expect.stringContaining(says) });
     }
   }
+});
+
+const twenty = Array.from({ length: 20 }, (_, at) => at + 1);
+
+test.each([
+  ["invented", [twenty.with(4, 77)], "as [… 4 77 6 … 15 16 17 18 19 20], but no transaction wrote 77"],
+  ["repeated", [twenty.with(8, 1)], "as [1 2 … 8 1 10 … 15 16 17 18 19 20], with 1 twice"],
+  ["misplaced", [twenty, twenty.toSpliced(4, 1)], /as \[… 4 6 7 … .* as \[… 4 5 6 … /],
+])("a long list shows its %s item", (_case, reads, says) => {
+  const text = edn(...twenty.map((item) => `[:append :x ${item}]`), ...reads.map((it) => `[:r :x [${it.join(" ")}]]`));
+  expect(resultOf(text)?.violations[0]?.text).toMatch(says);
 });
 
 test("a tangle of cycles is reported by a shortest one", () => {
@@ -241,6 +277,23 @@ test.each([
   [edn("[:w :x 1] [:cas :x [1 2]]"), "got [:cas :x [1 2]]"],
 ])("a step that the workload lacks is refused", (text, message) => {
   expect(() => read(text)).toThrow(message);
+});
+
+test.each([
+  ["txn", "[[:append 1 2]]", "[[:append 1 9]]", 2],
+  ["txn", "[[:append 1 2]]", "[[:append 1 2] [:w 1 9]]", 2],
+  ["txn", "[[:append 1 2] [:r 1 nil]]", "[[:append 1 2] [:r 1 2]]", 2],
+  ["txn", "[[:append 1 2] [:w 1 9]]", "[[:append 1 2] [:w 1 9]]", 1],
+  ["read", "nil", "{0 :x}", 2],
+  ["read", "nil", "7", 2],
+])("an error names the event that is wrong: %s %s, %s", (f, request, answer, place) => {
+  const events = (process: number) => [
+    `{:process ${process} :type :invoke :f :${f} :value ${request}}`,
+    `{:process ${process} :type :ok :f :${f} :value ${answer}}`,
+  ];
+  const options = { workload: f === "txn" ? "list-append" : "bank" } as const;
+  expect(() => historyOfText("history", events(0).join("\n"), options)).toThrow(`line ${place}: expected`);
+  expect(() => historyOfText("history", [0, 1].flatMap(events).join(" "), options)).toThrow(`(event ${place})`);
 });
 
 test("the page draws the cycle with its reasons, and the levels", () => {

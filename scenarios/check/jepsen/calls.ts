@@ -1,12 +1,12 @@
 /*
  * The calls of a Jepsen history, whatever its workload is. It pairs each call with its return as the events arrive, and
- * keeps eleven integers for each call.
+ * keeps twelve integers for each call.
  */
 
 import { enlarged } from "../../history/integer-lists.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, EdnValues, nil } from "../../history/text/edn-values.ts";
-import { FormatError } from "../../history/text/records.ts";
+import { FormatError, shorten } from "../../history/text/records.ts";
 import { StepReader } from "./steps.ts";
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
@@ -26,6 +26,9 @@ export interface JepsenEvent {
 /** "fail": the operation did not happen. "info" and "open", a call without a return: it may have happened. */
 export type Outcome = "open" | "ok" | "fail" | "info";
 const outcomes: readonly Outcome[] = ["open", "ok", "fail", "info"];
+
+/** One of the two events of an operation. */
+type End = "call" | "return";
 
 /** One call as texts, for pages. */
 export interface DescribedCall {
@@ -52,7 +55,7 @@ export interface NemesisEvent {
 }
 
 const column = { line: 0, process: 1, f: 2, key: 3, request: 4, answer: 5, outcome: 6, call: 7, ret: 8 } as const;
-const [callMsColumn, retMsColumn, rowLength] = [9, 10, 11];
+const [callMsColumn, retMsColumn, retLineColumn, rowLength] = [9, 10, 11, 12];
 const noTime = -1;
 /** A page cannot show more. */
 const nemesisEventsMax = 10_000;
@@ -100,6 +103,7 @@ export class JepsenCalls {
       this.#rows[row + column.outcome] = outcomes.indexOf(type);
       this.#rows[row + column.ret] = position;
       this.#rows[row + retMsColumn] = this.#msOf(event);
+      this.#rows[row + retLineColumn] = line;
       this.#open.set(process, -1);
     } else {
       const [name, has] = [
@@ -112,7 +116,7 @@ export class JepsenCalls {
 
   f = (index: number): EdnValue => this.#cell(index, column.f);
   key = (index: number): EdnValue => this.#cell(index, column.key);
-  line = (index: number): number => this.#cell(index, column.line);
+  line = (index: number, end: End = "call"): number => this.#cell(index, end === "call" ? column.line : retLineColumn);
   outcome = (index: number): Outcome => outcomes[this.#cell(index, column.outcome)] as Outcome;
   /** The value of the call. */
   request = (index: number): EdnValue => this.#cell(index, column.request);
@@ -130,13 +134,28 @@ export class JepsenCalls {
   }
 
   /** The line of the call, or the number of its event if a line has several calls. */
-  id(index: number): number {
-    return this.#isOneALine ? this.line(index) : this.call(index) + 1;
+  id(index: number, end: End = "call"): number {
+    return this.#isOneALine ? this.line(index, end) : this.#cell(index, end === "call" ? column.call : column.ret) + 1;
   }
 
   /** For example "line 7". */
-  place(index: number): string {
-    return `${this.#isOneALine ? "line" : "event"} ${this.id(index)}`;
+  place(index: number, end?: End): string {
+    return `${this.#isOneALine ? "line" : "event"} ${this.id(index, end)}`;
+  }
+
+  /** An error that names the line, and also the event if a line has several. */
+  errorAt(index: number, end: End, expected: string): FormatError {
+    return new FormatError(
+      this.line(index, end),
+      this.#isOneALine ? expected : `${expected} (${this.place(index, end)})`,
+    );
+  }
+
+  /** An error that names the call if that has the value, and otherwise its return. */
+  wrongValue(index: number, value: EdnValue, expected: string): FormatError {
+    const has = (whole: EdnValue): boolean => whole === value || (whole < nil && this.values.itemsOf(whole).some(has));
+    const text = `${expected}, got ${shorten(this.values.text(value))}`;
+    return this.errorAt(index, has(this.request(index)) ? "call" : "return", text);
   }
 
   /** The name of the operation without its colon. */

@@ -37,7 +37,7 @@ export function refuseOtherRegisters(calls: JepsenCalls, isRead: (index: number)
   const refuse = (index: number, why: string): never => {
     const what = `:${calls.name(index)} ${textOf(calls.request(index))} returns ${textOf(calls.answer(index))}`;
     throw new UnsupportedHistory(
-      `a workload that is no plain register (${what} in ${calls.place(index)}${why})`,
+      `a workload that is no plain register (${what} in ${calls.place(index, "return")}${why})`,
       `${supported}; if it is a register, give --workload register`,
     );
   };
@@ -74,7 +74,7 @@ export function refuseOtherSets(calls: JepsenCalls, isRead: (index: number) => b
   const kindAt = (index: number): EdnKind => values.kindOf(calls.answer(index));
   const other = calls.find((index) => isRead(index) && !["nil", "set", "sequence"].includes(kindAt(index)));
   if (other === undefined) return;
-  const what = `:read returns ${shorten(values.text(calls.answer(other)))} in ${calls.place(other)}`;
+  const what = `:read returns ${shorten(values.text(calls.answer(other)))} in ${calls.place(other, "return")}`;
   throw new UnsupportedHistory(
     `a workload that is no plain set (${what})`,
     "a read of a set must return a set, vector or list",
@@ -93,7 +93,7 @@ export function refusePlaceholders(calls: JepsenCalls): void {
   const index = calls.find((at) => has(calls.request(at)) || has(calls.answer(at)));
   if (index === undefined) return;
   throw new UnsupportedHistory(
-    `a value that Clojure did not print in full (${calls.place(index)})`,
+    `a value that Clojure did not print in full (${calls.place(index, has(calls.request(index)) ? "call" : "return")})`,
     "record plain data instead of objects, and leave *print-length* unset",
   );
 }

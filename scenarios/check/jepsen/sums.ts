@@ -4,7 +4,6 @@
  * Source: the rules of Jepsen's checkers `counter` and `bank`.
  */
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
-import { FormatError, shorten } from "../../history/text/records.ts";
 import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 
@@ -16,8 +15,7 @@ export function integerOf({ values }: JepsenCalls, value: EdnValue): bigint | un
 
 function requireInteger(calls: JepsenCalls, index: number, value: EdnValue): bigint {
   const integer = integerOf(calls, value);
-  if (integer === undefined)
-    throw new FormatError(calls.line(index), `an integer, got ${shorten(calls.values.text(value))}`);
+  if (integer === undefined) throw calls.wrongValue(index, value, "an integer");
   return integer;
 }
 
@@ -45,10 +43,7 @@ function balancesOf(calls: JepsenCalls, read: number): Map<string, bigint | unde
   const { values } = calls;
   const [kind, items] = [values.kindOf(calls.answer(read)), Array.from(values.itemsOf(calls.answer(read)))];
   if (!["nil", "map", "sequence"].includes(kind)) {
-    throw new FormatError(
-      calls.line(read),
-      `a map from accounts to balances, got ${shorten(values.text(calls.answer(read)))}`,
-    );
+    throw calls.wrongValue(read, calls.answer(read), "a map from accounts to balances");
   }
   const entries =
     kind === "map"

@@ -5,7 +5,8 @@
 import { shellWord } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
-import { FormatError, shorten } from "../../history/text/records.ts";
+import { shorten } from "../../history/text/records.ts";
+import { excerptOf } from "../../workload/texts.ts";
 import { checkIsolation } from "../../workload/transactions/isolation/isolation.ts";
 import type { IsolationLevel } from "../../workload/transactions/isolation/levels.ts";
 import { groupsOf, type TransactionHistory, TransactionTable } from "../../workload/transactions/isolation/table.ts";
@@ -46,12 +47,9 @@ export function transactionWorkloadOf(calls: JepsenCalls, given: TransactionWork
       const isWrite = (step: EdnValue): boolean => reader.kindOf(step) !== "read" && reader.valueOf(step) !== nil;
       const changed = asked.find((step) => isWrite(step) && !answered.includes(step));
       if (changed === undefined) continue;
-      throw new FormatError(calls.line(index), `an answer with the step ${shorten(values.text(changed))} of its call`);
+      throw calls.errorAt(index, "return", `an answer with the step ${shorten(values.text(changed))} of its call`);
     }
-    throw new FormatError(
-      calls.line(index),
-      `a transaction of ${workload} with steps ${example}, got ${shorten(values.text(wrong))}`,
-    );
+    throw calls.wrongValue(index, wrong, `a transaction of ${workload} with steps ${example}`);
   }
   return workload;
 }
@@ -133,11 +131,8 @@ function historyOf(calls: JepsenCalls, initial: EdnValue | undefined): Transacti
     }
   }
   const textOf = (value: EdnValue): string => shorten(values.text(value));
-  // The end of a list is where two reads differ.
-  const itemsText = (list: EdnValue): string => {
-    const items = values.itemsOf(list);
-    return `[${items.length > itemsShownMax ? "… " : ""}${Array.from(items.slice(-itemsShownMax), textOf).join(" ")}]`;
-  };
+  const itemsText = (list: EdnValue, positions?: readonly number[]): string =>
+    `[${excerptOf(values.itemsOf(list), textOf, positions).join(" ")}]`;
   const readText = initial === undefined ? itemsText : textOf;
   return {
     table,
@@ -156,8 +151,6 @@ function historyOf(calls: JepsenCalls, initial: EdnValue | undefined): Transacti
     readText,
   };
 }
-
-const itemsShownMax = 6;
 
 /**
  * Real time orders the writes of a register, which no read shows. If the transactions are strictly serializable, each key

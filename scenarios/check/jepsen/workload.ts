@@ -4,7 +4,7 @@
  */
 
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
-import { FormatError, shorten } from "../../history/text/records.ts";
+import { FormatError } from "../../history/text/records.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { refuseOtherRegisters, refuseOtherSets, refusePlaceholders, unknownOperation } from "./other-workloads.ts";
 import { StepReader } from "./steps.ts";
@@ -95,7 +95,7 @@ function workloadsWith(calls: JepsenCalls, firstCalls: readonly number[], worklo
     workloads.length === 1
       ? `an operation of the workload ${workloads[0]}`
       : `the same kind of operations as :${calls.name(earlier)} in ${calls.place(earlier)}`;
-  throw new FormatError(calls.line(other), `${expected}, got :${calls.name(other)}`);
+  throw calls.errorAt(other, "call", `${expected}, got :${calls.name(other)}`);
 }
 
 /** True if every call has `[key value]`, and every answer repeats the key. */
@@ -146,8 +146,7 @@ function requireForms(calls: JepsenCalls, workload: Workload): void {
   const { values } = calls;
   const cas = values.atom(":cas");
   const refuse = (form: string, wrong: number | undefined): void => {
-    if (wrong === undefined) return;
-    throw new FormatError(calls.line(wrong), `${form}, got ${shorten(values.text(calls.written(wrong)))}`);
+    if (wrong !== undefined) throw calls.wrongValue(wrong, calls.written(wrong), form);
   };
   const firstWithout = (has: (value: EdnValue, f: EdnValue) => boolean): number | undefined =>
     calls.find((index) => calls.outcome(index) !== "fail" && !has(calls.written(index), calls.f(index)));

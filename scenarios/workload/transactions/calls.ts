@@ -34,7 +34,8 @@ export type TransactionCalls = Calls<TransactionRequest, TransactionAnswer>;
 export const stepText = (step: TransactionStep): string =>
   `${step.op === "read" ? "read" : `append ${quoteBytes(step.item)} to`} ${quoteBytes(step.key)}`;
 
-export const listText = (items: readonly string[]): string => (items.length === 0 ? "[]" : `[${itemsText(items)}]`);
+export const listText = (items: readonly string[], positions?: readonly number[]): string =>
+  items.length === 0 ? "[]" : `[${itemsText(items, positions)}]`;
 
 export function transactionHistoryOf({ calls }: TransactionCalls): TransactionHistory {
   const table = new TransactionTable();
@@ -60,7 +61,7 @@ export function transactionHistoryOf({ calls }: TransactionCalls): TransactionHi
       }) ?? [],
     keyText: (key) => keys.textOf(key),
     writtenText: (item) => items.textOf(item),
-    readText: (read) => listText(reads[read] ?? []),
+    readText: (read, positions) => listText(reads[read] ?? [], positions),
   };
 }
 

@@ -16,12 +16,13 @@ const leads: { readonly [Rule in IsolationRule]?: string } = {
   "circular-flow": "transactions depend on each other's writes in a circle",
   "lost-update": "a transaction writes a key that another has changed since its read",
   "read-skew": "a transaction misses a write that it depends on",
+  "fractured-read": "a transaction sees only a part of another one's writes",
   "long-fork": "transactions see independent writes in different orders",
   "nonadjacent-cycle": "transactions miss writes in a way that no order of snapshots explains",
   "write-skew": "transactions miss each other's writes, so no serial order exists",
   "real-time-cycle": "no order of the transactions respects real time",
 };
-const kindNames = ["ww", "wr", "rw", "rw", "real time", "rw"] as const;
+const kindNames = ["ww", "wr", "ww", "rw", "rw", "real time", "rw"] as const;
 
 export function anomalyOfCycle(
   history: TransactionHistory,
@@ -38,12 +39,16 @@ export function anomalyOfCycle(
   const reasons = steps.slice(0, reasonsShownMax).map(({ reason }) => reason);
   const more = steps.length > reasons.length ? "; …" : "";
   const text = `${leads[rule]}: ${reasons.join("; ")}${more}`;
-  return { rule, text, calls: steps.map(({ call }) => call).sort((a, b) => a - b), cycle: steps };
+  const involved = cycle.flatMap(({ kind, from, toStep }) =>
+    kind === kinds.wwBySnapshot ? [from, history.table.ownerOf(toStep)] : from,
+  );
+  return { rule, text, calls: [...new Set(involved.map(history.idOf))].sort((a, b) => a - b), cycle: steps };
 }
 
 function ruleOf({ table }: TransactionHistory, cycle: readonly Dependency[]): IsolationRule {
   const count = (kind: number): number => cycle.filter((dependency) => dependency.kind === kind).length;
   if (count(kinds.realTime) + count(kinds.rwByTime) > 0) return "real-time-cycle";
+  if (count(kinds.wwBySnapshot) > 0 && count(kinds.rw) <= 1) return "fractured-read";
   if (count(kinds.rw) + count(kinds.update) === 0) return count(kinds.wr) === 0 ? "write-cycle" : "circular-flow";
   if (count(kinds.rw) <= 1) {
     const keys = new Set(cycle.map(({ fromStep }) => table.keys[fromStep]));
@@ -60,6 +65,10 @@ function reasonOf(history: TransactionHistory, { kind, from, to, fromStep, toSte
   const { written, wrote, key, read } = wordsOf(history);
   if (kind === kinds.ww) return `${first} ${wrote(fromStep)} before ${second} appended ${written(toStep)}`;
   if (kind === kinds.wr) return `${first} ${wrote(fromStep)}, and ${second} read that`;
+  if (kind === kinds.wwBySnapshot) {
+    const reader = history.nameOf(history.table.ownerOf(toStep));
+    return `${first} ${wrote(fromStep)}, and ${reader} saw another of its writes, but ${read(toStep)}, which ${second} wrote`;
+  }
   const missed =
     "initial" in history.data
       ? `${first} ${read(fromStep)} before ${second} wrote ${written(toStep)} to it`
@@ -79,17 +88,28 @@ export function anomalyOfRead(history: TransactionHistory, versions: Versions, w
     });
     return anomalyOfCycle(history, [missed(other, read), missed(read, other)], rule);
   }
-  const text = `${history.nameOf(reader)} ${wordsOf(history).read(read)}, ${contradictionOf(history, versions, wrong)}`;
+  const words = wordsOf(history, wrongPositionsOf(history, versions, wrong));
+  const text = `${history.nameOf(reader)} ${words.read(read)}, ${contradictionOf(history, versions, wrong, words)}`;
   const transactions = other === noStep || second === reader ? [reader] : [second, reader];
   return { rule, text, calls: transactions.map((transaction) => history.idOf(transaction)) };
+}
+
+/** The places in the list that the sentence is about. */
+function wrongPositionsOf({ data, table }: TransactionHistory, versions: Versions, wrong: WrongRead): number[] {
+  if ("initial" in data || wrong.rule === "non-repeatable-read") return [];
+  const items = Array.from(data.itemsOf(table.valueAt(wrong.read)));
+  const earlier = table.valueAt(versions.ownBefore[wrong.other] ?? noStep);
+  const first = items.indexOf(wrong.item);
+  const second = wrong.rule === "incompatible-order" ? items.indexOf(earlier) : items.indexOf(wrong.item, first + 1);
+  return [first, second].filter((position) => position >= 0);
 }
 
 function contradictionOf(
   history: TransactionHistory,
   versions: Versions,
   { rule, read, other, item }: WrongRead,
+  { written, wrote, ...words }: ReturnType<typeof wordsOf>,
 ): string {
-  const { written, wrote, ...words } = wordsOf(history);
   if (other === noStep) return `but no transaction wrote ${history.writtenText(item)} there`;
   const name = history.nameOf(history.table.ownerOf(other));
   switch (rule) {
@@ -113,8 +133,8 @@ function contradictionOf(
   }
 }
 
-/** Each returns a part of a sentence about one step. */
-function wordsOf(history: TransactionHistory) {
+/** Each returns a part of a sentence about one step. @param positions the items that a read of a long list must show */
+function wordsOf(history: TransactionHistory, positions?: readonly number[]) {
   const { table } = history;
   const key = (step: number): string => history.keyText(table.keys[step] ?? 0);
   const written = (step: number): string => history.writtenText(table.valueAt(step));
@@ -122,6 +142,6 @@ function wordsOf(history: TransactionHistory) {
     key,
     written,
     wrote: (step: number) => `${"initial" in history.data ? "wrote" : "appended"} ${written(step)} to ${key(step)}`,
-    read: (step: number) => `read ${key(step)} as ${history.readText(table.valueAt(step))}`,
+    read: (step: number) => `read ${key(step)} as ${history.readText(table.valueAt(step), positions)}`,
   };
 }

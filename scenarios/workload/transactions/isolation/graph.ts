@@ -9,13 +9,14 @@ import type { TransactionTable } from "./table.ts";
 /**
  * - ww: the second overwrites a write of the first.
  * - wr: the second reads a write of the first.
+ * - wwBySnapshot: a third transaction sees the first, but reads the second's write to a register that both have written.
  * - update: an rw edge whose first transaction also writes the key. Under snapshot isolation, its write comes first.
  * - rw: the first reads a version that a write of the second replaces.
  * - realTime: the first returned before the second was called.
  * - rwByTime: an rw edge, for which only real time shows that the write came after the version that was read.
  * - onward: leaves a hub, and continues the edge that has led there.
  */
-export const kinds = { ww: 0, wr: 1, update: 2, rw: 3, realTime: 4, rwByTime: 5, onward: 6 } as const;
+export const kinds = { ww: 0, wr: 1, wwBySnapshot: 2, update: 3, rw: 4, realTime: 5, rwByTime: 6, onward: 7 } as const;
 
 /** A dependency between two transactions, with the steps that cause it. Real time has no steps. */
 export interface Dependency {
@@ -50,6 +51,12 @@ export class Graph {
   link(kind: number, fromStep: number, toStep: number): void {
     const [from, to] = [this.#table.ownerOf(fromStep), this.#table.ownerOf(toStep)];
     if (from !== to) this.#add(kind, from, to, fromStep, toStep);
+  }
+
+  /** The read shows `shown` in place of `hidden`. The edge keeps the read as its second step. */
+  linkHidden(hidden: number, shown: number, read: number): void {
+    const [from, to] = [this.#table.ownerOf(hidden), this.#table.ownerOf(shown)];
+    if (from !== to) this.#add(kinds.wwBySnapshot, from, to, hidden, read);
   }
 
   /** Each read precedes each write. No transaction may have both. */

@@ -23,6 +23,7 @@ export const anomalies = {
   "lost-update": ["snapshot-isolation", "lost update (P4)"],
   "non-repeatable-read": ["snapshot-isolation", "non-repeatable read (P2)"],
   "read-skew": ["snapshot-isolation", "read skew (G-single)"],
+  "fractured-read": ["snapshot-isolation", "fractured read"],
   "long-fork": ["snapshot-isolation", "long fork (G-nonadjacent)"],
   "nonadjacent-cycle": ["snapshot-isolation", "cycle of missed writes (G-nonadjacent)"],
   "write-skew": ["serializable", "write skew (G2-item)"],

@@ -54,7 +54,8 @@ export interface TransactionHistory {
   stepTextsOf(transaction: number): readonly string[];
   keyText(key: number): string;
   writtenText(value: number): string;
-  readText(value: number): string;
+  /** A long list is cut, but shows its end and the items at these positions. */
+  readText(value: number, positions?: readonly number[]): string;
 }
 
 /** The positions of a column, sorted by their values. Those of value v lie between `starts[v]` and `starts[v + 1]`. */

@@ -9,6 +9,7 @@
  */
 import { firstIndex } from "../../../binary-search.ts";
 import { Graph, kinds, noStep } from "./graph.ts";
+import { linkHiddenWrites } from "./hidden-writes.ts";
 import type { IsolationRule } from "./levels.ts";
 import { groupsOf, type TransactionHistory, type TransactionTable } from "./table.ts";
 
@@ -50,6 +51,7 @@ export class Versions {
       if ("initial" in data) this.#orderRegister(reads, data.initial);
       else this.#orderList(reads.map((step) => ({ step, items: data.itemsOf(table.valueAt(step)) })));
     }
+    if ("initial" in data) linkHiddenWrites(this.graph, table);
   }
 
   /** Also notes the writes of the key. Returns undefined if a value does not name one write. */
