@@ -172,6 +172,13 @@ export interface Slot {
   readonly isRead: boolean;
 }
 
+/** Calls of different clients, in the order of their times. */
+export interface Encounter<Request> {
+  readonly calls: readonly { readonly afterMs: number; readonly request: Request }[];
+  /** By then all should have ended. */
+  readonly lengthMs: number;
+}
+
 /** A workload whose calls etcd's API lacks. Plans and histories record them as it says, and its check has its name. */
 export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Method extends string>
   extends Workload<Request, Answer, Method> {
@@ -186,6 +193,11 @@ export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Me
   misfitOf?(request: Request, store: Offer): string | undefined;
   /** Its bugs need calls that overlap, even more than faults. A search adds such calls to each run. */
   readonly needsContention?: true;
+  /** Returns a few calls that are timed against each other. Their keys begin with `name`, and no other call uses them. */
+  encounterOf?(store: Offer, random: Random, name: string): Encounter<Request>;
+  /** For shrinking: the keys of a request that has several, and the requests that are one step simpler. */
+  keysOf?(request: Request): readonly string[];
+  simplerOf?(request: Request): readonly Request[];
   /** It never writes, so it gets slots only if the store has no other workload. */
   readonly onlyObserves?: true;
   writes(item: Request | Answer): boolean;

@@ -1,7 +1,8 @@
 /*
- * PostgreSQL in the simulator keeps the level that it is set to, and no higher one.
+ * PostgreSQL in the simulator keeps the level that it is set to, and no higher one. Release 12.3 does not keep it.
  */
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { programNamed } from "../../chaos/cluster/programs.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
@@ -9,10 +10,28 @@ import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../sim/guest/scope.ts";
 import { subjectOf } from "../../sim/guest/subject-of.ts";
+import { printedBy } from "../kit/printed.ts";
+import { run } from "../kit/run-command.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { whyNotNative } from "../sim/native/native.ts";
 
 const isInstalled = programNamed("postgres") !== undefined || existsSync("/usr/lib/postgresql");
 const reason = whyNotNative() ?? (isInstalled ? undefined : "PostgreSQL is not installed (Debian package postgresql)");
+
+const { FAULTLINE_POSTGRES_12: oldBin = "/opt/pg12/bin" } = process.env;
+const installOld =
+  "run micromamba create -p /opt/pg12 -c conda-forge postgresql=12.3, or name its folder bin in FAULTLINE_POSTGRES_12";
+const noOld = whyNotNative() ?? (existsSync(oldBin) ? undefined : `it is not installed; ${installOld}`);
+
+async function trialOf(target: string) {
+  const subject = subjectOf((await guestOfTarget(target)) ?? expect.unreachable("a store is a guest"));
+  return subject.trial?.().plans[0] ?? expect.unreachable("a store has a trial");
+}
+
+function replayWriteSkew(target: string) {
+  const plan = join(import.meta.dirname, "../real-bugs/postgres-write-skew.json");
+  return printedBy(() => run(["replay", plan, "--target", target, "--out", temporaryFolder()]));
+}
 
 const strictly = (event: HistoryEvent): HistoryEvent =>
   event.type === "call" && event.operation.op === "transact"
@@ -26,12 +45,31 @@ describe.skipIf(reason)(`PostgreSQL${reason ? ` (${reason})` : ""}`, () => {
     // A sole server takes each snapshot after all acknowledged commits, so it also keeps real time.
     ["level=serializable", undefined],
   ])("with %s holds, and first breaks %s", async (settings, broken) => {
-    const subject = subjectOf(
-      (await guestOfTarget(`postgres:${settings}`)) ?? expect.unreachable("a store is a guest"),
-    );
-    const plan = subject.trial?.().plans[0] ?? expect.unreachable("a store has a trial");
+    const plan = await trialOf(`postgres:${settings}`);
     const { verdict, history } = await guestScope.run(plan);
     const [strict] = checkRun(history.map(strictly), { ...plan, checks: ["transactions"] });
     expect([verdict, strict?.violations[0]?.levels?.breaks[0]]).toEqual(["holds", broken]);
   });
+
+  test("starts although a power loss has left an empty lock file", async () => {
+    const example = join(import.meta.dirname, "../../chaos/drill/targets/store/examples/postgres.ts");
+    const file = join(temporaryFolder(), "empty-lock.ts");
+    writeFileSync(
+      file,
+      `import postgres from ${JSON.stringify(example)};
+       const emptyLock = ["sh", "-c", ': >"$0/pg/postmaster.pid"; exec "$@"'];
+       export default { ...postgres, start: (node, nodes) => [...emptyLock, node.directory, ...postgres.start(node, nodes)] };`,
+    );
+    expect((await guestScope.run(await trialOf(file))).verdict).toBe("holds");
+  });
+
+  test("lacks the write skew of 12.3, and its version is reported", async () => {
+    const { code, stderr } = await replayWriteSkew("postgres");
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/^holds .*tested +postgres \d+\.\d+/ms)]);
+  });
+});
+
+test.skipIf(noOld)(`PostgreSQL 12.3 has a write skew at serializable${noOld ? ` (${noOld})` : ""}`, async () => {
+  const { code, stderr } = await replayWriteSkew(`postgres:bin=${oldBin}`);
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/write skew \(G2-item\).*version 12\.3/s)]);
 });

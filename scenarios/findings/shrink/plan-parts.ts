@@ -7,7 +7,7 @@ import type { Violation } from "../../check/verdict.ts";
 import { type CallEvent, type HistoryEvent, isKv } from "../../history/history.ts";
 import { type Fault, isRepair, type PlannedFault, repairOf } from "../../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedOperation } from "../../plan/plan.ts";
-import { isOfStore, isStoreWrite } from "../../workload/index.ts";
+import { isOfStore, isStoreWrite, storeWorkloadOf } from "../../workload/index.ts";
 import { operationsIn } from "../circumstances.ts";
 import { eventsOfFaults, writtenRevisionsOf } from "./made-plan.ts";
 import { readable } from "./shrink-plan.ts";
@@ -106,7 +106,10 @@ function idleCallsOf(history: readonly HistoryEvent[]): Set<number> {
   return new Set(history.flatMap((it) => (it.type === "call" && isIdle(it) ? it.id : [])));
 }
 
-/** For each call of the violation: its login, the grant of its lease, and the last put of a key that it reads or deletes. */
+/**
+ * For each call of the violation: its login, the grant of its lease, and the last put of a key that it reads or deletes.
+ * For a transaction of a store: all others that use one of its keys.
+ */
 function supportOf({ history, violation }: Failure): Set<number | undefined> {
   const calls = history.filter((it) => it.type === "call");
   const written = writtenRevisionsOf(history);
@@ -119,10 +122,19 @@ function supportOf({ history, violation }: Failure): Set<number | undefined> {
         : written.has(earlier.id) &&
           operationsIn(earlier.operation).some((it) => it.op === "put" && "key" in used && it.key === used.key);
     const before = calls.slice(0, position);
-    return [login, ...operationsIn(operation).map((used) => before.findLast((it) => prepares(it, used))?.id)];
+    const keys = keysOf(operation);
+    const rivals = calls.filter((it) => keysOf(it.operation).some((key) => keys.includes(key))).map((it) => it.id);
+    return [
+      login,
+      ...rivals,
+      ...operationsIn(operation).map((used) => before.findLast((it) => prepares(it, used))?.id),
+    ];
   });
   return new Set(support);
 }
+
+const keysOf = (operation: CallEvent["operation"]): readonly string[] =>
+  (isOfStore(operation) && storeWorkloadOf(operation).keysOf?.(operation)) || [];
 
 function watchParts({ watches }: Plan, { history, violation }: Failure): Part[] {
   const clients = history.flatMap((it) =>

@@ -8,6 +8,7 @@ import { compareText } from "../../history/operations.ts";
 import { isRepair } from "../../plan/faults.ts";
 import type { Plan, PlannedMember, PlannedOperation } from "../../plan/plan.ts";
 import { checkPlan } from "../../plan/plan-format.ts";
+import { isOfStore, storeWorkloadOf } from "../../workload/index.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
 /** Number of parts that shrinking can remove: faults, watches, clients and calls. */
@@ -194,7 +195,7 @@ export function* lowerThresholds(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   }
 }
 
-/** Replaces each transaction by one of its operations, and each read by a plain read of its first key. */
+/** Replaces each transaction by a part of it, and each read by a plain read of its first key. */
 export function* simplifyCalls(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   for (const call of callsOf(smallest.plan.clients)) {
     const { plan } = smallest;
@@ -205,11 +206,14 @@ export function* simplifyCalls(smallest: SmallestPlan<Plan>): Attempts<Plan> {
         calls: client.calls.map((other) => (other === call ? { ...call, operation } : other)),
       })),
     });
-    yield* smallest.offer(...simplerOperations(call.operation).map(withOperation));
+    yield* smallest.offer(...simplerOperations(call.operation, plan).map(withOperation));
   }
 }
 
-function simplerOperations(operation: PlannedOperation): readonly PlannedOperation[] {
+function simplerOperations(operation: PlannedOperation, { store }: Plan): readonly PlannedOperation[] {
+  if (isOfStore(operation)) return storeWorkloadOf(operation).simplerOf?.(operation) ?? [];
+  // A store may lack the calls into which those of etcd would be simplified.
+  if (store !== undefined) return [];
   if (operation.op === "txn") return [...operation.success, ...operation.failure];
   if (operation.op !== "range") return [];
   const plain = { op: "range", key: operation.key } as const;

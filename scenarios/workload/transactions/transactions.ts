@@ -16,6 +16,7 @@ import {
   type TransactionStep,
   transactionHistoryOf,
 } from "./calls.ts";
+import { encounterOf } from "./encounter.ts";
 import { checkIsolation } from "./isolation/isolation.ts";
 import { anomalies, type IsolationLevel, isolationLevels, rankOf } from "./isolation/levels.ts";
 import { stepPlanner } from "./planner.ts";
@@ -71,6 +72,9 @@ export const transactions = {
     const stepsOf = stepPlanner(random);
     return (slot) => requestOf(stepsOf(slot), store);
   },
+  encounterOf: (store, random, prefix) => encounterOf(random, prefix, levelOf(store)),
+  keysOf: ({ steps }) => steps.map(({ key }) => key),
+  simplerOf: (request) => simplerStepsOf(request.steps).map((steps) => ({ ...request, steps })),
   promised: ({ steps }, store) => requestOf(steps, store),
   invocationOf: ({ steps }, keyOf) => ({
     method: "transact",
@@ -153,6 +157,15 @@ const requestOf = (steps: readonly TransactionStep[], store: Offer): Transaction
   level: levelOf(store),
   steps,
 });
+
+/** The steps without one of them, whose pause goes to the next one, and then the steps without pauses. */
+function simplerStepsOf(steps: readonly TransactionStep[]): TransactionStep[][] {
+  const shorter = steps.map(({ waitMs }, at) =>
+    steps.toSpliced(at, 1).map((step, position) => (position === at && waitMs ? { ...step, waitMs } : step)),
+  );
+  const prompt = steps.some(({ waitMs }) => waitMs) ? [steps.map(({ waitMs: _, ...step }) => step)] : [];
+  return [...shorter.filter(({ length }) => length > 0), ...prompt];
+}
 
 function withPauses([steps]: readonly [readonly TransactionStep[]], wait: Wait | undefined): readonly unknown[] {
   const iterate = () => {

@@ -131,9 +131,7 @@ class GuestShrinking {
       fewerExercises,
       () => this.#beginAgain(),
     );
-    // A store may lack the calls into which others would be simplified.
-    const ofEtcd = smallest.plan.store === undefined ? [resetOptions, simplifyCalls] : [];
-    yield* smallest.repeat(mergeClients, simplifyLinks, dropHazards, ...ofEtcd);
+    yield* smallest.repeat(mergeClients, simplifyLinks, dropHazards, resetOptions, simplifyCalls);
   }
 
   keepsProbes({ clients }: Plan): boolean {

@@ -3,14 +3,17 @@
  * load meet a fault. So each fault gets a few clients of its own, which make some calls and end. A call that hangs then
  * delays no other.
  */
+import type { Random } from "../../../../core/index.ts";
 import { electionMsOf } from "../../../generate/sequence.ts";
 import { positionOf } from "../../../generate/workload/mix.ts";
 import { gets } from "../../../generate/workload/register.ts";
 import { keyNames, type OperationSource } from "../../../generate/workload/source.ts";
 import { isRepair, type PlannedFault } from "../../../plan/faults.ts";
-import type { PlannedClient } from "../../../plan/plan.ts";
+import type { PlannedCall, PlannedClient } from "../../../plan/plan.ts";
 import type { GenerationContext } from "../../../plan/scenario.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
+import { isOffered, type StoreRequest, storeWorkloads } from "../../../workload/index.ts";
+import type { Encounter, Offer } from "../../../workload/workload.ts";
 import { type LoadShape, largeWrites, newKeys, writes } from "./store-load.ts";
 
 /** The calls of one client. */
@@ -85,6 +88,7 @@ const flood: Aim = ({ atMs }, { random }) => {
 const momentsMax = 16;
 /** Of each of two clients, after the healing. They end with the first one that succeeds. */
 const probeCalls = 40;
+const timeoutMs = 2_000;
 
 /** Returns the clients that follow the given ones. */
 export type AimedLoad = (
@@ -135,7 +139,7 @@ export const floods = aimed((moments, context, shape) =>
 );
 
 /** Rounds of calls that overlap on few keys: at the start, and at some faults. */
-export const contention = aimed((moments, { random }) =>
+const crowds = aimed((moments, { random }) =>
   [0, ...someOf(random, moments, 2).map(({ atMs }) => atMs)].flatMap((atMs) => {
     const [calls, roundMs] = [atMs === 0 ? 32 : 6, oneOf(random, [16, 32])];
     return several(12, () => {
@@ -144,6 +148,44 @@ export const contention = aimed((moments, { random }) =>
     });
   }),
 );
+
+/** So many encounters run side by side, and so many follow each other from the start of the run. */
+const encounterCounts = { series: 4, each: 24 };
+
+/** Each series has its own clients. After a fault they are late for a while, and their calls race. */
+const encounters =
+  (encounterOf: (random: Random, name: string) => Encounter<StoreRequest>): AimedLoad =>
+  (others, { random: ofRun, members, safetyMs }) => {
+    const random = ofRun.fork("encounters");
+    let { lastClient, lastId } = lastNumbersOf(others);
+    return several(encounterCounts.series, () => {
+      const byClient: PlannedCall[][] = [];
+      for (let [left, fromMs] = [encounterCounts.each, 0]; left > 0 && fromMs < safetyMs; left--) {
+        const { calls, lengthMs } = encounterOf(random, `e${lastId + 1}`);
+        for (const [position, { afterMs, request }] of calls.entries()) {
+          const call = { id: ++lastId, atMs: fromMs + afterMs, operation: request };
+          byClient[position] = [...(byClient[position] ?? []), call];
+        }
+        fromMs += lengthMs;
+      }
+      return byClient;
+    })
+      .flat()
+      .map((calls) => ({ client: ++lastClient, home: random.below(members.length), timeoutMs, failover: true, calls }));
+  };
+
+/** The calls that overlap, for the workloads that need them. A crowd would disturb encounters, so a run has one of both. */
+export const contention =
+  (store: Offer): AimedLoad =>
+  (others, context, shape) => {
+    const random = context.random.fork("contention");
+    const needy = storeWorkloads.filter((it) => it.needsContention && isOffered(it, store));
+    return someOf(random, needy, 1).flatMap(({ encounterOf }) =>
+      encounterOf !== undefined && withProbability(random, 75)
+        ? encounters((...args) => encounterOf(store, ...args))(others, context, shape)
+        : crowds(others, context, shape),
+    );
+  };
 
 /** Lasting faults begin with the run, and have no moment. */
 function momentsOf({ faults = [], safetyMs }: GenerationContext): Moment[] {
@@ -155,6 +197,11 @@ function momentsOf({ faults = [], safetyMs }: GenerationContext): Moment[] {
   }));
 }
 
+const lastNumbersOf = (clients: readonly PlannedClient[]) => ({
+  lastClient: clients.reduce((last, { client }) => Math.max(last, client), 0),
+  lastId: clients.flatMap(({ calls }) => calls).reduce((last, { id }) => Math.max(last, id), 0),
+});
+
 function clientsOf(
   volleys: readonly Volley[],
   others: readonly PlannedClient[],
@@ -163,15 +210,14 @@ function clientsOf(
 ) {
   const { random, members } = context;
   const keys = keyNames(shape.keys);
-  const lastClient = others.reduce((last, { client }) => Math.max(last, client), 0);
-  let lastId = others.flatMap(({ calls }) => calls).reduce((last, { id }) => Math.max(last, id), 0);
-  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, staysAt }, position): PlannedClient => {
-    const client = lastClient + 1 + position;
+  let { lastClient, lastId } = lastNumbersOf(others);
+  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, staysAt }): PlannedClient => {
+    const client = ++lastClient;
     const generators = sources.map((source) => source.begin({ client, keys }));
     const weights = sources.map(({ weight }) => weight);
     const total = weights.reduce((sum, weight) => sum + weight, 0);
     return {
-      ...{ client, home: staysAt ?? random.below(members.length), timeoutMs: 2_000, failover: staysAt === undefined },
+      ...{ client, home: staysAt ?? random.below(members.length), timeoutMs, failover: staysAt === undefined },
       calls: Array.from({ length: calls }).flatMap((_, step) => {
         const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / calls));
         const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });

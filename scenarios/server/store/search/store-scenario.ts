@@ -16,7 +16,6 @@ import type { Plan, PlannedClient } from "../../../plan/plan.ts";
 import type { WorldProfile } from "../../../plan/profile.ts";
 import type { Scenario, Workload } from "../../../plan/scenario.ts";
 import { oneOf, someOf, withProbability } from "../../../random-values.ts";
-import { isOffered, storeWorkloads } from "../../../workload/index.ts";
 import type { StoreFacts } from "../facts.ts";
 import { type AimedLoad, contention, floods, nearFaults, nearOperations, opening } from "./aimed-load.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
@@ -143,8 +142,6 @@ const workloadOf =
   (given) => {
     const context = { ...given, callsUntilMs: given.safetyMs + recoveryMsOf(store) };
     const clients: PlannedClient[] = [];
-    const needsContention = storeWorkloads.some((it) => it.needsContention && isOffered(it, store));
-    for (const part of [...parts, ...(needsContention ? [contention] : [])])
-      clients.push(...part(clients, context, shape));
+    for (const part of [...parts, contention(store)]) clients.push(...part(clients, context, shape));
     return { clients, watches: [] };
   };
