@@ -83,11 +83,12 @@ export class PlanRunner {
         servesClients,
         dueMsOf: (plannedMs) => this.#schedule.dueMsOf(plannedMs, nowMs()),
         wakeAt: (caller, atMs) => this.#later(atMs - nowMs(), () => this.#sessions.wake(caller)),
-        finalFinished: (missing) => {
+        finalFinished: (missing, isStale) => {
           this.#noteFinalReads(missing);
           // Watches have nothing to catch up with at a member that is broken.
           const end = () => this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
-          if (missing.length > 0 || world.afterFinalReads === undefined) end();
+          // Each further series of reads would wait for the same answer until its time limit.
+          if (missing.length > 0 || isStale || world.afterFinalReads === undefined) end();
           else world.afterFinalReads((readsAgain) => this.#handle(readsAgain ? this.#beginFinal : end));
         },
       },

@@ -47,8 +47,11 @@ export const callMsOf = ({ callMs = 2_000 }: Pick<FinalReads, "callMs">): number
 
 export type FinalOutput =
   | ClientOutput
-  /** `missing` describes each step that failed until its time limit. Empty if all succeeded. */
-  | { readonly type: "finished"; readonly missing: readonly Violation[] };
+  /**
+   * `missing` describes each step that failed until its time limit. Empty if all succeeded. `isStale`: an answer has not
+   * caught up within its time, which a check reports.
+   */
+  | { readonly type: "finished"; readonly missing: readonly Violation[]; readonly isStale?: true };
 
 /** Time limit of one attempt, pause before the next, and time limit of all attempts of one step. */
 const attemptMs = 5_000;
@@ -127,6 +130,7 @@ export class FinalSession {
   #revision = 0;
   /** Number of times that all steps were started. */
   #rounds = 1;
+  #isStale = false;
   #finished = false;
 
   /**
@@ -193,7 +197,7 @@ export class FinalSession {
     if (step === undefined) {
       this.#finished = true;
       this.#noteLaggingMembers();
-      outputs.push({ type: "finished", missing: this.#missing });
+      outputs.push({ type: "finished", missing: this.#missing, ...(this.#isStale && { isStale: true }) });
       return;
     }
     if (nowMs < this.#notBeforeMs) return;
@@ -275,7 +279,10 @@ export class FinalSession {
     if (nowMs < endsMs) {
       this.#position -= step.at === undefined ? step.member + 1 : 1;
       this.#notBeforeMs = nowMs + pauseMs;
-    } else if (!read.isFresh && missed !== "agreement") lacking.set(step.member, missed.id);
+      return;
+    }
+    this.#isStale = true;
+    if (!read.isFresh && missed !== "agreement") lacking.set(step.member, missed.id);
   }
 
   /** A write that all members lack is lost, which the check `durable` reports. */

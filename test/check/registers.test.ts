@@ -112,7 +112,8 @@ function finalReads(valueAt: (member: number, nowMs: number) => string | undefin
   let outputs: readonly FinalOutput[] = [];
   for (let nowMs = 0; ; nowMs += 1_000) {
     const finished = outputs.find((output) => output.type === "finished");
-    if (finished !== undefined) return { asked, missing: finished.missing.map(({ member }) => member) };
+    if (finished !== undefined)
+      return { asked, missing: finished.missing.map(({ member }) => member), isStale: finished.isStale };
     const sent = outputs.find((output) => output.type === "call");
     if (sent === undefined) {
       outputs = session.step({ type: "wake", nowMs });
@@ -149,6 +150,10 @@ test("if only the leader answers, the final reads look for it, and fail once wit
 
 test("a member that does not catch up in time is reported once", () => {
   expect(finalReads((member) => (member === 1 ? undefined : "a")).missing).toEqual(["n2"]);
+});
+
+test("a write that all members lack makes the reads stale, so that no further series waits for it", () => {
+  expect(finalReads(() => undefined)).toMatchObject({ missing: [], isStale: true });
 });
 
 const kill: HistoryEvent = { type: "fault", atMs: 0, fault: "kill", members: ["n1"], result: "done", detail: "" };

@@ -28,7 +28,7 @@ export interface SessionsWorld {
   servesClients(member: number): boolean;
   /** The time of a call that is planned for that time. Absent: the same. */
   readonly dueMsOf?: (plannedMs: number) => number;
-  finalFinished(missing: readonly Violation[]): void;
+  finalFinished(missing: readonly Violation[], isStale: boolean): void;
 }
 
 export class PlannedSessions {
@@ -202,7 +202,7 @@ export class PlannedSessions {
           links.closeWatch(output.watch, output.member);
           break;
         case "finished":
-          this.#world.finalFinished(output.missing);
+          this.#world.finalFinished(output.missing, output.isStale === true);
           break;
         default:
           unreachable(output);
