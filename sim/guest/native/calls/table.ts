@@ -24,6 +24,9 @@ import { watchCalls } from "./watches.ts";
 const stallingCalls =
   /^(?:futex|p?writev?(?:64)?|send(?:to|msg)|connect|accept4?|close|f(?:data)?sync|rename(?:at2?)?|unlink(?:at)?)$/;
 
+/** The tops of all stacks of one kind have the same remainder, also those of goroutines. */
+const stackAlignment = 2_048;
+
 /** By their numbers. */
 export function callTable(): readonly (Call | undefined)[] {
   const calls = {
@@ -63,12 +66,14 @@ function withStalls(name: string, call: Call): Call {
 }
 
 /**
- * A site is a call in one kind of thread. The threads of a pool differ only by the digits in their names. A program has few
- * such kinds, so each site counts as a kind of its own. Most ranges of sites would otherwise be empty.
+ * A site is a call at one depth of the stack, in one kind of thread. The depth tells the callers of a library's function
+ * apart, and needs no symbols. The threads of a pool differ only by the digits in their names. A program has few such kinds,
+ * so each site counts as a kind of its own. Most ranges of sites would otherwise be empty.
  */
 function stallOf({ machine, thread, process }: Caller, name: string): number {
   const { stalls, timeline } = machine;
-  const site = stalls.siteOf(name, `${name} ${process.name} ${thread.name.replace(/\d+/g, "")}`);
+  const place = `${name} ${thread.tracee.registers.stackAt % stackAlignment}`;
+  const site = stalls.siteOf(place, `${place} ${process.name} ${thread.name.replace(/\d+/g, "")}`);
   const durationNs = site === 0 ? 0 : stalls.pass(site, timeline.nowNs);
   if (durationNs >= 0) return durationNs;
   // A report shows the thread and its id where Go has a file and a line.
