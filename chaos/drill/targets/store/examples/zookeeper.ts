@@ -16,7 +16,8 @@ const emptyLog = setting("emptyLog", ["delete", "keep"]);
 const { NO_NODE, NODE_EXISTS, BAD_VERSION } = zookeeper.Exception;
 const classPath =
   process.env["ZOOKEEPER_CLASSPATH"] ?? "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar";
-const java = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-cp", classPath];
+// A node lives for seconds, in which the compiler costs more than it saves.
+const java = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-Xint", "-XX:-UsePerfData", "-cp", classPath];
 
 /** ZooKeeper 3.8.0 does not start with a log whose header a power loss has cut off. Such a log has no transaction. */
 const repair = ["sh", "-c", 'find "$0" -name "log.*" -size -16c -delete; exec "$@"'];
