@@ -103,8 +103,8 @@ export interface TraceOptions {
   readonly eventsMax?: number | undefined;
   /** The Go process whose goroutines are printed at the end. */
   readonly stacksOf?: string | undefined;
-  /** The native guest whose core files are written at the end. */
-  readonly debug?: { readonly member: string; readonly directory: string } | undefined;
+  /** The native guest whose core files are written at the end. Without a directory, its processes stay, stopped. */
+  readonly debug?: { readonly member: string; readonly directory?: string } | undefined;
   /** Receives the disk of each Go server at the end, by the name of its member. */
   readonly onDisks?: ((roots: ReadonlyMap<string, DirectoryNode>) => void) | undefined;
 }

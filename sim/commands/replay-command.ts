@@ -2,6 +2,7 @@
  * `faultline replay` runs a plan again: completely, up to a given time, or twice side by side.
  */
 
+import { once } from "node:events";
 import { join } from "node:path";
 import { Option } from "commander";
 import { isEmpty, noBudget } from "../../reports/campaign/budget.ts";
@@ -15,6 +16,7 @@ import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import type { DirectoryNode } from "../../scenarios/disk/file-tree.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Trace } from "../../scenarios/run.ts";
+import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
@@ -30,6 +32,7 @@ interface Flags {
   readonly build?: "current" | "recorded";
   readonly goroutines?: string;
   readonly debug?: string;
+  readonly attach?: true;
   readonly files?: string;
   readonly verify?: true;
   readonly trace?: true;
@@ -59,6 +62,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .option("--goroutines <member>", "with --until-ms: also print the stacks of this Go process")
     .option("--debug <member>", "with --until-ms: write core files of this native node, for gdb or Delve")
+    .option("--attach", "with --debug: keep the stopped processes themselves for the debugger, until Ctrl-C")
     .option("--files <dir>", "with --until-ms: write the files of each node to this new directory")
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
@@ -82,6 +86,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
   const { untilMs, trace, goroutines: stacksOf, files } = flags;
   if (stacksOf !== undefined) requireGoroutines(plan, stacksOf, untilMs);
   const debug = flags.debug === undefined ? undefined : debugOf(plan, flags.debug, flags);
+  if (flags.attach && debug === undefined)
+    throw new UsageError("--attach needs a node: add --debug, such as --debug n1");
   if (files !== undefined) requireFiles(plan, files, untilMs);
   if (untilMs !== undefined && scope.isSmall) {
     throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
@@ -94,6 +100,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
     const eventsMax = trace ? undefined : shownEvents;
     const code = printTrace(await scope.trace(plan, { ...mode, untilMs, stacksOf, debug, onDisks, eventsMax }));
     if (files !== undefined) process.stderr.write(`files    ${files}\n`);
+    if (flags.attach) await untilInterrupted();
     return code;
   }
   // A cluster takes seconds to shrink, which would slow down each attempt to fix a bug.
@@ -135,18 +142,31 @@ function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | unde
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
 }
 
-function debugOf(plan: AnyPlan, member: string, { untilMs, out }: Flags): TraceOptions["debug"] {
+function debugOf(plan: AnyPlan, member: string, { untilMs, out, attach }: Flags): TraceOptions["debug"] {
   const names = isGuestPlan(plan) && plan.store?.native ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--debug needs the plan of native guests; for WebAssembly, use --goroutines");
   if (!names.includes(member)) throw new UsageError(`--debug ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--debug needs a time: add --until-ms");
+  if (attach) return { member };
   requireWritableDirectory("--out", out);
   return { member, directory: join(out, `debug-${member}-${untilMs}`) };
 }
 
+/** The stopped processes of a guest end with this one. */
+function untilInterrupted(): Promise<void> {
+  process.stderr.write("press Ctrl-C to end\n");
+  return withAbortSignal(async (signal) => {
+    // A handler of a signal does not keep Node alive.
+    const timer = setInterval(() => undefined, 60_000);
+    await once(signal, "abort");
+    clearInterval(timer);
+  });
+}
+
 function requireFiles(plan: AnyPlan, directory: string, untilMs: number | undefined): void {
-  if (!isGuestPlan(plan)) throw new UsageError("--files needs a Go server: add --target etcd@RELEASE");
+  if (!isGuestPlan(plan))
+    throw new UsageError("--files needs the plan of a store file or a stock etcd: add --target etcd@RELEASE");
   if (untilMs === undefined) throw new UsageError("--files needs a time: add --until-ms");
   requireNewDirectory(directory);
 }

@@ -1,9 +1,7 @@
 /*
- * The scope of Go servers: runs, explains and shrinks their plans.
+ * The scope of simulated servers: runs, explains and shrinks their plans.
  */
 
-import { readFileSync } from "node:fs";
-import { shellWord } from "../../core/text.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
@@ -12,7 +10,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult, Trace } from "../../scenarios/run.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
 import type { GuestProcess } from "./machine/process.ts";
-import { writeCoreFiles } from "./native/core-file.ts";
+import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedText } from "./world/goroutines.ts";
@@ -126,7 +124,7 @@ async function traceOf(
         .filter(({ name }) => name === debug?.member)
         .map(({ name, process }) => ({
           title: `to debug ${name}, run:`,
-          events: debuggersOf(process, debug?.directory ?? ""),
+          events: debuggersOf(process, debug?.directory),
         }));
       const isEarly = obstacle !== undefined || (run.isComplete && untilMs !== undefined);
       const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
@@ -135,13 +133,10 @@ async function traceOf(
   );
 }
 
-/** Writes the core files, and returns the commands that open them. */
-function debuggersOf(process: GuestProcess | undefined, directory: string): readonly string[] {
+/** Returns the commands that debug the node. */
+function debuggersOf(process: GuestProcess | undefined, directory: string | undefined): readonly string[] {
   if (!(process instanceof NativeGuest)) return ["nothing, because it is down"];
-  return writeCoreFiles(process.kernel, directory).map(({ program, path }) => {
-    const words = `${shellWord(program)} ${shellWord(path)}`;
-    return `gdb ${words}${readFileSync(program).includes("\xff Go buildinf:", 0, "latin1") ? `   # or: dlv core ${words}` : ""}`;
-  });
+  return directory === undefined ? releaseProcesses(process.kernel) : writeCoreFiles(process.kernel, directory);
 }
 
 function stacksOfProcess(process: GuestProcess | undefined): readonly string[] {

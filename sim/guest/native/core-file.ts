@@ -1,43 +1,17 @@
 /*
- * Writes the state of a native process as a core file, which gdb and Delve read. A debugger cannot take over the process
- * itself, because only the simulator knows its descriptors and its signals. Source: core(5) and elf(5).
+ * Writes the state of a native process as a core file, which gdb and Delve read. Source: core(5) and elf(5).
  */
-import { closeSync, ftruncateSync, mkdirSync, openSync, writeSync } from "node:fs";
-import { join } from "node:path";
-import type { Kernel } from "./kernel/kernel.ts";
+import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import type { Process } from "./kernel/process.ts";
-import { type RealMapping, realMappingsOf } from "./kernel/system-files.ts";
+import type { RealMapping } from "./kernel/system-files.ts";
 import type { Thread } from "./kernel/thread.ts";
-import { cText, get64, ints, longs, padded, pageBytes, roundUp } from "./linux/bytes.ts";
+import { cText, ints, longs, padded, pageBytes, roundUp } from "./linux/bytes.ts";
 import { Refusal } from "./linux/errors.ts";
 import { elfHeader, floatingNote, processNote, type Segment, threadNote } from "./linux/x86-64.ts";
-
-/** A core file, and the real path of its program. */
-interface CoreFile {
-  readonly path: string;
-  readonly program: string;
-}
 
 const noteTypes = { thread: 1, floating: 2, process: 3, auxiliary: 6, files: 0x4649_4c45 } as const;
 const [coreType, noteSegment, loadSegment] = [4, 4, 1];
 const zeros = Buffer.alloc(64 * pageBytes);
-
-/** Writes one file for each running process into that directory. */
-export function writeCoreFiles({ processes }: Kernel, directory: string): readonly CoreFile[] {
-  mkdirSync(directory, { recursive: true });
-  return [...processes.values()].flatMap((process) => {
-    const [thread] = process.liveThreads;
-    if (thread === undefined) return [];
-    const [path, mappings] = [join(directory, `${process.name}-${process.id}.core`), realMappingsOf(thread)];
-    writeCore(path, thread, mappings, notesOf(process, mappings));
-    // The vector begins with the address of the program's headers.
-    const headersAt = get64(process.auxiliaryVector, 8);
-    return {
-      path,
-      program: mappings.find(({ at, end }) => at <= headersAt && headersAt < end)?.path ?? process.image.path,
-    };
-  });
-}
 
 const isOfFile = ({ path }: RealMapping): boolean => path.startsWith("/") && !path.endsWith(" (deleted)");
 
@@ -61,7 +35,8 @@ function notesOf({ id, name, image, liveThreads, auxiliaryVector }: Process, map
 }
 
 /** The debugger reads code from its files. Zeros become holes, so large empty heaps take no space. */
-function writeCore(path: string, thread: Thread, mappings: readonly RealMapping[], notes: Buffer): void {
+export function writeCore(path: string, process: Process, thread: Thread, mappings: readonly RealMapping[]): void {
+  const notes = notesOf(process, mappings);
   const saved = mappings.filter(
     (each) => each.rights.startsWith("r") && !(isOfFile(each) && each.rights.includes("x")),
   );

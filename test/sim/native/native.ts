@@ -3,7 +3,11 @@
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
+import { expect } from "vitest";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { whyNoNativeGuests } from "../../../sim/guest/native/support.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
 
 /** Returns why these tests must be skipped, or undefined. Throws in CI, where they must run. */
 export function whyNotNative(): string | undefined {
@@ -11,6 +15,12 @@ export function whyNotNative(): string | undefined {
   const reason = whyNoNativeGuests() ?? (lacksCompiler ? "gcc is not installed (Debian package gcc)" : undefined);
   if (reason !== undefined && process.env["CI"] === "true") throw new Error(`native guests cannot run: ${reason}`);
   return reason;
+}
+
+/** The first calls of the trial, with these faults. */
+export async function shortPlan(target: string, faults: Plan["faults"] = []): Promise<Plan> {
+  const subject = subjectOf((await guestOfTarget(target)) ?? expect.unreachable("a store is a guest"));
+  return { ...(subject.trial?.().plans[0] ?? expect.unreachable("a store has a trial")), faults };
 }
 
 /** Compiles a C file of this folder into that folder, and returns the path of the program. */

@@ -22,13 +22,13 @@ type Stop = "call" | "alarm" | "step" | Fault;
 export const alarmMs = 50;
 
 const request = {
-  ...{ resume: 7, step: 9, getRegisters: 12, setRegisters: 13 },
+  ...{ resume: 7, step: 9, getRegisters: 12, setRegisters: 13, detach: 17 },
   ...{ setOptions: 0x4200, getSignal: 0x4202, getRegisterSet: 0x4204, setRegisterSet: 0x4205 },
 };
 /** Follows fork, vfork, clone and seccomp. The last option kills the guests when the supervisor ends. */
 const traceOptions = 0x2 | 0x4 | 0x8 | 0x80 | 0x10_0000;
 const [callEvent, allChildren, stepCode] = [7, 0x4000_0000, 2];
-const [sigtrap, sigkill, alarmSignal] = [5, 9, 26];
+const [sigtrap, sigkill, sigstop, alarmSignal, virtualTimer] = [5, 9, 19, 26, 1];
 /** SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV. */
 const faultSignals = [4, sigtrap, 7, 8, 11];
 const cloneFlags = { thread: 0x1_0f00, sharesMemory: 0x8511, copy: 0x8011 } as const;
@@ -45,7 +45,7 @@ export class Tracee {
   readonly realId: number;
   readonly #supervisor = supervisor();
   readonly #gate = new Registers();
-  /** As wait(2) has given it. Undefined while the thread exists. */
+  /** As wait(2) has given it. Undefined while the thread is traced. */
   #endStatus: number | undefined;
 
   private constructor(realId: number) {
@@ -120,6 +120,28 @@ export class Tracee {
     for (const thread of threads.toReversed()) while (thread.#endStatus === undefined) thread.#nextStop();
   }
 
+  /**
+   * Stops the real process of these threads, and stops tracing it, so that a debugger can. All its system calls fail from
+   * then on, because the filter finds no supervisor. It still ends with the thread of the supervisor.
+   *
+   * @param processId its real id
+   */
+  static release(processId: number, threads: readonly Tracee[]): void {
+    const [deathSignal, allowedTracer, anyTracer] = [1, 0x5961_6d61, -1];
+    for (const thread of threads) {
+      must(thread.call("prctl", deathSignal, sigkill), "prctl");
+      // Yama would allow only an ancestor to attach. A kernel without Yama refuses this call.
+      thread.call("prctl", allowedTracer, anyTracer);
+      thread.call("setitimer", virtualTimer, thread.#supervisor.share(longs(0, 0, 0, 0)));
+      thread.#store(thread.registers);
+    }
+    for (const thread of threads) {
+      must(thread.#supervisor.call(callNumber("tgkill"), processId, thread.realId, sigstop), "tgkill");
+      thread.#ptrace(request.detach, 0, 0);
+      thread.#endStatus = 0;
+    }
+  }
+
   /** The registers of floating point and vectors. */
   get extended(): Buffer {
     const { at, bytes } = this.#supervisor.scratch;
@@ -186,7 +208,7 @@ export class Tracee {
   }
 
   #startAlarms(): void {
-    const [virtualTimer, alarmUs] = [1, 1_000 * alarmMs];
+    const alarmUs = 1_000 * alarmMs;
     this.call("setitimer", virtualTimer, this.#supervisor.share(longs(0, alarmUs, 0, alarmUs)));
   }
 

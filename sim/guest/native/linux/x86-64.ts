@@ -318,7 +318,7 @@ const gateAt = layout.codeAt + code.gate;
 export const gateEnd = 1_023;
 
 /** The only real calls that a guest can make. None opens a socket, changes a name, or reaches another process. */
-const gateCalls = ["mmap", "mremap", "madvise", "open", "close", "clone", "exit", "setitimer"];
+const gateCalls = ["mmap", "mremap", "madvise", "open", "close", "clone", "exit", "setitimer", "prctl"];
 
 /** A program for seccomp. Each other call stops the thread, and the supervisor answers it. */
 function filter(): Buffer {
