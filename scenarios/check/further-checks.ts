@@ -2,8 +2,16 @@
  * The checks that no plan requests: a world or a command adds them to those of all.ts. `faultline list checks` prints them.
  */
 
-/** "simulator": with Faultline's core. "Go simulator": with any Go server. "etcd simulator": only with a stock etcd. */
-type Checker = "simulator" | "Go simulator" | "etcd simulator" | "drill" | "runbook" | "program" | "check" | "report";
+/** "simulator": with Faultline's core. "server simulator": with a store file or a stock etcd. "etcd simulator": only with a stock etcd. */
+type Checker =
+  | "simulator"
+  | "server simulator"
+  | "etcd simulator"
+  | "drill"
+  | "runbook"
+  | "program"
+  | "check"
+  | "report";
 
 interface FurtherCheck {
   /** What holds if it passes, in one sentence. */
@@ -17,64 +25,64 @@ export const haltChecks: readonly string[] = ["progress", "final-reads", "majori
 export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
   "final-reads": {
     meaning: "Every member answers after all faults have ended.",
-    addedBy: ["simulator", "Go simulator", "drill", "runbook", "check"],
+    addedBy: ["simulator", "server simulator", "drill", "runbook", "check"],
   },
   invariants: { meaning: "The internal state of the members satisfies Raft's invariants.", addedBy: ["simulator"] },
   crashes: { meaning: "No member crashes. It replaces invariants with --without-invariants.", addedBy: ["simulator"] },
   rules: { meaning: "No step of a small scope breaks one of its rules.", addedBy: ["simulator"] },
   repeatable: {
     meaning: "With --verify, two runs of a plan agree in every event.",
-    addedBy: ["simulator", "Go simulator"],
+    addedBy: ["simulator", "server simulator"],
   },
   "members-stay-up": {
     meaning: "No member ends by itself, for example with a panic.",
-    addedBy: ["Go simulator", "drill", "runbook"],
+    addedBy: ["server simulator", "drill", "runbook"],
   },
   "member-logs": {
     meaning: "No member logs an error that no client sees, such as a survived panic or a loss of state.",
-    addedBy: ["Go simulator", "drill"],
+    addedBy: ["server simulator", "drill"],
   },
   assertions: {
     meaning: "A Go program breaks none of its own assertions, which it makes with Antithesis' SDK.",
-    addedBy: ["Go simulator", "drill", "program"],
+    addedBy: ["server simulator", "drill", "program"],
   },
   majority: {
     meaning: "Connected nodes of a store that no fault disturbs take writes, also before the healing.",
-    addedBy: ["Go simulator", "drill"],
+    addedBy: ["server simulator", "drill"],
   },
   restarts: {
     meaning: "After the healing, each node of a store is ready again when it is killed and started.",
-    addedBy: ["Go simulator", "drill"],
+    addedBy: ["server simulator", "drill"],
   },
   idle: {
     meaning: "Without clients, each node of a store becomes as quiet as it was before the faults.",
-    addedBy: ["Go simulator"],
+    addedBy: ["server simulator"],
   },
   leaks: {
     meaning: "No member gathers goroutines, open files, sockets or memory that outlive its clients and all timeouts.",
-    addedBy: ["Go simulator"],
+    addedBy: ["server simulator"],
   },
   shutdowns: {
     meaning: "A member that is shut down ends in time and without an error.",
-    addedBy: ["Go simulator", "drill"],
+    addedBy: ["server simulator", "drill"],
   },
   faults: {
     meaning: "A planned fault had an observed effect, and none was ignored.",
-    addedBy: ["simulator", "Go simulator", "drill"],
+    addedBy: ["simulator", "server simulator", "drill"],
   },
   evidence: {
     meaning: "A check has judged something, and no required check, test or file was left out.",
-    addedBy: ["simulator", "Go simulator", "drill", "program", "check"],
+    addedBy: ["simulator", "server simulator", "drill", "program", "check"],
   },
   "run-complete": {
     meaning: "The run reached the end of its plan.",
-    addedBy: ["simulator", "Go simulator", "drill", "runbook"],
+    addedBy: ["simulator", "server simulator", "drill", "runbook"],
   },
   flags: { meaning: "The members had all flags that the user gave.", addedBy: ["etcd simulator", "drill"] },
   "faults-take-effect": { meaning: "The commands of a nodes file have their effect.", addedBy: ["drill"] },
   situations: {
     meaning: "The run met the situations that its scenario is about.",
-    addedBy: ["Go simulator", "drill"],
+    addedBy: ["server simulator", "drill"],
   },
   learners: { meaning: "Every learner catches up after all faults have ended.", addedBy: ["drill"] },
   responses: { meaning: "Each response can be decoded, and ends once it has begun.", addedBy: ["drill"] },

@@ -62,9 +62,13 @@ const rows = {
   oneWayDelay: {
     title: "one-way delay",
     on: "none",
-    because: "only the simulator of Go servers delays one direction or one connection",
+    because: "only the simulator of stores and stock etcd delays one direction or one connection",
   },
-  goroutines: { title: "goroutines", on: "none", because: "only the simulator of stock etcd schedules goroutines" },
+  goroutines: {
+    title: "goroutines",
+    on: "none",
+    because: "only the simulator of stores and stock etcd schedules goroutines and threads",
+  },
 } as const satisfies { readonly [name: string]: AbilityRow };
 
 /** Something that a drill needs from its machine and its target to make a fault. */

@@ -429,7 +429,7 @@ const rows = {
     needs: "oneWayDelay",
     repair: "healNetwork",
   }),
-  /** Only simulated Go servers have it. Each direction of a connection lags with the probability `percent`. */
+  /** Only simulated stores and stock etcd have it. Each direction of a connection lags with the probability `percent`. */
   lagConnections: row({
     meaning: "Open connections between a member and its peers hold their data back. New connections work.",
     fields: { target, percent: wholeNumber({ min: 1, max: 100 }) },
@@ -438,9 +438,10 @@ const rows = {
     needs: "oneWayDelay",
     repair: "healNetwork",
   }),
-  /** Only simulated etcd members have it. A history has one event for each site at which a goroutine has stalled. */
+  /** Only simulated stores and stock etcd have it. A history has one event for each site at which a goroutine has stalled. */
   stall: row({
-    meaning: "Goroutines of a member sleep before the locks, sends and selects of some functions.",
+    meaning:
+      "Goroutines of a member sleep before some locks, sends and selects; native threads before some system calls.",
     fields: {
       target: naming("target or all"),
       firstSite: site,

@@ -52,7 +52,7 @@ export const unsimulatedFaults = {
   failpoint: "only a drill can make this fault",
   silenceConnections: "only a drill can make this fault",
   delayLink: "only simulated etcd members have this fault",
-  lagConnections: "only simulated Go servers have this fault",
+  lagConnections: "only simulated stores and stock etcd have this fault",
   stall: "only simulated etcd members have this fault",
   damageDisk: "only the nodes of a store file have this fault",
   operation: "only a store file defines operations",

@@ -199,7 +199,7 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   }
   const ofGuest = flags.drills === undefined ? flags.fileSystem && "--file-system" : "--drills";
   if (ofGuest !== undefined && !isGuestTarget(flags)) {
-    throw new UsageError(`${ofGuest} applies only to a Go server: add --target, or leave it out`);
+    throw new UsageError(`${ofGuest} applies only to a store file or a stock etcd: add --target, or leave it out`);
   }
   const [name, directory] = flags.excuse === undefined ? ["--known", flags.known] : ["--excuse", flags.excuse];
   if (directory !== undefined && resolve(directory) === resolve(flags.out ?? defaultOut)) {
@@ -310,5 +310,5 @@ const isGuestTarget = ({ target }: CampaignFlags): boolean => namesGuest(target)
 
 function requireRunsOnGuest(scenario: Scenario): void {
   const reason = whyNotOnGuests(scenario);
-  if (reason !== undefined) throw new UsageError(`scenario ${scenario.name} does not run on a Go server: ${reason}`);
+  if (reason !== undefined) throw new UsageError(`scenario ${scenario.name} does not run on this target: ${reason}`);
 }

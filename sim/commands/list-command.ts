@@ -125,9 +125,9 @@ function rowsOf(
 
 const help = `
 The brackets of a fault name the servers on which the simulator and drills make it: faultline (its own member),
-etcd (a stock etcd), and stores (the servers of store files, which the simulator runs if they are written in Go).
-The brackets of a check say who adds it: "simulator" runs Faultline's core, and "Go simulator" etcd or another Go
-server. Programs are those of simulate and faultline run.
+etcd (a stock etcd), and stores (the servers of store files).
+The brackets of a check say who adds it: "simulator" runs Faultline's core, and "server simulator" a stock etcd or
+a store. Programs are those of simulate and faultline run.
 
 Example:
   faultline list scenarios

@@ -44,7 +44,9 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
     .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
-    .addOption(flag("--shrink-runs", `(default on a Go server, in place of seconds: up to ${guestShrinkRunsDefault})`))
+    .addOption(
+      flag("--shrink-runs", `(default on a store or etcd, in place of seconds: up to ${guestShrinkRunsDefault})`),
+    )
     .addOption(
       new Option("--budget-s <n>", "the earlier name of --shrink-s")
         .argParser(wholeNumber({ min: 1, max: 86_400 }))

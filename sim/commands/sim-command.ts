@@ -51,7 +51,7 @@ export function run(argv: readonly string[]): Promise<number> {
       flag("--search-s", "it takes named scenarios in turn; without names, or after --seeds, coverage guides it"),
     )
     .addOption(flag("--search-runs"))
-    .addOption(flag("--keep-going", "(default in the search of a Go server)"))
+    .addOption(flag("--keep-going", "(default in the search of a store or etcd)"))
     .addOption(flag("--no-keep-going", "(default in the search of Faultline's core)"))
     .addOption(targetFlag(simulatedTargets, "(default: faultline)"))
     .addOption(new Option("--points", "list all coverage points, with the number of runs that reached each").hideHelp())
@@ -70,7 +70,9 @@ export function run(argv: readonly string[]): Promise<number> {
         `for each cause (default: ${shrinkSDefault}), and with --known for all (default: ${knownShrinkSDefault})`,
       ),
     )
-    .addOption(flag("--shrink-runs", `(default on a Go server, in place of seconds: up to ${guestShrinkRunsDefault})`))
+    .addOption(
+      flag("--shrink-runs", `(default on a store or etcd, in place of seconds: up to ${guestShrinkRunsDefault})`),
+    )
     .addOption(flag("--no-shrink"))
     .addOption(
       new Option(
@@ -85,7 +87,7 @@ export function run(argv: readonly string[]): Promise<number> {
     )
     .option(
       "--drills <n>",
-      `on a Go server: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,
+      `on a store or etcd: try each shrunk failure in up to so many drills (default: ${drillsDefault}, with --known 0)`,
       wholeNumber({ min: 0, max: 100 }),
     )
     .addOption(flag("--verify", "also encode and decode every message"))

@@ -73,7 +73,9 @@ test("list says on which members the simulator and drills make a fault", async (
   expect(await listed("faults")).toContainEqual(
     expect.objectContaining({ name: "addMember", simulated: ["faultline", "etcd"] }),
   );
-  expect(await listed("checks")).toContainEqual(expect.objectContaining({ name: "leaks", addedBy: ["Go simulator"] }));
+  expect(await listed("checks")).toContainEqual(
+    expect.objectContaining({ name: "leaks", addedBy: ["server simulator"] }),
+  );
 });
 
 test("list names the reproduction of each planted bug", async () => {
