@@ -234,12 +234,13 @@ export class Run {
   #drive(load: Pick<PlanWorld, "plan" | "recorder" | "nowMs">, beside: BesideLoad | undefined): Work<PlanOutcome> {
     const { later, launch, broken } = this.#world;
     const [server, table] = [this.#server, this.table];
+    const members = server.calledNames ?? server.names;
     const restarts = this.#phase === "plan" ? this.#restarts : undefined;
     return waitFor((ended) => {
       const runner = new PlanRunner({
-        ...{ ...load, ...server.finalReads, members: server.names, later, ended, broken },
+        ...{ ...load, ...server.finalReads, members, later, ended, broken },
         clientsOf: ({ user }) => server.clientsOf(user),
-        servesClients: (position) => this.isAsked(position),
+        servesClients: (position) => this.isAsked(server.names.indexOf(members[position] ?? "")),
         isDamaged: (name) => table?.isDamaged(name) === true,
         progressWrite: server.progressWrite,
         makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
@@ -308,9 +309,9 @@ export class Run {
 
   /** The checks of what no client sees, and of the final reads. */
   #ownChecks(): CheckResult[] {
-    const { names } = this.#server;
+    const { names, calledNames = names } = this.#server;
     const { missing = [] } = this.outcome ?? {};
-    const final = resultOf("final-reads", missing, names.length * 2, "every member answered the final reads");
+    const final = resultOf("final-reads", missing, calledNames.length * 2, "every member answered the final reads");
     return [
       ...(this.table === undefined ? [] : [this.ends.check(names.length)]),
       ...(this.#world.logs?.checks ?? []),

@@ -16,15 +16,17 @@ export type MakeFault = (fault: Fault) => Work<unknown>;
 
 /** The nodes of one run, as their clients see them. */
 export interface Server {
-  /** In the order of the clients. A cluster that was running before can have other nodes than the plan. */
+  /** A cluster that was running before can have other nodes than the plan. */
   readonly names: readonly string[];
+  /** The nodes that the plan's clients and the final reads call. Absent: all. */
+  readonly calledNames?: readonly string[];
   /** Absent: as for etcd. */
   readonly finalReads?: FinalReads | undefined;
   /** What the server's build lacks, or what of the plan it leaves out. */
   readonly untested?: readonly Untested[] | undefined;
   /** Absent: a plan's audits leave it alone. */
   readonly audited?: AuditedServer | undefined;
-  /** One for each node. */
+  /** One for each called node, in their order. */
   clientsOf(user: string | undefined): readonly MemberClient[];
   /** Whether each node serves that runs. */
   allServe(): Work<boolean>;

@@ -13,6 +13,8 @@ export interface AuditedServer {
   /** True: it must take writes without a minority of its nodes. */
   readonly needsOnlyMajority: boolean;
   readonly survivesKills: boolean;
+  /** Returns the nodes of which one must take a write while only these are connected. Empty: they are too few. */
+  writersAmong(calm: readonly string[]): readonly string[];
   /** Writes a key that no plan uses, at the node with that position. Returns the error, or undefined after a success. */
   writeAt(node: number): Work<string | undefined>;
   /** Returns the reason, or undefined if the node is ready. */

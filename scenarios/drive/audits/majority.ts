@@ -61,22 +61,20 @@ export class MajorityAudit {
     const goesOn = (): boolean => period === this.#faults.begun && !this.#isOver && this.#violation === undefined;
     yield* sleep(later, 2 * server.failoverMs);
     const nodes = goesOn() ? calmNodesOf(this.#outcomes(), this.#world) : [];
-    const isEnough = server.needsOnlyMajority
-      ? 2 * nodes.length > machines.names.length
-      : nodes.length === machines.names.length;
-    if (!isEnough) return;
+    const writers = server.writersAmong(nodes);
+    if (writers.length === 0) return;
     const stuck = new Signal();
     // A stall or an operation may begin later than its turn, and a node may end because of an earlier fault.
     const isCalm = (): boolean => goesOn() && calmNodesOf(this.#outcomes(), this.#world).length === nodes.length;
     for (let turn = 0; isCalm(); turn++) {
-      const error = yield* server.writeAt(machines.names.indexOf(nodes[turn % nodes.length] ?? ""));
+      const error = yield* server.writeAt(machines.names.indexOf(writers[turn % writers.length] ?? ""));
       if (!isCalm()) break;
       if (error === undefined || nowMs() > sinceMs + boundMs) {
         this.#judged += 1;
         if (error !== undefined) this.#violation = violationOf(nodes, error, { sinceMs, ...this.#world });
         break;
       }
-      if (turn + 1 < nodes.length) continue;
+      if (turn + 1 < writers.length) continue;
       this.#stuck = stuck;
       yield* sleep(later, askAgainMs);
     }

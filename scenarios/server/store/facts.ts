@@ -9,6 +9,7 @@ import type { Plan } from "../../plan/plan.ts";
 import {
   aFunction,
   describeValue,
+  either,
   isRecord,
   issueText,
   listOf,
@@ -30,7 +31,7 @@ import {
 } from "../../workload/index.ts";
 import type { Offer, Probes } from "../../workload/workload.ts";
 import { type Settings, textsOfSettings, type VariedSettings } from "./settings.ts";
-import type { Store } from "./store.ts";
+import type { Store, StoreNode } from "./store.ts";
 
 const storeFunctions = [
   ...([
@@ -50,7 +51,11 @@ const storeFunctions = [
 export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable"];
 
 /** The data of a store, and the names of its optional functions. */
-export interface StoreFacts extends Omit<Store, "connect" | "operations" | (typeof storeFunctions)[number]> {
+export interface StoreFacts extends Omit<Store, "nodes" | "connect" | "operations" | (typeof storeFunctions)[number]> {
+  /** Of all groups together. */
+  readonly nodes: number;
+  /** The group of each node. Absent: the file names none. */
+  readonly groups?: readonly string[];
   /** Their names. */
   readonly operations?: readonly string[];
   readonly varied?: VariedSettings;
@@ -61,6 +66,8 @@ const word: Shape = (value, place) => (typeof value === "number" || value === ""
 export const commandShape = listOf(word);
 const milliseconds = wholeNumber({ min: 100, max: 600_000 });
 const growth = wholeNumber({ min: 0, max: 1_000_000 });
+const nodesMax = 9;
+const nodeCount = wholeNumber({ min: 1, max: nodesMax });
 const goPackages: Shape = (value, place) => {
   if (!isRecord(value) || Object.keys(value).length === 0) {
     return { place, problem: "it names no command", remedy: 'write { kv: "./cmd/kv" }' };
@@ -84,12 +91,13 @@ const isOfFile = (method: string) =>
   workloadMethods.every((it) => it !== method || workloadFunctions[it].takes !== "no client");
 const storeShape = objectOf(
   {
-    nodes: wholeNumber({ min: 1, max: 9 }),
+    nodes: either({ yes: namedOf(nodeCount), no: nodeCount }, (it) => isRecord(it) && Object.keys(it).length > 0),
     ports: listOf(name),
     promises: listOf(oneOfTexts(storePromises)),
     connect: aFunction,
   },
   {
+    clientsAt: listOf(name),
     needsAllNodes: trueOrFalse,
     needsRestartAfterDiskError: trueOrFalse,
     fileSystem: oneOfTexts(fileSystemKinds),
@@ -142,13 +150,28 @@ function problemOf(described: Store): string | undefined {
   if (ports.length === 0 || new Set(ports).size < ports.length) {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }
-  return faultProblemOf(described) ?? workloadProblemOf(factsOf(described));
+  const facts = factsOf(described);
+  return groupProblemOf(facts) ?? faultProblemOf(facts) ?? workloadProblemOf(facts);
 }
 
-function faultProblemOf({ nodes, promises, survivesDamage = [], exceptFaults = [], ...rest }: Store) {
-  if (rest.restore && !rest.operations) return "store.restore: no operation needs it; add operations, or remove it";
+function groupProblemOf({ nodes, groups, clientsAt }: StoreFacts): string | undefined {
+  if (nodes > nodesMax) return `store.nodes: its groups have ${nodes} nodes; give at most ${nodesMax}`;
+  if (clientsAt === undefined) return undefined;
+  if (groups === undefined) return "store.clientsAt: the file has no groups; write nodes: { storage: 3, proxy: 1 }";
+  const remedy = `use some of ${[...new Set(groups)].join(", ")}`;
+  if (clientsAt.length === 0) return `store.clientsAt: it names no group; ${remedy}`;
+  const unknown = clientsAt.find((group) => !groups.includes(group));
+  return unknown && `store.clientsAt: nodes has no group "${unknown}"; ${remedy}`;
+}
+
+function faultProblemOf(store: StoreFacts): string | undefined {
+  const { has, operations, promises, survivesDamage = [], exceptFaults = [] } = store;
+  if (has.includes("restore") && !operations)
+    return "store.restore: no operation needs it; add operations, or remove it";
   if (survivesDamage.length === 0) return undefined;
-  if (nodes < 3) return "store.survivesDamage: only a minority is damaged, so it needs three nodes";
+  if (positionsByGroup(store).some(({ length }) => length < 3)) {
+    return `store.survivesDamage: only a minority is damaged, so it needs three nodes${store.groups ? " in each group" : ""}`;
+  }
   if (!promises.includes("durable")) return 'store.survivesDamage: no check would show a loss; also promise "durable"';
   return exceptFaults.includes("kill")
     ? 'store.survivesDamage: a node is killed for its damage; remove "kill" from exceptFaults'
@@ -197,13 +220,35 @@ export function factsOf(described: Store): StoreFacts {
   const has = storeFunctions.filter((each) => Reflect.get(described, each) !== undefined);
   return {
     ...Object.fromEntries(data),
-    nodes,
+    ...countsOf(nodes),
     ports,
     promises,
     has,
     ...(operations && { operations: Object.keys(operations) }),
   };
 }
+
+function countsOf(nodes: Store["nodes"]): Pick<StoreFacts, "nodes" | "groups"> {
+  if (typeof nodes === "number") return { nodes };
+  const groups = Object.entries(nodes).flatMap(([group, length]) => Array.from({ length }, () => group));
+  return { nodes: groups.length, groups };
+}
+
+/** What the functions of the file know of the node at that position, apart from its addresses and its directory. */
+export function identityAt({ groups }: Pick<StoreFacts, "groups">, position: number): Pick<StoreNode, "id" | "group"> {
+  const group = groups?.[position];
+  return { id: position + 1, ...(group !== undefined && { group }) };
+}
+
+/** Without groups, all nodes form one. */
+export function positionsByGroup({ nodes, groups = [] }: StoreFacts): readonly (readonly number[])[] {
+  const all = Array.from({ length: nodes }, (_, position) => position);
+  return [...new Set(all.map((at) => groups[at]))].map((group) => all.filter((at) => groups[at] === group));
+}
+
+/** Whether the node at that position gets the calls of the workloads. */
+export const takesCalls = ({ groups, clientsAt }: StoreFacts, position: number): boolean =>
+  clientsAt?.includes(groups?.[position] ?? "") ?? true;
 
 /** No plan uses this key. */
 export const probeKey = "probe";

@@ -5,7 +5,7 @@
 import { sleep, type Work } from "../../drive/work.ts";
 import { callMsOf } from "../../session/final.ts";
 import type { Invocation } from "../../workload/workload.ts";
-import { probeKey, probesOf, type StoreFacts } from "./facts.ts";
+import { probeKey, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
 import { startMsOf } from "./limits.ts";
 import { errorText, plainError, type StoreSource } from "./store-error.ts";
 import type { StoreMethod } from "./store-functions.ts";
@@ -80,19 +80,21 @@ export function* untilReady(wait: Wait): Work<NotReady | undefined> {
 
 function conditionsOf({ store, names, key = probeKey }: Wait, mark: string): Condition[] {
   const all = [...names.keys()];
+  const called = all.filter((node) => takesCalls(store, node));
   const atOne = (method: StoreMethod): Condition => ({ nodes: all, method, args: [] });
-  const atEach = (condition: Condition): Condition[] => all.map((node) => ({ ...condition, nodes: [node] }));
+  const atEach = (condition: Condition): Condition[] =>
+    condition.nodes.map((node) => ({ ...condition, nodes: [node] }));
   const probes = probesOf(store, key, mark);
-  const reads = probes.reads.map((read) => ({ ...read, nodes: all }));
+  const reads = probes.reads.map((read) => ({ ...read, nodes: called }));
   const hint = 'another node answers reads; if only the leader does, add readsAt: "leader" to the file';
   const conditions = [
     ...atEach(atOne("connect")),
     // It may take long, and an abandoned attempt would go on beside the next one.
-    { ...atOne("setUp"), nodes: [0], limitMs: startMsOf(store) },
+    { ...atOne("setUp"), nodes: called.slice(0, 1), limitMs: startMsOf(store) },
     ...atEach({ ...atOne("isReady"), ifFalse: "isReady returns false" }),
     ...reads,
-    ...(store.readsAt === "leader" || all.length === 1 ? [] : reads.flatMap((read) => atEach({ ...read, hint }))),
-    ...probes.writes.map((write) => ({ ...write, nodes: all })),
+    ...(store.readsAt === "leader" || called.length === 1 ? [] : reads.flatMap((read) => atEach({ ...read, hint }))),
+    ...probes.writes.map((write) => ({ ...write, nodes: called })),
     ...reads,
     { ...atOne("isLeader"), ifFalse: "isLeader returns false for each node" },
   ];

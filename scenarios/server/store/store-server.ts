@@ -11,7 +11,7 @@ import type { Server } from "../../drive/server.ts";
 import { all, type Work } from "../../drive/work.ts";
 import type { PlannedOperation } from "../../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../../session/final.ts";
-import { probeKey, probeReadOf, probesOf, type StoreFacts } from "./facts.ts";
+import { positionsByGroup, probeKey, probeReadOf, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
 import { progressWritesOf } from "./fit-load.ts";
 import { remedyFor } from "./limits.ts";
 import { storeOperations } from "./operations.ts";
@@ -36,6 +36,7 @@ export const answerMs = 300;
 
 export class StoreServer implements Server {
   readonly names: readonly string[];
+  readonly calledNames: readonly string[];
   readonly finalReads: FinalReads;
   readonly operations: Operations | undefined;
   readonly progressWrite: (callId: number) => PlannedOperation;
@@ -50,19 +51,21 @@ export class StoreServer implements Server {
     const { names, call, keyOf = (key) => key } = world;
     this.store = store;
     this.names = names;
+    this.calledNames = names.filter((_, node) => takesCalls(store, node));
     this.finalReads = { keyByKey: store, atLeader: store.readsAt === "leader", callMs: store.callMs };
     this.operations = storeOperations(store, world);
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
     this.audited = {
       failoverMs: failoverMsOf(store),
       needsOnlyMajority: store.has.includes("isLeader") && names.length >= 3 && store.needsAllNodes !== true,
+      writersAmong: (calm) => this.#writersAmong(calm),
       survivesKills: survives(store, "kill"),
       writeAt: (node) => this.#writeAt(node),
       whyNotReady: (node) => this.#whyNotReady(node),
       leader: () => this.#leader(),
     };
     this.#world = world;
-    this.#clients = names.map((_, node) => storeClient(call, node, keyOf));
+    this.#clients = this.calledNames.map((name) => storeClient(call, names.indexOf(name), keyOf));
     this.#probeKey = keyOf(probeKey);
   }
 
@@ -78,17 +81,17 @@ export class StoreServer implements Server {
   /** If only the leader answers reads, the other nodes must answer something else. */
   *allServe(timeoutMs = answerMs): Work<boolean> {
     const nodes = this.#running;
-    const reads = all(nodes.map((node) => this.serves(node, timeoutMs)));
-    if (this.store.readsAt !== "leader") return !(yield* reads).includes(false);
+    const readsAt = (some: readonly number[]) => all(some.map((node) => this.serves(node, timeoutMs)));
+    if (this.store.readsAt !== "leader") return !(yield* readsAt(nodes)).includes(false);
     const method = this.store.has.includes("isLeader") ? "isLeader" : "connect";
     const others = all(nodes.map((node) => ask(this.#world, timeoutMs, node, { method, args: [] })));
-    const [served, answers] = yield* all([reads, others]);
-    return (nodes.length === 0 || served.includes(true)) && answers.every((answer) => "value" in answer);
+    const [served, answers] = yield* all([readsAt(this.#called), others]);
+    return (served.length === 0 || served.includes(true)) && answers.every((answer) => "value" in answer);
   }
 
   *serves(node: number, timeoutMs: number): Work<boolean> {
-    const read = probeReadOf(this.store, this.#probeKey) ?? { method: "connect", args: [] };
-    return "value" in (yield* ask(this.#world, timeoutMs, node, read));
+    const read = takesCalls(this.store, node) ? probeReadOf(this.store, this.#probeKey) : undefined;
+    return "value" in (yield* ask(this.#world, timeoutMs, node, read ?? { method: "connect", args: [] }));
   }
 
   /** Whether the node believes that it leads. Undefined if it does not answer. */
@@ -101,11 +104,19 @@ export class StoreServer implements Server {
 
   /** Returns a function of the file that fails in the run's evaluation of it, and works in a `fresh` one. */
   stuckCall(fresh: Work<StoreCall>): Work<string | undefined> {
-    return findStuckCall({ ...this.#world, store: this.store, nodes: this.#running, key: this.#probeKey, fresh });
+    return findStuckCall({ ...this.#world, store: this.store, nodes: this.#called, key: this.#probeKey, fresh });
   }
 
   remedyFor(violation: Violation): string | undefined {
     return remedyFor(violation, this.store, this.#world.file.name);
+  }
+
+  #writersAmong(calm: readonly string[]): readonly string[] {
+    const hasEnough = (group: readonly number[]): boolean => {
+      const { length } = group.filter((node) => calm.includes(this.names[node] ?? ""));
+      return this.audited.needsOnlyMajority ? 2 * length > group.length : length === group.length;
+    };
+    return positionsByGroup(this.store).every(hasEnough) ? calm.filter((it) => this.calledNames.includes(it)) : [];
   }
 
   *#writeAt(node: number): Work<string | undefined> {
@@ -124,6 +135,11 @@ export class StoreServer implements Server {
   *#leader(): Work<number | undefined> {
     const nodes = this.store.has.includes("isLeader") ? this.#running : [];
     return nodes[(yield* all(nodes.map((node) => this.leads(node, answerMs)))).indexOf(true)];
+  }
+
+  /** The running nodes that get the calls of the workloads. */
+  get #called(): readonly number[] {
+    return this.#running.filter((node) => takesCalls(this.store, node));
   }
 
   get #running(): readonly number[] {

@@ -13,6 +13,8 @@ export interface StoreNode<Port extends string = string> {
   readonly name: string;
   /** 1, 2, … */
   readonly id: number;
+  /** Its key in `nodes`. Absent: `nodes` is a number. */
+  readonly group?: string;
   /** The only address on which the node may listen. */
   readonly host: string;
   readonly ports: { readonly [Name in Port]: number };
@@ -36,15 +38,17 @@ type Operation<Port extends string, Client> = {
 /** A store, and how to call it. `Client` is whatever `connect` returns; each client has one call at a time. */
 export interface Store<Port extends string = string, Client = unknown, State = unknown>
   extends WorkloadFile<Client, State, StoreNode<Port>, StoreNodes<Port>> {
-  /** The number of nodes in each run. */
-  readonly nodes: number;
+  /** The number of nodes in each run, or the numbers of several groups, such as `{ storage: 3, proxy: 1 }`. */
+  readonly nodes: number | { readonly [group: string]: number };
+  /** The groups whose nodes get `setUp`, the reads and the writes. Default: all. */
+  readonly clientsAt?: readonly string[];
   /** A name for each port of a node. Clients use the first. */
   readonly ports: readonly [Port, ...Port[]];
   /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
   readonly promises: readonly (WorkloadPromise | "durable")[];
   /** "leader": only one node at a time answers reads. Default: each node must answer them. */
   readonly readsAt?: "each" | "leader";
-  /** True: it may refuse writes while any node is away. Default: with `isLeader`, a majority of the nodes must suffice. */
+  /** True: it may refuse writes while any node is away. Default: with `isLeader`, a majority of each group must suffice. */
   readonly needsAllNodes?: boolean;
   /** The faults that the store does not promise to survive. The drill leaves them out. */
   readonly exceptFaults?: readonly StoreFault[];
@@ -92,7 +96,7 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   /** Returns a client of this node. The client must not repeat a write by itself. After an error, the drill closes it. */
   connect(node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<Client>;
   close?(client: Client): Awaitable<unknown>;
-  /** Runs with a client of n1 when all nodes have started, for example to create a table. Repeated until it succeeds. */
+  /** Runs with a client of the first node that serves clients when all nodes have started, for example to create a table. Repeated until it succeeds. */
   setUp?(client: Client, nodes: StoreNodes<Port>): Awaitable<unknown>;
   /** Whether the node has joined its cluster. The drill also waits until each call has worked once. */
   isReady?(client: Client, node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<boolean>;

@@ -22,6 +22,7 @@ function clusterOf(changes: Partial<AuditedServer> = {}) {
   let leader = 1;
   const server: AuditedServer = {
     ...{ failoverMs: 1_000, needsOnlyMajority: true, survivesKills: true },
+    writersAmong: (calm) => (calm.length >= 2 ? calm : []),
     writeAt: () => ready(undefined),
     whyNotReady: () => ready(undefined),
     leader: () => ready(leader),
@@ -95,7 +96,7 @@ describe("the audit of a majority", () => {
   });
 
   test("leaves a store alone that needs all its nodes", () => {
-    expect(audit(Infinity, { needsOnlyMajority: false })).toEqual({ next: { atMs: 3_000, isMade: true }, checks: [] });
+    expect(audit(Infinity, { writersAmong: () => [] })).toEqual({ next: { atMs: 3_000, isMade: true }, checks: [] });
   });
 });
 

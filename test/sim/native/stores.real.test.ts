@@ -6,23 +6,15 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
-import { subjectOf } from "../../../sim/guest/subject-of.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { whyNoRedis } from "../../kit/redis.ts";
 import { run } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
-import { whyNotNative } from "./native.ts";
+import { shortPlan, whyNotNative } from "./native.ts";
 
 const reason = whyNotNative() ?? whyNoRedis();
 const faultline = (words: readonly string[]) => printedBy(() => run(words));
-
-/** The first calls of the trial, with these faults. */
-async function shortPlan(target: string, faults: Plan["faults"] = []): Promise<Plan> {
-  const subject = subjectOf((await guestOfTarget(target)) ?? expect.unreachable("a store is a guest"));
-  return { ...(subject.trial?.().plans[0] ?? expect.unreachable("a store has a trial")), faults };
-}
 
 /** The built-in Redis with further fields. `redis` and the modules of Node below are in scope. */
 function redisWith(fields: string): string {
@@ -53,10 +45,12 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
   test("nodes have the files of initialize, different programs and several processes", async () => {
     const file = redisWith(`
       initialize: () => [["sh", "-c", "mkdir made && echo once >made/file"], ["ln", "-s", "made/file", "link"]],
-      nodes: 2,
-      start: (node) => (node.id === 1 ? [redis.start(node), ["sh", "-c", "cat link; sleep 1000"]] : ["sleep", "1000"]),
-      connect: (_node, [first]) => redis.connect(first)`);
-    const { verdict, trace } = await guestScope.explain(await shortPlan(file));
+      nodes: { idle: 1, data: 1 },
+      clientsAt: ["data"],
+      start: (node) => (node.group === "data" ? [redis.start(node), ["sh", "-c", "cat link; sleep 1000"]] : ["sleep", "1000"]),
+      connect: (node) => (node.group === "data" ? redis.connect(node) : { disconnect() {} })`);
+    const { verdict, trace, history } = await guestScope.explain(await shortPlan(file));
+    expect(new Set(history.flatMap((event) => (event.type === "call" ? event.member : [])))).toEqual(new Set(["n2"]));
     expect([verdict, trace]).toEqual(["holds", expect.arrayContaining([expect.objectContaining({ text: "once" })])]);
   });
 

@@ -4,6 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
+import { identityAt, takesCalls } from "../../../../scenarios/server/store/facts.ts";
 import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { errorText } from "../../../../scenarios/server/store/store-error.ts";
 import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
@@ -38,7 +39,11 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
 }
 
 /** The endpoint has the first port. */
-function addressesOf({ path, nodes }: NodesFile, { ports: names, file }: LoadedStore): StoreNodes {
+function addressesOf({ path, nodes }: NodesFile, store: LoadedStore): StoreNodes {
+  const { ports: names, file, groups } = store;
+  if (groups !== undefined && groups.length !== nodes.length) {
+    throw new OptionError(`${path}: nodes: ${file.name} has groups, so list one node for each of ${groups.join(", ")}`);
+  }
   const [first, ...others] = nodes.map(({ name, endpoint, ports = {} }, position) => {
     const unknown = Object.keys(ports).find((port) => !names.includes(port));
     if (unknown !== undefined) {
@@ -47,7 +52,7 @@ function addressesOf({ path, nodes }: NodesFile, { ports: names, file }: LoadedS
       );
     }
     const [, host = "", port] = /^(?:\w+:\/\/)?\[?(.*?)\]?:(\d+)\/?$/.exec(endpoint) ?? [];
-    return { name, id: position + 1, host, ports: { ...ports, [names[0]]: Number(port) }, directory: "" };
+    return { name, ...identityAt(store, position), host, ports: { ...ports, [names[0]]: Number(port) }, directory: "" };
   });
   assert(first !== undefined, "a nodes file has a node");
   return [first, ...others];
@@ -96,19 +101,21 @@ async function open(
 }
 
 /** Waits until the repaired nodes serve, and deletes the drill's keys. @throws ClusterError that says what is left to do */
-async function clean(cluster: StoreCluster, { has, file }: LoadedStore, prefix: string): Promise<void> {
+async function clean(cluster: StoreCluster, store: LoadedStore, prefix: string): Promise<void> {
+  const { has, file } = store;
   const remedy = `delete the keys that begin with ${prefix}`;
   const late = await cluster.untilServing();
   if (late !== undefined)
     throw new ClusterError(`a node does not serve after its repair: ${late.problem}\nthen ${remedy}`);
   if (!has.includes("remove")) return void process.stderr.write(`faultline: ${file.name} has no remove; ${remedy}\n`);
-  let node = 0;
+  const nodes = [...cluster.names.keys()].filter((node) => takesCalls(store, node));
+  let turn = 0;
   for (const key of cluster.usedKeys) {
     // Only some nodes may take writes.
-    for (let attempts = 1; ; attempts++, node = (node + 1) % cluster.names.length) {
-      const result = await cluster.host.ask(removeMs, "remove", node, key);
+    for (let attempts = 1; ; attempts++, turn++) {
+      const result = await cluster.host.ask(removeMs, "remove", nodes[turn % nodes.length] ?? 0, key);
       if ("value" in result) break;
-      if (attempts > cluster.names.length) throw new ClusterError(`${errorText(result.error, file)}; ${remedy}`);
+      if (attempts > nodes.length) throw new ClusterError(`${errorText(result.error, file)}; ${remedy}`);
     }
   }
 }

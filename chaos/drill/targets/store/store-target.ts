@@ -8,7 +8,7 @@ import { shellWord } from "../../../../core/text.ts";
 import { withoutFiles } from "../../../../scenarios/check/evidence.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
-import { probeKey } from "../../../../scenarios/server/store/facts.ts";
+import { identityAt, probeKey } from "../../../../scenarios/server/store/facts.ts";
 import { startMsOf } from "../../../../scenarios/server/store/limits.ts";
 import { storeScenario } from "../../../../scenarios/server/store/search/store-scenario.ts";
 import { survives } from "../../../../scenarios/server/store/search/store-topics.ts";
@@ -222,7 +222,7 @@ async function nodesOf(
     addresses.map(async ({ name, peerListenUrl, dataDir: directory }, position) => {
       const numbers = shared ?? (await freePorts(store.ports.length));
       const ports = Object.fromEntries(store.ports.map((port, at) => [port, numbers[at] ?? 0]));
-      return { name, id: position + 1, host: new URL(peerListenUrl).hostname, ports, directory };
+      return { name, ...identityAt(store, position), host: new URL(peerListenUrl).hostname, ports, directory };
     }),
   );
   assert(first !== undefined, "a store has a node");

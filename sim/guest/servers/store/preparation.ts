@@ -5,6 +5,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { factsOf, identityAt } from "../../../../scenarios/server/store/facts.ts";
 import type { Store, StoreNode, StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { errorOf, type StoreError } from "../../../../scenarios/server/store/store-error.ts";
 import { storeFunctions } from "../../../../scenarios/server/store/store-functions.ts";
@@ -36,13 +37,14 @@ export interface PreparedNode {
   readonly commands: Commands;
 }
 
-export function nodesOf({ nodes, ports: names }: Pick<Store, "nodes" | "ports">): StoreNodes {
-  const ports = Object.fromEntries(names.map((name, position) => [name, firstPort + position]));
+export function nodesOf(store: Store): StoreNodes {
+  const facts = factsOf(store);
+  const ports = Object.fromEntries(facts.ports.map((name, position) => [name, firstPort + position]));
   const nodeAt = (position: number): StoreNode => {
-    const id = position + 1;
-    return { name: `n${id}`, id, host: ipText(ipOf(position)), ports, directory: dataDirectory };
+    const identity = identityAt(facts, position);
+    return { name: `n${identity.id}`, ...identity, host: ipText(ipOf(position)), ports, directory: dataDirectory };
   };
-  return [nodeAt(0), ...Array.from({ length: nodes - 1 }, (_, other) => nodeAt(other + 1))];
+  return [nodeAt(0), ...Array.from({ length: facts.nodes - 1 }, (_, other) => nodeAt(other + 1))];
 }
 
 export async function prepareNodes(store: Store): Promise<readonly PreparedNode[] | { readonly error: StoreError }> {
