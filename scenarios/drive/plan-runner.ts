@@ -25,8 +25,8 @@ export interface PlanWorld extends FaultWorld, FinalReads, WriterWorld, Pick<Lin
   readonly isDamaged?: (name: string) => boolean;
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
-  /** All nodes have answered the final reads. It may change them, and answers true if the reads are to be repeated. */
-  readonly afterFinalReads?: ((answer: (readsAgain: boolean) => void) => void) | undefined;
+  /** All nodes have answered the final reads. It may restart some, and answers with them. The reads are then repeated. */
+  readonly afterFinalReads?: ((answer: (restarted: readonly number[]) => void) => void) | undefined;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
@@ -87,9 +87,10 @@ export class PlanRunner {
           this.#noteFinalReads(missing);
           // Watches have nothing to catch up with at a member that is broken.
           const end = () => this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
+          const goOn = (restarted: readonly number[]) => (restarted.length > 0 ? this.#beginFinal(restarted) : end());
           // Each further series of reads would wait for the same answer until its time limit.
           if (missing.length > 0 || isStale || world.afterFinalReads === undefined) end();
-          else world.afterFinalReads((readsAgain) => this.#handle(readsAgain ? this.#beginFinal : end));
+          else world.afterFinalReads((restarted) => this.#handle(() => goOn(restarted)));
         },
       },
     });
@@ -134,6 +135,11 @@ export class PlanRunner {
         .map((call) => ({ ...call, atMs: call.atMs + pauseMs })),
     }));
     for (const client of this.#clients) this.#sessions.startClient(client);
+  }
+
+  /** That member has logged something new. */
+  noticeNews(member: string): void {
+    this.#handle(() => this.#sessions.noticeNews(this.#world.members.indexOf(member)));
   }
 
   /** Ends the fault phase now instead of at its planned time. */
@@ -187,8 +193,10 @@ export class PlanRunner {
   };
 
   /** Another store may need as long for each of its nodes as for its first write. */
-  readonly #beginFinal = (): void =>
-    this.#sessions.beginFinal(this.#world, this.#world.keyByKey && this.#world.plan.phases.progressBoundMs);
+  #beginFinal(restarted?: readonly number[]): void {
+    const world = this.#world;
+    this.#sessions.beginFinal({ ...world, restarted }, world.keyByKey && world.plan.phases.progressBoundMs);
+  }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {
     const { nowMs, makeFault } = this.#world;
@@ -209,7 +217,7 @@ export class PlanRunner {
           break;
         case "beginFinal":
           // Wait for the faults: a membership change can take long, and healing follows it.
-          this.#inTurn(this.#beginFinal);
+          this.#inTurn(() => this.#beginFinal());
           break;
         case "endRun":
           this.#end({ interrupted: false });

@@ -21,6 +21,7 @@ import { assertBalance, partsLeftOut } from "./balance.ts";
 import { checkShutdowns, type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
 import { Faults, type TableWorld } from "./faults.ts";
+import { News } from "./logs/news.ts";
 import type { NodeLogs } from "./logs/node-logs.ts";
 import type { Machines } from "./machines.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
@@ -174,6 +175,7 @@ export class Run {
     const beside = this.#server.besideLoad?.(this.makeFault, 0);
     this.#beside = beside;
     this.#beginAudits(plan);
+    if (plan.clients.some(({ followsLog }) => followsLog)) this.#followLogs();
     const outcome = yield* this.#drive({ plan: { ...plan, faults }, recorder: this.recorder, nowMs }, beside);
     this.#machines?.recordIdleFaults?.();
     const isDurable = this.plan.checks.includes("durable");
@@ -264,6 +266,14 @@ export class Run {
     const name = this.#server.names[position] ?? "";
     const isGone = this.ends.hasCrashed(name) || this.table?.refusesDamage(name) === true;
     return this.#server.servesClients?.(position) !== false && !isGone;
+  }
+
+  #followLogs(): void {
+    const [{ logs, nowMs }, news] = [this.#world, new News()];
+    if (logs === undefined) return;
+    logs.onLine = (node, line) => {
+      if (news.isNew(node, line, nowMs())) this.#runner?.noticeNews(node);
+    };
   }
 
   #beginAudits({ audits = [], phases }: Plan): void {

@@ -63,8 +63,9 @@ export function findingsOf(run: CheckedRun): Finding[] {
       const continues = check === "watch" && told.some((earlier) => continuesWatch(violation, earlier));
       told.push(violation);
       if (continues) continue;
-      const origin = others.find((it) => violation.heldBy !== undefined && it.violation.identity === violation.heldBy);
-      others.push({ check, violation, ...circumstanceOf(run, check, violation), ...(origin && { origin }) });
+      const evidence = { check, violation, ...circumstanceOf(run, check, violation) };
+      const origin = others.find((earlier) => followsFrom(evidence, earlier));
+      others.push({ ...evidence, ...(origin && { origin }) });
     }
   }
   const findings = new Map<string, Finding>();
@@ -81,6 +82,26 @@ export function findingsOf(run: CheckedRun): Finding[] {
     });
   }
   return [...findings.values()];
+}
+
+/** A leak holds other resources. In a cluster that takes no write after the healing, other calls fail too. */
+const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Evidence): boolean =>
+  heldBy === undefined
+    ? haltSigns !== undefined && earlier.check === "progress"
+    : earlier.violation.identity === heldBy;
+
+/**
+ * Returns the cause with which another run shows the same halt. Some signs of a halt come from faults and calls that it does
+ * not need, so a smaller plan has fewer. Undefined if the cause is no halt, or if most signs of the other run are new.
+ */
+export function sameHaltIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
+  const { check = "", violation, haltSigns } = findingsOf(run).find((it) => it.cause === cause) ?? {};
+  if (violation === undefined || haltSigns === undefined) return undefined;
+  return findingsOf(other).find((it) => {
+    const shared = it.haltSigns?.filter((sign) => haltSigns.includes(sign)).length ?? 0;
+    const isAlike = shared > 0 && 2 * shared >= (it.haltSigns?.length ?? 0);
+    return isAlike && symptomOf(it.check, it.violation) === symptomOf(check, violation);
+  })?.cause;
 }
 
 /** Equal for the causes that a campaign tells as one bug. */

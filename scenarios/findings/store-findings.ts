@@ -20,6 +20,8 @@ export interface Evidence {
   readonly earlierCircumstance?: string | undefined;
   /** What the run shows about a halt or a loss of all data. Findings with the same signs are reported together. */
   readonly signs?: string | undefined;
+  /** Set for a halt: each error and each blocked function in its circumstance. */
+  readonly haltSigns?: readonly string[];
   /** Other bugs can have the same cause, so no recorded cause excuses this one. */
   readonly isVague?: boolean;
   /** Another violation that proves the same damage. */

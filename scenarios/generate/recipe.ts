@@ -60,8 +60,8 @@ export interface Outline {
   readonly isTuned?: boolean;
   /** The topic of the load, that of the faults, and then the features. The plan has those that fit in `features`. */
   readonly names: readonly string[];
-  /** The topic for which the run counts, and its runs in each round of a search. */
-  readonly turn: { readonly name: string; readonly share: number };
+  /** The topic for which the run counts, its runs in each round of a search, and whether a search begins with it. */
+  readonly turn: { readonly name: string; readonly share: number; readonly isFirst?: boolean };
 }
 
 /** The main topics of a seed. */

@@ -58,3 +58,9 @@ const beforeConstant = /\b(?:errno|error|code|status|signal|invariant|assert|ass
 /** The numbers in "errno 28" and "invariant 2" are no values: they name the error. */
 const isValue = (word: string, before: string): boolean =>
   /\d/.test(word) && !nameWithDigits.test(word) && !(/^\d{1,4}$/.test(word) && beforeConstant.test(before));
+
+const wordsMax = 6;
+
+/** The first plain words of a line, which stand for its place in the code. Times, ids and addresses have other characters. */
+export const wordsOf = (line: string): string =>
+  (line.match(/(?<![\w./-])[A-Za-z][a-z]{2,}(?![\w/-])/g) ?? []).slice(0, wordsMax).join(" ");

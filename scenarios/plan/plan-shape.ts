@@ -181,7 +181,7 @@ const client = objectOf(
     failover: trueOrFalse,
     calls: listOf(objectOf({ id: number, atMs: milliseconds, operation })),
   },
-  { requireLeader: trueOrFalse, followsWrites: trueOrFalse, user: name },
+  { requireLeader: trueOrFalse, followsWrites: trueOrFalse, followsLog: trueOrFalse, user: name },
 );
 
 const watch = objectOf(

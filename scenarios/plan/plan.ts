@@ -87,6 +87,8 @@ export interface PlannedClient {
   readonly requireLeader?: true;
   /** A call that is due waits until any client has seen a newer revision. That is when a stale read would show. */
   readonly followsWrites?: true;
+  /** A call that is due waits until the member at `home` logs something new, such as the end of an election. */
+  readonly followsLog?: true;
   /** The user as whom it authenticates: with a certificate, or with a token after a login. Absent: none. */
   readonly user?: string;
   readonly calls: readonly PlannedCall[];

@@ -58,8 +58,9 @@ export class PlanSearch {
     return plan;
   }
 
-  #scoreOf({ turn: { name, share } }: Outline): number {
-    return share / (0.5 + (this.#ofTopic.get(name) ?? 0));
+  #scoreOf({ turn: { name, share, isFirst } }: Outline): number {
+    const runs = this.#ofTopic.get(name) ?? 0;
+    return isFirst && runs === 0 ? Number.POSITIVE_INFINITY : share / (0.5 + runs);
   }
 
   #newPairsOf(outline: Outline): number {

@@ -41,6 +41,8 @@ export class ClientSession {
   readonly #timeoutMs: number;
   readonly #failover: boolean;
   readonly #followsWrites: boolean;
+  /** The member whose log it follows. */
+  readonly #followed: number | undefined;
   readonly #user: string | undefined;
   readonly #recorder: Recorder;
   readonly #dueMsOf: ((plannedMs: number) => number) | undefined;
@@ -60,6 +62,8 @@ export class ClientSession {
   #notBeforeMs = 0;
   /** The newest revision when the next call became due. */
   #revisionWhenDue: number | undefined;
+  /** The followed member has logged something new since the next call became due. */
+  #hasNews = false;
   #stopped = false;
 
   constructor(options: {
@@ -77,6 +81,7 @@ export class ClientSession {
     this.#timeoutMs = client.timeoutMs;
     this.#failover = client.failover;
     this.#followsWrites = client.followsWrites === true;
+    this.#followed = client.followsLog ? client.home : undefined;
     this.#user = client.user;
     this.#recorder = options.recorder;
     this.#client = client.client;
@@ -86,6 +91,18 @@ export class ClientSession {
   /** True if no call is in flight and none will follow. */
   get finished(): boolean {
     return this.#inFlight === undefined && (this.#stopped || this.#next >= this.#calls.length);
+  }
+
+  /** That member has logged something new. Returns whether the session must be woken. */
+  noticeNews(member: number, nowMs: number): boolean {
+    const call = this.#calls[this.#next];
+    if (member !== this.#followed || call === undefined || this.#hasNews || nowMs < this.#timeOf(call)) return false;
+    this.#hasNews = true;
+    return true;
+  }
+
+  get #awaitsNews(): boolean {
+    return this.#followed !== undefined && !this.#hasNews;
   }
 
   step(input: ClientInput): readonly ClientOutput[] {
@@ -106,12 +123,13 @@ export class ClientSession {
 
   #maybeCall(outputs: ClientOutput[], nowMs: number): void {
     const call = this.#calls[this.#next];
-    if (call === undefined || this.#stopped || nowMs < this.#timeOf(call)) return;
+    if (call === undefined || this.#stopped || this.#awaitsNews || nowMs < this.#timeOf(call)) return;
     if (this.#followsWrites && !this.#hasSeenWrite()) {
       this.#notBeforeMs = nowMs + followEveryMs;
       return;
     }
     this.#next += 1;
+    this.#hasNews = false;
     const operation = this.#resolve(call);
     this.#inFlight = { callId: call.id, operation, deadlineMs: nowMs + this.#timeoutMs };
     const member = this.#member;
@@ -152,7 +170,7 @@ export class ClientSession {
    */
   #nextTimeMs(): number | undefined {
     if (this.#inFlight !== undefined) return this.#inFlight.deadlineMs;
-    const call = this.#stopped ? undefined : this.#calls[this.#next];
+    const call = this.#stopped || this.#awaitsNews ? undefined : this.#calls[this.#next];
     return call === undefined ? undefined : this.#timeOf(call);
   }
 
@@ -177,6 +195,6 @@ export class ClientSession {
     if (outcome.kind === "unknown") this.#client = this.#recorder.freshClient();
     if (!outcome.moveOn) return;
     if (this.#failover) this.#member = (this.#member + 1) % this.#members.length;
-    this.#notBeforeMs = nowMs + pauseAfterFailureMs;
+    if (this.#followed === undefined) this.#notBeforeMs = nowMs + pauseAfterFailureMs;
   }
 }

@@ -40,6 +40,8 @@ export interface FinalReads {
   readonly atLeader?: boolean | undefined;
   /** How long a call to it may take. */
   readonly callMs?: number | undefined;
+  /** With `keyByKey`: the members that have restarted since all were read. Only they get the reads that must be fresh. */
+  readonly restarted?: readonly number[] | undefined;
 }
 
 /** A client that gives a call up sooner proves no lack of progress. */
@@ -156,7 +158,7 @@ export class FinalSession {
     const members = [...options.members.keys()];
     const reads = members.map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
-    const { keyByKey, withoutHashes, recorder } = options;
+    const { keyByKey, withoutHashes, recorder, restarted } = options;
     this.#attemptMs = Math.max(attemptMs, callMsOf(options));
     this.#boundMs = options.boundMs ?? stepBoundMs;
     const history = keyByKey && compileHistory(recorder.history);
@@ -166,7 +168,9 @@ export class FinalSession {
     const stepsOf = (read: Read): Step[] =>
       options.atLeader && !read.isOfEachNode
         ? [{ kind: "read", member: 0, read, at: "leader" }]
-        : reads.map((step) => ({ ...step, read }));
+        : reads.flatMap((step) =>
+            read.isFresh && restarted?.includes(step.member) === false ? [] : { ...step, read },
+          );
     this.#unclosed = keyByKey;
     this.#steps = ofStore?.flatMap(stepsOf) ?? (withoutHashes === true ? reads : [...reads, ...hashes]);
   }
@@ -277,7 +281,7 @@ export class FinalSession {
     const endsMs = this.#catchUpEndsMs.get(waitMs) ?? nowMs + waitMs;
     this.#catchUpEndsMs.set(waitMs, endsMs);
     if (nowMs < endsMs) {
-      this.#position -= step.at === undefined ? step.member + 1 : 1;
+      this.#position = this.#steps.findIndex((each) => each.read === read);
       this.#notBeforeMs = nowMs + pauseMs;
       return;
     }

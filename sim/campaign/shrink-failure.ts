@@ -4,7 +4,8 @@
 
 import { effortOf } from "../../reports/campaign/budget.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
-import { causeOf } from "../../scenarios/findings/causes.ts";
+import { haltChecks } from "../../scenarios/check/further-checks.ts";
+import { causeOf, sameHaltIn } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -87,7 +88,11 @@ export function showingCauseOf(failed: RunResult<AnyPlan>, other: RunResult<AnyP
   const { focus } = scopeOf(failed.plan);
   if (focus === undefined) return causeOf(other) === causeOf(failed) ? other : undefined;
   const wanted = (failed.causes ?? focus(failed, () => 0)?.causes)?.[0]?.cause;
-  return focus(other, (cause) => (cause === wanted ? 0 : Number.POSITIVE_INFINITY));
+  const showing = (shown: string | undefined) =>
+    focus(other, (cause) => (cause === shown ? 0 : Number.POSITIVE_INFINITY));
+  const isHalt =
+    wanted !== undefined && other.checks.some((it) => it.verdict === "violated" && haltChecks.includes(it.name));
+  return showing(wanted) ?? (isHalt ? showing(sameHaltIn(other, failed, wanted)) : undefined);
 }
 
 /**

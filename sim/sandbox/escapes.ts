@@ -3,7 +3,9 @@
  * be repeated. Synchronous calls, for example `readFileSync`, are harmless and allowed.
  */
 import { createHook } from "node:async_hooks";
+import { promiseHooks } from "node:v8";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { replace } from "./replace.ts";
 
 const file = "uses a real file; read files and import modules before simulate(), or use the synchronous functions";
 const socket = "uses a real socket; give clients of etcd the options of connect(), and replace other servers by fakes";
@@ -50,7 +52,11 @@ export function detectEscapes(
     // Code in a hook must not create resources, and ending the run does.
     queueMicrotask(() => fail(error));
   };
+  // With any such hook, Node also tracks each promise, which slows `fetch` down. Only other hooks need that.
+  const arePromisesTracked = Object.getOwnPropertySymbols(Promise.resolve()).length > 0;
+  const restore = replace(promiseHooks, arePromisesTracked ? {} : { createHook: () => () => undefined });
   const hook = createHook({ init }).enable();
+  restore();
   return () => hook.disable();
 }
 

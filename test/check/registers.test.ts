@@ -18,7 +18,7 @@ import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { situationsOf } from "../../scenarios/findings/situations.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import { type FinalOutput, FinalSession } from "../../scenarios/session/final.ts";
+import { type FinalOutput, type FinalReads, FinalSession } from "../../scenarios/session/final.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
 import { checkByName } from "./history-kit.ts";
 
@@ -98,7 +98,11 @@ test("without terms, each change of the leading member is an election", () => {
 });
 
 /** Answers each final read one second after its call. Returns the members that were asked, and the missing reads. */
-function finalReads(valueAt: (member: number, nowMs: number) => string | undefined, leader?: number) {
+function finalReads(
+  valueAt: (member: number, nowMs: number) => string | undefined,
+  leader?: number,
+  how: FinalReads = {},
+) {
   const recorder = new Recorder({ plan: { clients: [], watches: [] } });
   for (const event of [...put("a"), final]) recorder.record(event);
   const session = new FinalSession({
@@ -107,6 +111,7 @@ function finalReads(valueAt: (member: number, nowMs: number) => string | undefin
     keyByKey: { has: ["read", "write"], promises: ["durable"] },
     boundMs: 5_000,
     atLeader: leader !== undefined,
+    ...how,
   });
   const asked: number[] = [];
   let outputs: readonly FinalOutput[] = [];
@@ -140,6 +145,12 @@ function finalReads(valueAt: (member: number, nowMs: number) => string | undefin
 test("after a stale final read, all members are read again until it has caught up", () => {
   const result = finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? undefined : "a"));
   expect(result).toEqual({ asked: [0, 1, 0, 1], missing: [] });
+});
+
+test("after a restart, only that member repeats a read that must be fresh, and all repeat one that may be stale", () => {
+  const keyByKey = { has: ["read", "write"], promises: ["durable", "linearizable-reads"] };
+  expect(finalReads(() => "a", undefined, { restarted: [1], keyByKey }).asked).toEqual([1]);
+  expect(finalReads(() => "a", undefined, { restarted: [1] }).asked).toEqual([0, 1]);
 });
 
 test("if only the leader answers, the final reads look for it, and fail once without one", () => {

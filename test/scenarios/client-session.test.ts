@@ -74,6 +74,14 @@ describe("calling", () => {
     expect(talk.wake(talk.wakeAt ?? 0)).toMatchObject([{ callId: 1 }]);
   });
 
+  test("a client that follows a log makes one call for each news of its member after the call's time", () => {
+    const talk = new Conversation(callsOf(get, get), { home: 1, followsLog: true });
+    expect([talk.wake(0), talk.session.noticeNews(0, 1), talk.wake(1)]).toEqual([[], false, []]);
+    expect([talk.session.noticeNews(1, 2), talk.wake(2)]).toMatchObject([true, [{ callId: 1, member: 1 }]]);
+    expect([talk.session.noticeNews(1, 99), talk.session.noticeNews(1, 100)]).toEqual([false, true]);
+    expect(talk.feed({ type: "connectionRefused", nowMs: 101, callId: 1 })).toMatchObject([{ callId: 2 }]);
+  });
+
   test("each call is made at its time, to its home member, and recorded before it is sent", () => {
     const talk = new Conversation(callsOf(put, get), { home: 1 });
     const sent = talk.wake(0);

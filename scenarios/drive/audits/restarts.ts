@@ -26,8 +26,8 @@ export class RestartAudit {
       : [resultOf("restarts", this.#violations, size, "each node was ready again after a restart")];
   }
 
-  /** Restarts nodes up to the next change of the leader. Returns whether further final reads can show something new. */
-  *nextRound(): Work<boolean> {
+  /** Restarts nodes up to the next change of the leader. Returns them, unless further final reads can show nothing new. */
+  *nextRound(): Work<readonly number[]> {
     const { machines, server, isDamaged } = this.#world;
     // A damaged node may refuse to start, or to count for a majority.
     const isWhole = (name: string): boolean => machines.stateOf(name) === "running" && !isDamaged(name);
@@ -36,10 +36,10 @@ export class RestartAudit {
       const leader = yield* server.leader();
       const node = [leader ?? 0, ...machines.names.keys()].find((each) => !this.#restarted.has(each));
       if (node === undefined) break;
-      if (!(yield* this.#restart(node, node === leader))) return false;
+      if (!(yield* this.#restart(node, node === leader))) return [];
       if (node === leader) break;
     }
-    return this.#restarted.size > before;
+    return [...this.#restarted].slice(before);
   }
 
   /** Returns whether the node is ready again. */

@@ -70,10 +70,10 @@ export class PlannedSessions {
     this.#world.wakeAt(this.#addClient(client), this.#world.nowMs());
   }
 
-  beginFinal({ withoutHashes, keyByKey, atLeader, callMs }: FinalReads = {}, boundMs?: number): void {
+  beginFinal({ withoutHashes, keyByKey, atLeader, callMs, restarted }: FinalReads = {}, boundMs?: number): void {
     const isAsked = (member: number): boolean => this.#world.servesClients(member);
     const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser };
-    const session = new FinalSession({ ...options, withoutHashes, keyByKey, atLeader, callMs, boundMs });
+    const session = new FinalSession({ ...options, withoutHashes, keyByKey, atLeader, callMs, restarted, boundMs });
     this.#world.wakeAt(this.#add({ client: 0 }, { kind: "final", requireLeader: false, session }), this.#world.nowMs());
   }
 
@@ -103,6 +103,14 @@ export class PlannedSessions {
   closeWatches(): void {
     for (const [caller, { kind, session }] of this.#sessions) {
       if (kind === "watch") this.#carryOut(caller, session.step({ type: "close", nowMs: this.#world.nowMs() }));
+    }
+  }
+
+  /** The member at that position has logged something new. */
+  noticeNews(member: number): void {
+    const nowMs = this.#world.nowMs();
+    for (const [caller, { kind, session }] of this.#sessions) {
+      if (kind === "client" && session.noticeNews(member, nowMs)) this.#world.wakeAt(caller, nowMs);
     }
   }
 

@@ -22,6 +22,8 @@ type LoggedError = NonNullable<Violation["logged"]>[number];
 
 export class NodeLogs {
   readonly assertions = new Assertions();
+  /** Receives each line that is no assertion. */
+  onLine: ((node: string, line: string) => void) | undefined;
   readonly #panics = new Map<string, PanicReader<Circumstances>>();
   readonly #alarms = new Map<string, Violation>();
   readonly #setAside = new Set<string>();
@@ -81,6 +83,7 @@ export class NodeLogs {
   }
 
   #readOwn(member: string, line: string, circumstances: Circumstances): void {
+    this.onLine?.(member, line);
     this.#panics.get(member)?.read(line, circumstances);
     const errors = this.#errors.get(member);
     if (errors === undefined || !mayReportError(line) || isStackLine(line)) return;

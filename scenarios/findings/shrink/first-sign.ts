@@ -2,18 +2,30 @@
  * Finds the time from which a run shows its cause. Later faults and calls cannot be needed, and a run of a similar plan
  * may end there.
  */
+
 import { checkRun, prefixBudget } from "../../check/check-run.ts";
+import { haltChecks } from "../../check/further-checks.ts";
+import type { Violation } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import type { RunResult } from "../../run.ts";
 import { findingsOf } from "../causes.ts";
+import { acknowledgedWritesOf } from "../halts.ts";
 import type { Failure } from "./plan-parts.ts";
 
 const precisionMs = 100;
 
 /** @param run has the finding in question first, as `focusedOn` returns it */
 export function failureOf(run: RunResult): Failure {
-  const violation = run.checks.find(({ verdict }) => verdict === "violated")?.violations[0];
-  return { history: run.history, violation, shownMs: violation?.endedAtMs ?? firstSignMs(run) };
+  const check = run.checks.find(({ verdict }) => verdict === "violated");
+  const violation = check?.violations[0];
+  const shownMs = violation?.endedAtMs ?? firstSignMs(run);
+  const isHalt = check !== undefined && haltChecks.includes(check.name) && violation?.calls.length === 0;
+  return { history: run.history, violation, shownMs, haltedMs: isHalt ? haltedMsOf(run, violation) : undefined };
+}
+
+function haltedMsOf({ history, plan }: RunResult, { atMs = Number.POSITIVE_INFINITY }: Violation): number | undefined {
+  const wroteMs = acknowledgedWritesOf(history).findLast((call) => call.atMs < atMs)?.atMs ?? 0;
+  return wroteMs < plan.phases.safetyMs ? wroteMs : undefined;
 }
 
 /** Bisects the history before the final reads. */

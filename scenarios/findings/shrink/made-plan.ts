@@ -94,7 +94,8 @@ export function withRevisionsKept(plan: Plan, history: readonly HistoryEvent[]):
 export function withAlikeClientsMerged(plan: Plan, history: readonly HistoryEvent[]): Plan | undefined {
   const returnedMs = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.atMs]] : [])));
   const beginsBeforeEnd = (one: PlannedCall, other: PlannedCall): boolean => one.atMs < (returnedMs.get(other.id) ?? 0);
-  const kindOf = ({ home, user, failover }: PlannedClient): string => `${home} ${user} ${failover}`;
+  const kindOf = ({ home, user, failover, followsLog }: PlannedClient): string =>
+    `${home} ${user} ${failover} ${followsLog}`;
   const canTake = (taker: PlannedClient, giver: PlannedClient): boolean =>
     kindOf(taker) === kindOf(giver) &&
     !taker.calls.some((a) => giver.calls.some((b) => beginsBeforeEnd(a, b) && beginsBeforeEnd(b, a)));

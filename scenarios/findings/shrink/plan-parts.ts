@@ -32,6 +32,8 @@ export interface Failure {
   readonly violation: Violation | undefined;
   /** The earliest time at which the history shows the violation. Undefined: only at the end of the run. */
   readonly shownMs: number | undefined;
+  /** For a halt that begins among the faults: the time of the last write that succeeds before it. */
+  readonly haltedMs?: number | undefined;
 }
 
 export const callIdOf = ({ id }: Pick<PlannedCall, "id">): PartId => `call ${id}`;
@@ -40,7 +42,8 @@ export function partsOf(plan: Plan, failure: Failure): Part[] {
   return [...faultParts(plan, failure), ...callParts(plan, failure), ...watchParts(plan, failure)];
 }
 
-export function evidenceTimesOf({ history, violation, shownMs }: Failure): number[] {
+export function evidenceTimesOf({ history, violation, shownMs, haltedMs }: Failure): number[] {
+  if (haltedMs !== undefined) return [haltedMs];
   const called = history.flatMap((it) => (it.type === "call" && violation?.calls.includes(it.id) ? it.atMs : []));
   return shownMs === undefined ? called : [...called, shownMs];
 }

@@ -5,8 +5,8 @@
  * 1. If an exercise has failed, it runs that exercise without load and faults.
  * 2. It removes all that follows the violation, and then most of what precedes it. Calls keep the times at which the
  *    run made them.
- * 3. It tries simpler faults: one isolated member if the run has installed a snapshot, and fixed times in place of
- *    interrupts.
+ * 3. If the violation names no call, it tries a far smaller load. It tries simpler faults: one isolated member if the run
+ *    has installed a snapshot, and fixed times in place of interrupts.
  * 4. It removes faults and calls in large groups. Reads go first, and the parts that are furthest from the violation in
  *    time and key. If a large removal loses the failure, it is tried again with other random numbers.
  *
@@ -112,6 +112,7 @@ class GuestShrinking {
     yield* this.#dropAudits();
     const whole = smallest.plan;
     yield* this.#shorten();
+    yield* this.#simplifyLoad();
     yield* this.#simplifyFaults(whole);
     yield* this.#dropExercises();
     for (const gain of [gainMin.large, gainMin.medium]) {
@@ -143,8 +144,11 @@ class GuestShrinking {
 
   /** Undefined: the violation needs the inspection after the plan. */
   endMsOf({ phases }: Plan): number | undefined {
-    const { shownMs } = this.#failure();
+    const { history, shownMs: signMs } = this.#failure();
     if (this.#needsInspection) return undefined;
+    // After a halt, each member uses up the time limit of the final reads, which are no part of that failure.
+    const final = history.find((it) => it.type === "phase" && it.phase === "final");
+    const shownMs = this.#check === "progress" && final?.type === "phase" ? final.atMs : signMs;
     if (!this.#endsEarly || shownMs === undefined) return wholePlanMs;
     return phases.safetyMs + Math.ceil(Math.max(0, shownMs - this.#smallest.plan.phases.safetyMs)) + slackMs;
   }
@@ -203,6 +207,19 @@ class GuestShrinking {
     const { plan } = this.#smallest;
     const isEarly = (this.#failure().shownMs ?? Infinity) < 0.8 * plan.phases.safetyMs - 200;
     if (isEarly && (yield* this.#smallest.offer(this.#usedPart(plan)))) this.#endsEarly = true;
+  }
+
+  /** A violation without calls, such as a halt, often needs no load, or only enough writes of any kind. */
+  *#simplifyLoad(): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    const { history, violation } = this.#failure();
+    if (violation === undefined || violation.calls.length + violation.watches.length > 0) return;
+    const succeeded = new Set(history.flatMap((it) => (it.type === "return" && it.outcome === "ok" ? it.id : [])));
+    const load = callsOf(plan.clients).filter((call) => !this.#probes.has(callIdOf(call)));
+    const [none, fewer] = [load, load.filter(({ id }) => !succeeded.has(id))].map((calls) =>
+      withoutParts(asMade(plan, history), new Set(calls.map(callIdOf))),
+    );
+    yield* this.#smallest.offer(...schedulesOf(none, { count: 2 }), fewer && withAlikeClientsMerged(fewer, []), fewer);
   }
 
   /** @param whole has the calls at their planned times, which no fault has delayed */

@@ -105,7 +105,8 @@ describe("the audit of restarts", () => {
     const { world, clock, made } = clusterOf(changes);
     const audited = new RestartAudit(world);
     function* rounds(): Work {
-      while (yield* audited.nextRound()) made.push("reads");
+      for (let nodes = yield* audited.nextRound(); nodes.length > 0; nodes = yield* audited.nextRound())
+        made.push(`reads at ${nodes}`);
     }
     launch(rounds());
     clock.run();
@@ -113,7 +114,7 @@ describe("the audit of restarts", () => {
   }
 
   test("kills each leader in turn, and reads under its successor", () => {
-    const made = ["kill n2", "reads", "kill n3", "reads", "kill n1", "reads"];
+    const made = ["kill n2", "reads at 1", "kill n3", "reads at 2", "kill n1", "reads at 0"];
     expect(audit()).toMatchObject({ made, checks: [{ verdict: "holds", judged: 3 }] });
   });
 

@@ -1,11 +1,13 @@
 /*
  * Recovered panics in the logs of nodes, and the errors that tell halts apart.
  */
+
 import { expect, test } from "vitest";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
+import { News } from "../../../scenarios/drive/logs/news.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
-import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import { findingsOf, sameHaltIn, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { Recorder } from "../../check/history-kit.ts";
 
@@ -97,7 +99,7 @@ test("a line that only mentions panics is none", () => {
   ).toEqual([]);
 });
 
-function haltOf({
+function haltedRun({
   wroteMs = 0,
   log = [] as readonly string[],
   error = "no answer within 400 ms",
@@ -106,12 +108,35 @@ function haltOf({
   const progress = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
   const put = new Recorder().put(9, "k", "v", 2).events.map((event) => ({ ...event, member: "n1", atMs: wroteMs }));
   const history: HistoryEvent[] = [...put, { type: "return", id: 1, client: 1, atMs: 1, outcome: "unknown", error }];
-  const [{ cause, isVague } = expect.unreachable()] = findingsOf({
+  const silent = { rule: "final-reads", text: "", calls: [], watches: [], member: "n1", message: error };
+  return {
     history,
-    checks: logsOf(log).explainHalts([progress], () => blocked),
-  });
+    checks: logsOf(log).explainHalts([progress, resultOf("final-reads", [silent], 1, "")], () => blocked),
+  };
+}
+
+function haltOf(how: Parameters<typeof haltedRun>[0]) {
+  const [{ cause, isVague } = expect.unreachable()] = findingsOf(haltedRun(how));
   return isVague ? `vague ${cause}` : cause;
 }
+
+test("a halt is one cause, although the final reads fail too, and whichever call meets it", () => {
+  const [ofWrite, ofAppend] = ["write", "append"].map((name) =>
+    toldCausesOf(findingsOf(haltedRun({ error: `${name}: read-only` }))).map(({ cause }) => cause),
+  );
+  expect([ofWrite, ofAppend]).toEqual(Array(2).fill(["progress: no-progress (writes fail with: read-only)"]));
+});
+
+test("a smaller run shows the same halt if it has a part of its signs, and few others", () => {
+  const large = haltedRun({ blocked: ["main.compact", "main.put", "main.send"] });
+  const causeIn = (...blocked: string[]) =>
+    sameHaltIn(haltedRun({ blocked }), large, findingsOf(large)[0]?.cause ?? "");
+  expect([causeIn("main.compact"), causeIn("main.put", "main.a", "main.b"), causeIn()]).toEqual([
+    "progress: no-progress (blocked in main.compact)",
+    undefined,
+    undefined,
+  ]);
+});
 
 test("a halt has the cause of its logged error, its refusal or its blocked functions", () => {
   const noise = [
@@ -131,4 +156,16 @@ test("a halt has the cause of its logged error, its refusal or its blocked funct
     "vague progress: no-progress",
     "vague progress: no-progress",
   ]);
+});
+
+test("a line is news unless its node has just logged the same words", () => {
+  const news = new News();
+  const lines = [
+    ["n1", "12:00:01 cannot reach 10.0.0.2", 0],
+    ["n1", "12:00:02 cannot reach 10.0.0.3", 900],
+    ["n2", "12:00:02 cannot reach 10.0.0.3", 900],
+    ["n1", "12:00:03 cannot reach 10.0.0.2", 1_800],
+    ["n1", "12:00:09 cannot reach 10.0.0.2", 9_000],
+  ] as const;
+  expect(lines.map(([node, line, atMs]) => news.isNew(node, line, atMs))).toEqual([true, false, true, false, true]);
 });

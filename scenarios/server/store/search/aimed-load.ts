@@ -25,6 +25,8 @@ interface Volley {
   readonly sources: readonly OperationSource[];
   /** The position of the node at which the client stays. Absent: it begins anywhere, and moves on after an error. */
   readonly staysAt?: number;
+  /** With `staysAt`: each call waits for a new line in the log of that node. */
+  readonly followsLog?: true;
 }
 
 /** Chooses the volleys for the faults of one moment, and for the time until the next one. */
@@ -70,11 +72,14 @@ const compared: Aim = ({ atMs, nextMs }, context) => {
   return [{ fromMs, calls: 1, sources: [writes(1)] }, ...readers];
 };
 
-/** Reads throughout the time in which an election usually ends, so that one of them is among the first of a new leader. */
-const afterElection: Aim = ({ atMs, nextMs }, context) => {
-  const electionMs = electionMsOf(context);
-  const [fromMs, untilMs] = [atMs + (electionMs >> 2), Math.min(nextMs, atMs + electionMs)];
-  return nextMs - atMs < electionMs >> 1 ? [] : [{ fromMs, untilMs, calls: 16, sources: [gets(1)] }];
+/** Calls just after a node has logged a change. A new leader, for example, may answer wrongly for a few milliseconds. */
+const afterNews: Aim = ({ atMs, nextMs }, context, { sources }) => {
+  const { random, members } = context;
+  if (nextMs - atMs < electionMsOf(context) >> 2) return [];
+  const volley = { fromMs: atMs, calls: 3, sources: withProbability(random, 70) ? [gets(1)] : sources };
+  const readers = members.map((_, staysAt): Volley => ({ ...volley, staysAt, followsLog: true }));
+  // Without a write just before the fault, an old state would give the right answer too.
+  return [{ fromMs: atMs - 4 - upTo(random, 32), calls: 2, sources: [writes(1)] }, ...readers];
 };
 
 /** Fills windows, batches and queues, and makes megabytes of state. */
@@ -114,7 +119,7 @@ export const nearFaults = aimed((moments, context, shape) => {
   const aims = [
     { aim: around, percent: 80 },
     { aim: missed, percent: oneOf(random, [20, 50, 90]) },
-    { aim: afterElection, percent: oneOf(random, [0, 0, 60]) },
+    { aim: afterNews, percent: oneOf(random, [0, 15, 70]) },
     { aim: compared, percent: oneOf(random, [0, 20, 60]) },
   ];
   const volleys = moments.flatMap((moment) =>
@@ -211,13 +216,14 @@ function clientsOf(
   const { random, members } = context;
   const keys = keyNames(shape.keys);
   let { lastClient, lastId } = lastNumbersOf(others);
-  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, staysAt }): PlannedClient => {
+  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, staysAt, followsLog }): PlannedClient => {
     const client = ++lastClient;
     const generators = sources.map((source) => source.begin({ client, keys }));
     const weights = sources.map(({ weight }) => weight);
     const total = weights.reduce((sum, weight) => sum + weight, 0);
     return {
       ...{ client, home: staysAt ?? random.below(members.length), timeoutMs, failover: staysAt === undefined },
+      ...(followsLog && { followsLog }),
       calls: Array.from({ length: calls }).flatMap((_, step) => {
         const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / calls));
         const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });

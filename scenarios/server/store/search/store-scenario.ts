@@ -42,13 +42,11 @@ const loads = {
 } as const;
 
 /**
- * Steady runs count for the topic of their faults, and the others for their load. A light run costs half as much as a
- * steady one, but misses a short window of wrong answers more often. A search begins with the largest share, so its
- * first run has all kinds of faults, and enough calls to give each check its evidence.
+ * Light runs count for the topic of their faults. The others count for their load, which costs several times as much. The
+ * first run of a search has all kinds of faults, and enough calls to give each check its evidence.
  */
 const turns = {
-  broad: { name: "broad", share: 3 },
-  light: { name: "light", share: 2.5 },
+  broad: { name: "broad", share: 1, isFirst: true },
   heavy: { name: "heavy", share: 0.5 },
 } as const;
 
@@ -93,8 +91,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };
       if (percent < 16) return { load: loadOf("steady"), faults: anyFaults, turn: turns.broad };
       // In real time, calls cost little, and faults come too late for calls that are aimed at them.
-      if (percent < 70 || profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
-      return { load: loadOf("light"), faults, turn: turns.light, isTuned: true };
+      return { load: loadOf(profile.pace.awaitsRestarts ? "steady" : "light"), faults, turn: faults };
     },
     combine(random, profile, recipe) {
       const { pace } = profile;

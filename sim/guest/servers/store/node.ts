@@ -1,7 +1,9 @@
 /*
  * A node that runs the commands of a store file. Its log has no known format.
  */
+
 import { stripVTControlCharacters } from "node:util";
+import { wordsOf } from "../../../../scenarios/log/identity.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import { GuestNode } from "../../world/node.ts";
@@ -58,16 +60,13 @@ export class StoreNode extends GuestNode {
 }
 
 const notableLine = /\b(?:warn|warning|wrn|error|err|fatal|ftl|panic|leader|snapshot)\b/i;
-const placeWordsMax = 6;
 
-/** The plain words of a line stand for its place in the code. Times, ids and addresses have other characters. */
 export function logLineOf(written: string): LogLine {
   const text = stripVTControlCharacters(written);
-  const words = text.match(/(?<![\w./-])[A-Za-z][a-z]{2,}(?![\w/-])/g) ?? [];
   const label = (): string => text.replace(/^(?:\[\d+\] )?[\d/:.TZ+ -]{15,}/, "").trim();
   return {
     text,
-    place: words.length === 0 ? undefined : words.slice(0, placeWordsMax).join(" "),
+    place: wordsOf(text) || undefined,
     describe: () => ({ label: label(), isNotable: notableLine.test(text) }),
   };
 }
