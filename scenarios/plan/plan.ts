@@ -205,6 +205,11 @@ export interface Plan {
   readonly settings?: { readonly [name: string]: string };
   /** Of simulated machines that run real programs. Absent: none. */
   readonly hazards?: readonly Hazard[];
+  /**
+   * The simulated nodes note their landmarks, from which a search can branch. That takes stack space in a Go program, and
+   * so can change its schedule. A replay must therefore do it too.
+   */
+  readonly notesLandmarks?: true;
   /** Decides what a power loss keeps. Absent: ext4, or the default of a drill's target. */
   readonly fileSystem?: FileSystemKind;
   /** Gives a simulated Go server other random numbers for its restarts and power losses. Only shrinking sets it. */

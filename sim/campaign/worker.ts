@@ -39,8 +39,6 @@ export interface RunTask extends ScenarioRecipe {
   readonly isExplained?: true;
   /** With `guest`: see {@link RunMode}. */
   readonly untilMs?: number | undefined;
-  /** With `guest`: the feedback has the landmarks of the run. */
-  readonly notesLandmarks?: true;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
@@ -104,11 +102,7 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
   const plan = task.plan ?? generate();
   const reached = { points: [], moments: [] };
   if (task.isExplained) return { result: await guestScope.explain(plan), reached };
-  const { result, reached: feedback } = await runOnGuests(
-    plan,
-    { ...mode, untilMs: task.untilMs },
-    task.notesLandmarks,
-  );
+  const { result, reached: feedback } = await runOnGuests(plan, { ...mode, untilMs: task.untilMs });
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
 

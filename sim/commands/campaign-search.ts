@@ -73,7 +73,7 @@ function ofGuest(
       const run = search.next();
       const variations = run.branches.map(({ atMs, seed }) => ({ at: atMs, seed }));
       const origin = { scope: scenarioScope, scenario: scenario.name, seed: run.seed, variations };
-      const task = { ...origin, guest, plan: complete(run.plan), notesLandmarks: true } as const;
+      const task = { ...origin, guest, plan: complete(run.plan) };
       runs.set(task, run);
       yield [task];
     }

@@ -1,6 +1,7 @@
 /*
  * The simulator as the world of a campaign.
  */
+
 import { join } from "node:path";
 import type { Budget } from "../../reports/campaign/budget.ts";
 import type { Failure, FinishedRun, World } from "../../reports/campaign/world.ts";
@@ -10,6 +11,7 @@ import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isTrial } from "../../scenarios/server/store/trial.ts";
@@ -49,7 +51,7 @@ export class SimulatedWorld implements World {
   finished(run: RunResult<AnyPlan | undefined>, isWanted = false): FinishedRun {
     return {
       run,
-      isWanted: isWanted || needsFile(run),
+      isWanted: isWanted || (needsFile(run) && !(run.varied && testedTooLittle(run))),
       discard: async (discarded) => summaryOf(discarded),
       keep: async (kept) => {
         const { directory, run: placed } = this.#placed(kept);

@@ -30,12 +30,12 @@ export const guestScope = {
   focus: focusedOn,
 } satisfies PlanScope<Plan>;
 
-/** @returns also the assertions that the run has met, and with `notesLandmarks` all that it has reached */
-export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = defaultMode, notesLandmarks = false) {
+/** @returns also the assertions that the run has met, and its landmarks */
+export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = defaultMode) {
   const [first, second] = [new Effects(), new Effects()];
   const { result, seen: reached } = await checkedRunOf(
     plan,
-    { untilMs, notesLandmarks, ...(verify && { onEffect: first.add }) },
+    { untilMs, ...(verify && { onEffect: first.add }) },
     (world) => ({
       landmarks: world.server.nodes.flatMap(({ landmarks }) => landmarks?.all ?? []).sort((a, b) => a.atMs - b.atMs),
       points: world.logs.assertions.met,

@@ -16,6 +16,7 @@ export function subjectOf({ builds, store, fileSystem }: GuestTarget): GuestSubj
   const subject = store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
   const complete = (generated: Plan): Plan => ({
     ...subject.complete(generated),
+    notesLandmarks: true,
     ...(store && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")) }),
     ...(fileSystem && { fileSystem }),
   });

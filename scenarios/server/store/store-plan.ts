@@ -71,6 +71,7 @@ export function planOnStore(
     ...(plan.settings && { settings: plan.settings }),
     ...(plan.audits && { audits: plan.audits }),
     ...(plan.hazards && { hazards: plan.hazards }),
+    ...(plan.notesLandmarks && { notesLandmarks: true }),
     ...(fileSystem && { fileSystem }),
     ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),

@@ -38,7 +38,7 @@ interface SiteState {
 }
 
 export class Stalls {
-  /** Receives each site when a goroutine first passes it. Reporting sites does not change the schedule. */
+  /** Receives each site when a goroutine first passes it. */
   onFirstPass: ((site: number) => void) | undefined;
   readonly #passed = new Set<number>();
   readonly #isOwnFunction: (name: string) => boolean;

@@ -35,8 +35,6 @@ export interface WorldOptions {
   readonly isRecorded?: boolean;
   /** The world goes on after the plan, for the checks `idle` and `leaks`. */
   readonly findsLeaks?: boolean;
-  /** The nodes note their landmarks while the history lasts. */
-  readonly notesLandmarks?: boolean | undefined;
   /** The time of the history at which the world stops. */
   readonly untilMs?: number | undefined;
   /** Receives all that enters the digest, with the time of the history. */
@@ -77,7 +75,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   isStopped = false;
   readonly #untilMs: number | undefined;
   readonly #findsLeaks: boolean;
-  readonly #notesLandmarks: boolean;
   readonly #stage: Stage;
   #machines: GuestMachines | undefined;
   /** Set while and after it looks for leaks. That time is in no trace and in no digest. */
@@ -94,7 +91,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     this.plan = plan;
     this.#untilMs = untilMs;
     this.#findsLeaks = findsLeaks;
-    this.#notesLandmarks = options.notesLandmarks === true;
     const historyLength = (): number => this.run.recorder.history.length;
     this.trace = isRecorded ? new TraceRecorder(() => ({ atMs: nowMs(), historyLength: historyLength() })) : undefined;
     const random = new SimRandom(plan.seed).fork(kind.name);
@@ -220,7 +216,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     );
     for (const { name: member, belief } of initial)
       if (belief) run.record({ type: "role", atMs: 0, member, ...belief });
-    if (this.#notesLandmarks) for (const node of server.nodes) node.noteLandmarks();
+    if (plan.notesLandmarks) for (const node of server.nodes) node.noteLandmarks();
     server.begin();
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
     // The count before the procedures changes the schedule, so a trace of the same plan needs it too.

@@ -17,16 +17,17 @@ import { buildMsMax, whyNoGo } from "./go.ts";
 const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
-  test("a branch has the digest of its plan up to the landmark, and noting landmarks changes no run", async () => {
+  test("a branch has the digest of its plan up to the landmark, and a replay notes the landmarks too", async () => {
     const guest = await guestOfTarget(join(import.meta.dirname, "tiny-store/tiny.mjs"));
-    const { searched, profile, complete } = subjectOf(guest ?? expect.unreachable("a store is a guest"));
+    const { searched, profile, complete, adopt } = subjectOf(guest ?? expect.unreachable("a store is a guest"));
     const digestOf = async (plan: Plan, untilMs?: number) =>
       (await runOnGuests(complete(plan), { ...defaultMode, untilMs })).result.digest;
     const random = new SimRandom(1);
     const plan = generatePlan(searched, { seed: 1, random, world: profile });
     const branching = searched.branchingOf(variantStreamOf(searched, random), profile) ?? expect.unreachable();
-    const { result, reached } = await runOnGuests(complete(plan), defaultMode, true);
-    expect(await digestOf(plan)).toBe(result.digest);
+    const { result, reached } = await runOnGuests(complete(plan));
+    const saved: Plan = JSON.parse(JSON.stringify(result.plan));
+    expect(await runOnGuests(adopt(saved))).toMatchObject({ result: { digest: result.digest }, reached });
     expect(new Set(reached.landmarks.map(({ kind }) => kind))).toEqual(new Set(landmarkKinds));
 
     const during = reached.landmarks.filter(({ atMs }) => atMs > 100 && atMs < plan.phases.safetyMs);
