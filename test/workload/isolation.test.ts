@@ -284,8 +284,10 @@ test.each([
   ["txn", "[[:append 1 2]]", "[[:append 1 2] [:w 1 9]]", 2],
   ["txn", "[[:append 1 2] [:r 1 nil]]", "[[:append 1 2] [:r 1 2]]", 2],
   ["txn", "[[:append 1 2] [:w 1 9]]", "[[:append 1 2] [:w 1 9]]", 1],
+  ["txn", "[[:apend 1 2]]", "[[:append 1 2]]", 1],
   ["read", "nil", "{0 :x}", 2],
   ["read", "nil", "7", 2],
+  ["read", "nil", "{0 1} :f :transfer", 2],
 ])("an error names the event that is wrong: %s %s, %s", (f, request, answer, place) => {
   const events = (process: number) => [
     `{:process ${process} :type :invoke :f :${f} :value ${request}}`,

@@ -88,13 +88,17 @@ export class JepsenCalls {
     const isClient = process >= 0 && type !== "invoke";
     if (this.length === 0 && isClient) this.hasOnlyReturns = new StepReader(this.values).isTransaction(event.value);
     if (this.hasOnlyReturns && type === "invoke")
-      throw new FormatError(line, "no :invoke, because the first transaction has none");
+      throw this.#error(line, position, "no :invoke, because the first transaction has none");
     if (this.hasOnlyReturns && isClient) this.#addCall(event, position);
     const open = this.#open.get(process) ?? -1;
     if (process < 0 && this.#isNemesis(event, open)) this.#addNemesis(event, position);
     else if (type === "invoke") {
       if (open >= 0) {
-        throw new FormatError(line, `a return of process ${this.values.text(process)} first, which has an open call`);
+        throw this.#error(
+          line,
+          position,
+          `a return of process ${this.values.text(process)} first, which has an open call`,
+        );
       }
       this.#addCall(event, position);
     } else if (open >= 0 && this.f(open) === f) {
@@ -110,7 +114,7 @@ export class JepsenCalls {
         this.values.text(f),
         open < 0 ? "no open call" : `an open ${this.values.text(this.f(open))}`,
       ];
-      throw new FormatError(line, `an open ${name} of process ${this.values.text(process)}, which has ${has}`);
+      throw this.#error(line, position, `an open ${name} of process ${this.values.text(process)}, which has ${has}`);
     }
   }
 
@@ -135,7 +139,7 @@ export class JepsenCalls {
 
   /** The line of the call, or the number of its event if a line has several calls. */
   id(index: number, end: End = "call"): number {
-    return this.#isOneALine ? this.line(index, end) : this.#cell(index, end === "call" ? column.call : column.ret) + 1;
+    return this.#isOneALine ? this.line(index, end) : this.#positionOf(index, end) + 1;
   }
 
   /** For example "line 7". */
@@ -143,12 +147,9 @@ export class JepsenCalls {
     return `${this.#isOneALine ? "line" : "event"} ${this.id(index, end)}`;
   }
 
-  /** An error that names the line, and also the event if a line has several. */
+  /** An error at one event of an operation. */
   errorAt(index: number, end: End, expected: string): FormatError {
-    return new FormatError(
-      this.line(index, end),
-      this.#isOneALine ? expected : `${expected} (${this.place(index, end)})`,
-    );
+    return this.#error(this.line(index, end), this.#positionOf(index, end), expected);
   }
 
   /** An error that names the call if that has the value, and otherwise its return. */
@@ -216,6 +217,16 @@ export class JepsenCalls {
       callMs: knownMs(this.#cell(index, callMsColumn)),
       retMs: outcome === "open" ? undefined : knownMs(this.#cell(index, retMsColumn)),
     };
+  }
+
+  #positionOf(index: number, end: End): number {
+    return this.#cell(index, end === "call" ? column.call : column.ret);
+  }
+
+  /** Also names the event if its line may have others. */
+  #error(line: number, position: number, expected: string): FormatError {
+    const isShared = !this.#isOneALine || line <= position;
+    return new FormatError(line, isShared ? `${expected} (event ${position + 1})` : expected);
   }
 
   #cell(index: number, offset: number): number {

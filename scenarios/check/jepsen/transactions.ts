@@ -39,17 +39,17 @@ export function transactionWorkloadOf(calls: JepsenCalls, given: TransactionWork
     reader.kindOf(step) === "read"
       ? write === "write" || ["nil", "sequence"].includes(values.kindOf(reader.valueOf(step)))
       : reader.kindOf(step) === write;
+  const isWrite = (step: EdnValue): boolean => reader.kindOf(step) !== "read" && reader.valueOf(step) !== nil;
+  const expected = `a transaction of ${workload} with steps ${example}`;
   for (let index = 0; index < calls.length; index++) {
     const steps = stepsOf(calls, index);
     const wrong = values.kindOf(steps) === "sequence" ? values.itemsOf(steps).find((step) => !fits(step)) : steps;
-    if (wrong === undefined) {
-      const [asked, answered] = [values.itemsOf(calls.request(index)), values.itemsOf(steps)];
-      const isWrite = (step: EdnValue): boolean => reader.kindOf(step) !== "read" && reader.valueOf(step) !== nil;
-      const changed = asked.find((step) => isWrite(step) && !answered.includes(step));
-      if (changed === undefined) continue;
-      throw calls.errorAt(index, "return", `an answer with the step ${shorten(values.text(changed))} of its call`);
-    }
-    throw calls.wrongValue(index, wrong, `a transaction of ${workload} with steps ${example}`);
+    if (wrong !== undefined) throw calls.wrongValue(index, wrong, expected);
+    const [asked, answered] = [values.itemsOf(calls.request(index)), values.itemsOf(steps)];
+    const changed = asked.find((step) => isWrite(step) && !answered.includes(step));
+    if (changed === undefined) continue;
+    if (!fits(changed)) throw calls.wrongValue(index, changed, expected);
+    throw calls.errorAt(index, "return", `an answer with the step ${shorten(values.text(changed))} of its call`);
   }
   return workload;
 }
