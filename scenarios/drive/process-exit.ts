@@ -15,6 +15,7 @@ export interface Pause {
 export interface EndedProcess {
   readonly startedAtMs: number;
   readonly endedAtMs: number;
+  /** They include the stalls of its threads, and may overlap. */
   readonly pauses: readonly Pause[];
   /** The last call to its disk that has really failed. It may be that of an earlier process. */
   readonly failedAtMs: number | undefined;
@@ -109,8 +110,12 @@ export const hasFailpointPanic = (log: readonly string[]): boolean =>
 /** Infinite if no call of this process has failed. A paused process cannot end, so pauses do not count. */
 function ranSinceFailureMs({ startedAtMs, endedAtMs, failedAtMs, pauses }: EndedProcess): number {
   if (failedAtMs === undefined || failedAtMs < startedAtMs) return Number.POSITIVE_INFINITY;
-  const pausedMs = ({ fromMs, untilMs }: Pause): number => Math.max(0, untilMs - Math.max(fromMs, failedAtMs));
-  return pauses.reduce((ranMs, pause) => ranMs - pausedMs(pause), endedAtMs - failedAtMs);
+  let [ranMs, runsFromMs] = [0, failedAtMs];
+  for (const { fromMs, untilMs } of pauses.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    ranMs += Math.max(0, fromMs - runsFromMs);
+    runsFromMs = Math.max(runsFromMs, untilMs);
+  }
+  return ranMs + Math.max(0, endedAtMs - runsFromMs);
 }
 
 /** Collects the times that the rule needs, for the processes of one member. */
@@ -137,6 +142,11 @@ export class ProcessTimes {
 
   resumed(): void {
     this.#pauses.push({ fromMs: this.#pausedAtMs, untilMs: this.#nowMs() });
+  }
+
+  /** One of its threads sleeps from now on. It may be the one that would end the process. */
+  stalled(durationMs: number): void {
+    this.#pauses.push({ fromMs: this.#nowMs(), untilMs: this.#nowMs() + durationMs });
   }
 
   /** The times of a process that ends now. */

@@ -247,6 +247,7 @@ export const planShape = objectOf(
     ),
     hazards: listOf(oneOfTexts(hazardNames)),
     notesLandmarks: trueOrFalse,
+    asksSeldom: trueOrFalse,
     fileSystem: oneOfTexts(fileSystemKinds),
     schedule: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     settings: namedTexts,

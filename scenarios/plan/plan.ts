@@ -210,6 +210,8 @@ export interface Plan {
    * so can change its schedule. A replay must therefore do it too.
    */
   readonly notesLandmarks?: true;
+  /** The simulator asks the nodes of a store less often whether they are ready and whether they lead, which saves calls. */
+  readonly asksSeldom?: true;
   /** Decides what a power loss keeps. Absent: ext4, or the default of a drill's target. */
   readonly fileSystem?: FileSystemKind;
   /** Gives a simulated Go server other random numbers for its restarts and power losses. Only shrinking sets it. */

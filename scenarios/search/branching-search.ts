@@ -97,7 +97,7 @@ export class BranchingSearch {
       this.#known.set(name, known);
       known.runs += 1;
       if (!isKept || atMs < firstMs) continue;
-      const cost = 100 + atMs / 200 + callsMs.filter((ms) => ms <= atMs).length;
+      const cost = 40 + atMs / 200 + callsMs.filter((ms) => ms <= atMs).length;
       const position = known.visits.length < visitsMax ? known.visits.length : this.#random.below(visitsMax);
       known.visits[position] = { descent, landmark, cost };
     }

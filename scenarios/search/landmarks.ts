@@ -20,16 +20,20 @@ export interface Landmark {
 /** A second and a third time at the same node count as landmarks of their own, because they meet what the first has left. */
 const timesMax = 3;
 
-/** Collects the landmarks of one run. */
+/** Collects the landmarks of one node in one run. */
 export class Landmarks {
   readonly all: Landmark[] = [];
   readonly #times = new Map<string, number>();
 
+  /** False if the node has reached it so often that `note` would ignore it. */
+  isOpen(name: string): boolean {
+    return (this.#times.get(name) ?? 0) < timesMax;
+  }
+
   note(landmark: Landmark): void {
-    const key = `${landmark.member} ${landmark.name}`;
-    const times = 1 + (this.#times.get(key) ?? 0);
-    if (times > timesMax) return;
-    this.#times.set(key, times);
+    if (!this.isOpen(landmark.name)) return;
+    const times = 1 + (this.#times.get(landmark.name) ?? 0);
+    this.#times.set(landmark.name, times);
     this.all.push(times === 1 ? landmark : { ...landmark, name: `${landmark.name} (${times})` });
   }
 }

@@ -17,7 +17,7 @@ export function subjectOf({ builds, store, fileSystem }: GuestTarget): GuestSubj
   const complete = (generated: Plan): Plan => ({
     ...subject.complete(generated),
     notesLandmarks: true,
-    ...(store && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")) }),
+    ...(store && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")), asksSeldom: true }),
     ...(fileSystem && { fileSystem }),
   });
   const planOf: GuestSubject["planOf"] = (scenario, seed) =>

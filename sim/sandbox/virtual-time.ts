@@ -137,6 +137,15 @@ export class VirtualTime {
 
 function timeoutSignal(ms: number): AbortSignal {
   const controller = new AbortController();
-  setTimeout(() => controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError")), ms);
+  setTimeout(() => controller.abort(timeoutError()), ms);
   return controller.signal;
+}
+
+/** Most of these signals outlive their calls, and the stack of a timer tells nothing. */
+function timeoutError(): DOMException {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  const error = new DOMException("The operation was aborted due to timeout", "TimeoutError");
+  Error.stackTraceLimit = stackTraceLimit;
+  return error;
 }

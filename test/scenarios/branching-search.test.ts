@@ -152,8 +152,8 @@ describe("a branching search", () => {
 
 test("the second and the third time at one node are landmarks of their own", () => {
   const landmarks = new Landmarks();
-  for (const member of ["n1", "n2", "n1", "n1", "n1"]) landmarks.note({ ...common, member });
-  expect(landmarks.all.map(({ name }) => name)).toEqual(["common", "common", "common (2)", "common (3)"]);
+  for (let times = 0; times < 4; times++) landmarks.note(common);
+  expect(landmarks.all.map(({ name }) => name)).toEqual(["common", "common (2)", "common (3)"]);
 });
 
 test("paths that differ in numbers or random names have one form", () => {

@@ -26,6 +26,8 @@ export interface Wait extends CallingWorld {
   /** Receives the last error of a long wait. */
   readonly tell?: (text: string) => void;
   readonly nowMs: () => number;
+  /** After each error. Default: `retryMs`. */
+  readonly pauseMs?: number;
 }
 
 export interface NotReady {
@@ -74,7 +76,7 @@ export function* untilReady(wait: Wait): Work<NotReady | undefined> {
       tellsAtMs = 2 * waitedMs;
       wait.tell?.(`waiting for ${node} since ${Math.round(waitedMs / 1_000)} s: ${reason}`);
     }
-    yield* sleep(later, retryMs);
+    yield* sleep(later, wait.pauseMs ?? retryMs);
   }
 }
 

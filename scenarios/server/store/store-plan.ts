@@ -72,6 +72,7 @@ export function planOnStore(
     ...(plan.audits && { audits: plan.audits }),
     ...(plan.hazards && { hazards: plan.hazards }),
     ...(plan.notesLandmarks && { notesLandmarks: true }),
+    ...(plan.asksSeldom && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),
     ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),

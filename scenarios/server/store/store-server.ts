@@ -74,7 +74,7 @@ export class StoreServer implements Server {
   }
 
   /** Waits until the nodes are set up and ready, and each function has worked. Returns undefined then. */
-  untilReady(wait: Pick<Wait, "problem" | "tell">): Work<NotReady | undefined> {
+  untilReady(wait: Pick<Wait, "problem" | "tell" | "pauseMs">): Work<NotReady | undefined> {
     return untilReady({ ...this.#world, ...wait, store: this.store, key: this.#probeKey });
   }
 

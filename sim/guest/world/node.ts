@@ -130,7 +130,8 @@ export abstract class GuestNode {
   }
 
   reach(reached: Omit<Landmark, "member" | "atMs">): void {
-    this.landmarks?.note({ ...reached, member: this.name, atMs: this.stage.nowMs() });
+    if (this.landmarks?.isOpen(reached.name))
+      this.landmarks.note({ ...reached, member: this.name, atMs: this.stage.nowMs() });
   }
 
   /** Lets all timers of that time expire at once. */

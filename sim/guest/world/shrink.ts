@@ -122,6 +122,9 @@ class GuestShrinking {
       yield* this.#dropBeginning();
       yield* this.#mergeAlikeClients();
     }
+    // The page of a short run needs each change of a role.
+    const { asksSeldom, ...asking } = smallest.plan;
+    if (asksSeldom) yield* smallest.offer(...schedulesOf(asking, { count: 2 }));
     yield* smallest.repeat(
       () => this.#cut(gainMin.small),
       () => this.#dropExercises(),

@@ -20,6 +20,7 @@ export function beginStall(fault: FaultOf<"stall">, member: GuestNode, stage: St
     fromNs: stage.timeline.nowNs + watchMs * nsPerMs,
     random: stage.random.fork(`stall/${member.name}/${byMs}`),
     onStall: ({ site, durationMs, stack }) => {
+      member.times.stalled(durationMs);
       if (stack !== undefined) places.set(site, placeOf(stack));
       if (stack !== undefined || (firstSite === lastSite && ++stalls < recordedMax)) {
         const detail = `${Math.round(durationMs)} ms in ${places.get(site)}`;

@@ -26,6 +26,16 @@ test.each<[string, Partial<EndedProcess>, ExitReason]>([
   ["just after a failed call and the repair", { failedAtMs: 9_900, isDiskRepaired: true }, "disk"],
   ["two seconds after a failed call and the repair", { failedAtMs: 8_000, isDiskRepaired: true }, "slowExit"],
   ["long after a failed call and the repair", { failedAtMs: 4_000, isDiskRepaired: true }, "lateExit"],
+  [
+    "after a failed call, while a thread stalls",
+    { failedAtMs: 2_000, pauses: [{ fromMs: 2_010, untilMs: 20_000 }] },
+    "disk",
+  ],
+  [
+    "long after a failed call and two stalls at the same time",
+    { failedAtMs: 2_000, pauses: Array(2).fill({ fromMs: 2_000, untilMs: 4_000 }) },
+    "lateExit",
+  ],
   ["after a failed call and a pause", { failedAtMs: 2_000, pauses: [{ fromMs: 2_010, untilMs: 9_990 }] }, "disk"],
   [
     "long after a pause and a failed call",

@@ -53,14 +53,20 @@ const duringOperations: Aim = ({ atMs, faults }, { random }) =>
     ? several(3, () => ({ fromMs: atMs + upTo(random, 8) - 2, calls: 2, sources: [newKeys(1), writes(1)] }))
     : [];
 
-/** Writes that a node misses. Some runs have enough of them that the others cut their logs. */
-const missed: Aim = ({ atMs, nextMs, faults }, context, { sources }) => {
+/** A few calls that a node misses. */
+const missed: Aim = ({ atMs, nextMs }, context, { sources }) => {
   const { random } = context;
   if (nextMs - atMs < electionMsOf(context) >> 1) return [];
-  const isRepaired = faults.every(({ fault }) => isRepair(fault));
-  const calls = isRepaired ? upTo(random, 8) : oneOf(random, [upTo(random, 8), between(random, { min: 16, max: 64 })]);
   const fromMs = between(random, { min: atMs, max: (atMs + nextMs) >> 1 });
-  return [{ fromMs, untilMs: nextMs, calls, sources: calls > 8 ? [writes(1)] : sources }];
+  return [{ fromMs, untilMs: nextMs, calls: upTo(random, 8), sources }];
+};
+
+/** So many writes that the nodes may cut their logs, mostly while one of them is away. */
+const backlog: Aim = ({ atMs, nextMs }, { random }) => {
+  const fromMs = between(random, { min: atMs, max: (atMs + nextMs) >> 1 });
+  return [
+    { fromMs, untilMs: (fromMs + nextMs) >> 1, calls: between(random, { min: 24, max: 48 }), sources: [writes(1)] },
+  ];
 };
 
 /** A write, and then a read at each node, before the next fault can cure a node that has old data. */
@@ -91,6 +97,8 @@ const flood: Aim = ({ atMs }, { random }) => {
 
 /** Further moments of a run would cost too many calls. */
 const momentsMax = 16;
+/** A light run takes one of these as the limit of its small volleys. */
+const aimedCallsMax = [12, 16, 24, 32] as const;
 /** Of each of two clients, after the healing. They end with the first one that succeeds. */
 const probeCalls = 40;
 const timeoutMs = 2_000;
@@ -117,21 +125,34 @@ export const nearFaults = aimed((moments, context, shape) => {
   const { random } = context;
   // Each run spends its calls on other aims.
   const aims = [
+    { aim: duringOperations, percent: 100 },
     { aim: around, percent: 80 },
     { aim: missed, percent: oneOf(random, [20, 50, 90]) },
     { aim: afterNews, percent: oneOf(random, [0, 15, 70]) },
     { aim: compared, percent: oneOf(random, [0, 20, 60]) },
   ];
-  const volleys = moments.flatMap((moment) =>
-    [duringOperations, ...aims.flatMap(({ aim, percent }) => (withProbability(random, percent) ? aim : []))].flatMap(
-      (aim) => aim(moment, context, shape),
-    ),
+  const offers = moments.flatMap((moment) =>
+    aims.flatMap(({ aim, percent }) => (withProbability(random, percent) ? [aim(moment, context, shape)] : [])),
   );
-  return [...volleys, probes, probes];
+  let left = oneOf(random, aimedCallsMax);
+  const volleys = someOf(random, offers, offers.length).flatMap((offer) => {
+    const calls = offer.reduce((sum, volley) => sum + volley.calls, 0);
+    if (calls > left) return [];
+    left -= calls;
+    return offer;
+  });
+  const outages = moments.filter(
+    ({ atMs, nextMs, faults }) =>
+      nextMs - atMs >= electionMsOf(context) && !faults.every(({ fault }) => isRepair(fault)),
+  );
+  const backlogs = someOf(random, outages, oneOf(random, [0, 0, 0, 1, 1, 2])).flatMap((it) =>
+    backlog(it, context, shape),
+  );
+  return [...volleys, ...backlogs, probes, probes];
 });
 
 /** Writes before the first fault, because a store that is slow to recover may acknowledge nothing until the healing. */
-export const opening = aimed((_, __, { sources }) => [{ fromMs: 0, calls: 8, sources: [writes(2), ...sources] }]);
+export const opening = aimed((_, __, { sources }) => [{ fromMs: 0, calls: 5, sources: [writes(4), ...sources] }]);
 
 /** Even a steady load is too thin to meet an operation. */
 export const nearOperations = aimed((moments, context, shape) =>

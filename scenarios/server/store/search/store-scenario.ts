@@ -46,8 +46,8 @@ const loads = {
  * first run of a search has all kinds of faults, and enough calls to give each check its evidence.
  */
 const turns = {
-  broad: { name: "broad", share: 1, isFirst: true },
-  heavy: { name: "heavy", share: 0.5 },
+  broad: { name: "broad", share: 0.5, isFirst: true },
+  heavy: { name: "heavy", share: 0.3 },
 } as const;
 
 const electionTicks = 10;
@@ -103,8 +103,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       const { added, names: features } = featuresFor(main, recipe, random, pace);
       const { settings = {}, ...topic } = joinTopics([...added, main]);
       const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
-      const lengthMs =
-        pace.awaitsRestarts || recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + 5 * failoverMs;
+      const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + 4 * failoverMs;
       const ms = waitsMs + Math.round(lengthMs * oneOf(random.fork("length"), pace.lengthFactors));
       return {
         ...(Object.keys(settings).length > 0 && { settings }),
@@ -130,7 +129,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
 /** Restarts and idle time can cost as much as a light run itself, so only some runs have them. */
 const auditsOf = (random: Random, { world }: WorldProfile): NonNullable<Plan["audits"]> => [
   "majority",
-  ...(withProbability(random, 30) ? (["restarts"] as const) : []),
+  ...(withProbability(random, 25) ? (["restarts"] as const) : []),
   ...(withProbability(random, 25) && world === "sim" ? (["idle"] as const) : []),
 ];
 

@@ -103,11 +103,11 @@ const episodesOf =
       { min: electionMs, max: 3 * electionMs },
       { min: electionMs >> 2, max: 2 * electionMs },
     ]);
-    const quietMsMax = 300 + Math.ceil(oneOf(random, [0.5, 1, 2, 3]) * electionMs);
+    const quietMsMax = 300 + Math.ceil(oneOf(random, [0.25, 0.5, 1, 3]) * electionMs);
     const quietMs = { min: 200, max: Math.min(quietMsMax, context.safetyMs >> 1) };
     // One node meets several faults in a row. The last episode begins early enough that the nodes can react to its end.
     const aim = withProbability(random, 40) && { aim: anyMember(context) };
-    const safetyMs = Math.max(context.safetyMs - 3 * electionMs, 1 + quietMs.max);
+    const safetyMs = Math.max(context.safetyMs - Math.min(3 * electionMs, context.safetyMs >> 2), 1 + quietMs.max);
     const generate = () => inSuccession([first, ...others], { quietMs, lengthMs })({ ...context, ...aim, safetyMs });
     // An episode can be empty, such as a partition with all nodes on one side, and a short run may have no other.
     const planned = generate();

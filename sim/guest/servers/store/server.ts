@@ -1,9 +1,11 @@
 /*
  * The nodes of a store file on simulated machines.
  */
+
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { retryMs } from "../../../../scenarios/server/store/readiness.ts";
 import { failoverMsOf } from "../../../../scenarios/server/store/search/store-scenario.ts";
 import { textsOfSettings } from "../../../../scenarios/server/store/settings.ts";
 import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
@@ -59,7 +61,8 @@ export class GuestStore extends StoreServer implements GuestServer {
 
   *start(): Work<string | undefined> {
     for (const node of this.nodes) node.start();
-    const late = yield* this.untilReady({ problem: () => undefined });
+    const pause = this.#stage.plan.asksSeldom && { pauseMs: Math.max(retryMs, failoverMsOf(this.store) >> 2) };
+    const late = yield* this.untilReady({ problem: () => undefined, ...pause });
     if (late !== undefined) {
       const lines = this.nodes[this.names.indexOf(late.node)]?.lines.slice(-shownLinesMax) ?? [];
       return [late.problem, `the log of ${late.node} ${lines.length > 0 ? "ends with:" : "is empty"}`, ...lines].join(
@@ -74,7 +77,7 @@ export class GuestStore extends StoreServer implements GuestServer {
 
   /** The page shows the roles, so they are also asked for between the faults. */
   begin(): void {
-    const everyMs = Math.max(answerMs, failoverMsOf(this.store) >> 1);
+    const everyMs = (this.#stage.plan.asksSeldom ? 5 : 1) * Math.max(answerMs, failoverMsOf(this.store) >> 1);
     if (this.#roles !== undefined)
       this.#stage.timeline.later(everyMs, () => launch(this.learnRoles(), () => this.begin()));
   }
