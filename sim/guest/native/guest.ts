@@ -31,7 +31,7 @@ export interface NativeOptions extends Start {
   readonly commands: readonly NativeCommand[];
   /** Receives each system call. */
   onCall?(call: MadeCall): void;
-  /** The real CPU time for which a thread may make no call. Default: 10,000. */
+  /** The real CPU time for which a thread may compute without waiting. Default: 10,000. */
   readonly computeMsMax?: number;
 }
 

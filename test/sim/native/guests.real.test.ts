@@ -79,7 +79,8 @@ test("a thread that waits in a loop without a call lets the others run", () => {
 });
 
 test.for([
-  ["loop", /^probe on lone makes no system call for 50 ms of real time, in a loop at 0x4d0/],
+  ["loop", /^probe on lone computes for 50 ms of real time without waiting, in a loop at 0x4d0/],
+  ["rare_calls", /^probe on lone computes for 50 ms of real time without waiting/],
   ["watch", /^probe on lone needs an event of inotify for \/data\/settings\/new, which/],
   ["missing", /^probe on lone needs mq_open, which the simulator lacks$/],
 ] as const)("%s: the run ends without an exit, and says why", ([topic, obstacle]) => {

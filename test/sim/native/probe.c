@@ -263,6 +263,7 @@ static void spin(void) {
 }
 
 static void loop(void) { for (;;) counter++; }
+static void rare_calls(void) { for (;;) if (++counter % (1 << 20) == 0) getppid(); }
 static void missing(void) { syscall(SYS_mq_open, "name", 0); }
 
 static void watch(void) {
@@ -304,6 +305,6 @@ int main(int count, char **given) {
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(files); TOPIC(locks); TOPIC(mappings); TOPIC(sockets); TOPIC(polling); TOPIC(signals); TOPIC(processes);
   TOPIC(threads); TOPIC(chance); TOPIC(stores); TOPIC(spin); TOPIC(loop); TOPIC(missing); TOPIC(crash); TOPIC(escape);
-  TOPIC(watch);
+  TOPIC(watch); TOPIC(rare_calls);
   return 2;
 }

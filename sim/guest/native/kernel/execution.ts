@@ -4,10 +4,10 @@
  */
 import { nsPerMs } from "../../machine/timeline.ts";
 import { longs } from "../linux/bytes.ts";
-import { E, lack, Refusal } from "../linux/errors.ts";
+import { E, lack, Obstacle, Refusal } from "../linux/errors.ts";
 import { runWatched } from "../linux/spin.ts";
 import { supervisor } from "../linux/supervisor.ts";
-import type { Fault } from "../linux/tracee.ts";
+import { alarmMs, type Fault } from "../linux/tracee.ts";
 import { callName, clockReadingNs } from "../linux/x86-64.ts";
 import type { Call, Caller, Wait, Waiting } from "./caller.ts";
 import {
@@ -37,7 +37,7 @@ export interface MadeCall {
 export interface ExecutionOptions {
   /** By the numbers of the system calls. */
   readonly calls: readonly (Call | undefined)[];
-  /** The real CPU time for which a thread may make no call. */
+  /** The real CPU time for which a thread may compute within one virtual second, without waiting. */
   readonly computeMsMax: number;
   /** Runs before the call. Its path and its result are filled in later. */
   onCall(call: MadeCall): void;
@@ -68,6 +68,8 @@ export class Execution {
   /** A signal has interrupted the last call, which may have to start again. */
   #mayRestart = false;
   #spinSleeps = 0;
+  /** The real CPU time since that virtual time. Undefined after a wait. */
+  #computed: { readonly sinceNs: number; realMs: number } | undefined;
 
   constructor(caller: Caller, options: ExecutionOptions) {
     this.#caller = caller;
@@ -88,7 +90,7 @@ export class Execution {
     const { timeline, clock } = machine;
     if (!this.#deliverSignals()) return false;
     supervisor().showTime(clock.monotonicNs, firstWallNs + BigInt(clock.wallNs));
-    const stop = runWatched(thread.tracee, this.#options.computeMsMax, this.#spinSleeps > 0);
+    const stop = runWatched(thread.tracee, this.#onAlarm, this.#spinSleeps > 0);
     this.#spinSleeps = stop === "cycle" ? this.#spinSleeps + 1 : 0;
     const costNs = kernel.scheduler.callNs + supervisor().readings * clockReadingNs;
     timeline.nowNs += clock.trueNsOf(costNs);
@@ -97,6 +99,18 @@ export class Execution {
     else if (stop !== "call" && !this.#readsCounter(stop)) this.#raise(stop);
     return stop === "call";
   }
+
+  /** Only calls take virtual time. So a loop with rare calls keeps the timer that should end it from ever being due. */
+  readonly #onAlarm = (): void => {
+    const [{ thread, machine }, { computeMsMax }] = [this.#caller, this.#options];
+    const { nowNs } = machine.timeline;
+    if (this.#computed === undefined || nowNs > this.#computed.sinceNs + nsPerSecond)
+      this.#computed = { sinceNs: nowNs, realMs: 0 };
+    this.#computed.realMs += alarmMs;
+    if (this.#computed.realMs <= computeMsMax) return;
+    const place = `0x${thread.tracee.registers.instructionAt.toString(16)}`;
+    throw new Obstacle(`computes for ${computeMsMax} ms of real time without waiting, in a loop at ${place}`);
+  };
 
   /** A fault can be neither blocked nor ignored. */
   #raise(fault: Fault): void {
@@ -159,6 +173,7 @@ export class Execution {
     const { thread, machine } = this.#caller;
     if (thread.state === "ended") return;
     this.#wait = wait;
+    this.#computed = undefined;
     this.#suspend();
     for (const watched of wait.on ?? []) watched.watchers.add(thread.wake);
     if (wait.deadline !== undefined) whenDue(machine, wait.deadline, () => this.#wait === wait && thread.wake());

@@ -5,8 +5,7 @@
  *
  * Only registers are compared. A loop that counts in memory alone would pass for a cycle, and its run would not repeat.
  */
-import { Obstacle } from "./errors.ts";
-import { alarmMs, type Fault, type Tracee } from "./tracee.ts";
+import type { Fault, Tracee } from "./tracee.ts";
 
 const cycleStepsMax = 750;
 const cycleStepsMin = 8;
@@ -14,16 +13,12 @@ const cycleStepsMin = 8;
 /**
  * Runs a thread up to its next call or fault, or until it is found in a cycle.
  *
- * @param computeMsMax the real CPU time after which it counts as a loop that never yields
- * @throws Obstacle
+ * @param onAlarm runs after each `alarmMs` of real CPU time. It ends an endless loop by throwing
  */
-export function runWatched(tracee: Tracee, computeMsMax: number, wasInCycle: boolean): "call" | "cycle" | Fault {
+export function runWatched(tracee: Tracee, onAlarm: () => void, wasInCycle: boolean): "call" | "cycle" | Fault {
   let stop: ReturnType<Tracee["run"]> | "cycle" = (wasInCycle ? findCycle(tracee) : undefined) ?? tracee.run();
   for (let alarms = 1; stop === "alarm" || stop === "step"; alarms++) {
-    if (alarms * alarmMs > computeMsMax) {
-      const place = `0x${tracee.registers.instructionAt.toString(16)}`;
-      throw new Obstacle(`makes no system call for ${computeMsMax} ms of real time, in a loop at ${place}`);
-    }
+    onAlarm();
     // Single steps are slow, so only the 2nd, 4th, 8th… alarm looks for a cycle.
     const looks = alarms > 1 && (alarms & (alarms - 1)) === 0;
     stop = (looks ? findCycle(tracee) : undefined) ?? tracee.run();
