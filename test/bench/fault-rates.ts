@@ -16,7 +16,8 @@ const counted: readonly string[] = faultNames.filter(
   (name) => !faultTable[name].isRepair && name !== "stall" && name !== "interrupt",
 );
 
-const faultsOf = (history: readonly HistoryEvent[]): number =>
+/** The faults that a run has made. */
+export const faultsOf = (history: readonly HistoryEvent[]): number =>
   history.reduce((sum, event) => {
     if (event.type !== "fault" || !counted.includes(event.fault)) return sum;
     return sum + (event.result === "done" ? 1 : event.withdraws === undefined ? 0 : -1);

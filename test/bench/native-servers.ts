@@ -2,7 +2,7 @@
  * Measures native guests: the faults of a CPU minute in the simulator beside those of a minute of drills, and the memory
  * of the simulating thread. It needs Debian's redis-server and zookeeper.
  *
- *     npm run build && node --import tsx test/bench/native-servers.ts [--search-s 120]
+ *     npm run build && node --import tsx test/bench/native-servers.ts [--search-s 90]
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { printFigure } from "./cost/figure.ts";
 import { drilledFaultsPerMinute, simulatedFaultsPerMinute } from "./fault-rates.ts";
 
-const { values } = parseArgs({ options: { "search-s": { type: "string", default: "120" } } });
+const { values } = parseArgs({ options: { "search-s": { type: "string", default: "90" } } });
 const searchS = Number(values["search-s"]);
 const out = mkdtempSync(join(tmpdir(), "faultline-bench-native-"));
 const goals = [
