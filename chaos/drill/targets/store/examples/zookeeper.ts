@@ -12,6 +12,8 @@ import zookeeper, { type Client, type Stat } from "node-zookeeper-client";
 const reads = setting("reads", ["stale", "linearizable"]);
 const forceSync = setting("forceSync", ["yes", "no"]);
 const emptyLog = setting("emptyLog", ["delete", "keep"]);
+/** After about so many writes, a server takes a snapshot and begins a new log. No run reaches the default. */
+const snapCount = setting("snapCount", ["100000", "4"]);
 
 const { NO_NODE, NODE_EXISTS, BAD_VERSION } = zookeeper.Exception;
 const classPath =
@@ -52,6 +54,7 @@ export default store({
         "initLimit=20",
         "syncLimit=5",
         "preAllocSize=256",
+        `snapCount=${snapCount}`,
         "maxClientCnxns=0",
         "admin.enableServer=false",
       ],
