@@ -20,6 +20,26 @@ interface Write {
 }
 type Change = Write | { readonly type: "resize"; readonly size: number };
 
+const emptyWrite: Write = { type: "write", offset: 0, end: 0, pages: [] };
+
+/** In bytes, from the beginning of one page to that of another. */
+export interface PageRange {
+  readonly start: number;
+  readonly end: number;
+}
+
+const isApart = (change: Change, range: PageRange | undefined): boolean =>
+  range !== undefined && change.type === "write" && (change.end <= range.start || change.offset >= range.end);
+
+/** How many of the oldest changes a sync of that range stores. Only a write within the range can overtake older ones. */
+function countInOrder(changes: readonly Change[], range: PageRange): number {
+  const isWithin = (change: Change): boolean =>
+    change === emptyWrite || (change.type === "write" && change.offset >= range.start && change.end <= range.end);
+  const needed = 1 + changes.findLastIndex((change) => !isWithin(change) && !isApart(change, range));
+  const firstLeft = changes.findIndex((change, position) => position >= needed && !isWithin(change));
+  return firstLeft < 0 ? changes.length : firstLeft;
+}
+
 export class FileContent {
   #cached = new Pages();
   readonly #durable = new Pages();
@@ -82,13 +102,25 @@ export class FileContent {
     this.#add({ type: "resize", size });
   }
 
-  /** Returns the function that ends the sync. It covers only the changes before its beginning. */
-  beginSync(): (outcome?: "failed") => void {
+  /**
+   * Returns the function that ends the sync. It covers only the changes before its beginning.
+   *
+   * @param range writes to other pages stay unsynced, unless a covered change depends on them. Absent: the whole file
+   */
+  beginSync(range?: PageRange): (outcome?: "failed") => void {
     const covered = this.#changes;
     return (outcome) => {
-      for (const change of this.#takeOldest(this.#unsynced.length - (this.#changes - covered))) {
-        if (outcome === "failed" && change.type === "write") this.#drop(change);
-        else this.#store(change);
+      const settle = (change: Change): void =>
+        outcome === "failed" && change.type === "write" ? this.#drop(change) : this.#store(change);
+      const count = Math.max(0, this.#unsynced.length - (this.#changes - covered));
+      const inOrder = range === undefined ? count : countInOrder(this.#unsynced.slice(0, count), range);
+      for (const change of this.#takeOldest(inOrder)) settle(change);
+      for (const [position, change] of this.#unsynced.slice(0, count - inOrder).entries()) {
+        if (isApart(change, range)) continue;
+        settle(change);
+        this.#unsyncedPages -= weightOf(change);
+        // Other syncs that have begun rely on the positions in the list.
+        this.#unsynced[position] = emptyWrite;
       }
     };
   }
@@ -103,7 +135,7 @@ export class FileContent {
     let lostBytes = 0;
     for (const [position, change] of this.#takeOldest(this.#unsynced.length).entries()) {
       if (change.type === "resize") continue;
-      const keptBytes = position === 0 && !losesAll ? this.#tear(change, random) : 0;
+      const keptBytes = position === 0 && !losesAll && change !== emptyWrite ? this.#tear(change, random) : 0;
       lostBytes += change.end - change.offset - keptBytes;
     }
     for (const count of this.#droppedBytes.values()) lostBytes += count;

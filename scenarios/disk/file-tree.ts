@@ -7,7 +7,7 @@
  */
 import type { Random } from "../../core/index.ts";
 import type { FileSystemKind } from "../plan/hazards.ts";
-import { FileContent } from "./file-content.ts";
+import { FileContent, type PageRange } from "./file-content.ts";
 
 /** The size of a block of ext4. */
 export const usualBlockBytes = 4_096;
@@ -68,6 +68,14 @@ export interface TreeOptions {
   readonly nowMs: () => number;
   /** Returns numbers that are unique among all trees of a mount. */
   readonly nextInode: () => number;
+}
+
+/** What a sync of a file leaves out. */
+export interface SyncScope {
+  /** As fdatasync(2). */
+  readonly isDataOnly: boolean;
+  /** As msync(2). Absent: the whole file. */
+  readonly range?: PageRange | undefined;
 }
 
 export interface PowerLoss {
@@ -206,11 +214,9 @@ export class FileTree {
   /**
    * Returns the function that ends the sync. It covers only the changes before its beginning. A failed sync drops the
    * file's unsynced writes, and leaves the names unsynced.
-   *
-   * @param how.isDataOnly as fdatasync(2)
    */
-  beginSync(node: TreeNode, how?: { readonly isDataOnly: boolean }): (outcome?: "failed") => void {
-    const endData = node.type === "file" ? node.content.beginSync() : undefined;
+  beginSync(node: TreeNode, how?: SyncScope): (outcome?: "failed") => void {
+    const endData = node.type === "file" ? node.content.beginSync(how?.range) : undefined;
     const isOverwritten = node.type === "file" && (this.#journaled.get(node) ?? 0) <= this.#committed;
     const commits = this.#options.kind === "ext4" && !(how?.isDataOnly && isOverwritten);
     const [covered, entries] = [new Set(commits ? this.#unsyncedNames : this.#changesOf(node)), this.#journalEntries];

@@ -3,6 +3,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../../../scenarios/disk/call-faults.ts";
+import type { PageRange } from "../../../scenarios/disk/file-content.ts";
 import {
   type DirectoryNode,
   type FileNode,
@@ -149,11 +150,13 @@ export class Disk {
    * The change that makes durable what the node has now, also from its mappings.
    *
    * @param isDataOnly as fdatasync(2)
+   * @param range as msync(2)
    */
-  syncOf(node: TreeNode, isDataOnly = false): Change {
+  syncOf(node: TreeNode, isDataOnly = false, range?: PageRange): Change {
     if (node.type === "file") this.mappings?.beforeSync(node);
     const end = this.tree.beginSync(node, {
       isDataOnly: isDataOnly && this.#options.hazards?.includes("narrowSyncs") === true,
+      range,
     });
     const call = node.type === "file" ? "sync" : "directorySync";
     return { call, path: pathOf(node), apply: () => void end(), fail: () => end("failed") };

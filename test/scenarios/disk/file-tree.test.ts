@@ -250,3 +250,29 @@ logDiskSuite({
     };
   },
 });
+
+test("a sync of one page saves that page, and leaves the order of all other changes intact", () => {
+  const offset = fc.nat(3 * 4_096);
+  const steps = fc.array(fc.tuple(fc.constantFrom("write", "write", "resize", "sync"), offset, fc.nat(5_000)));
+  fc.assert(
+    fc.property(steps, fc.nat(3), fc.boolean(), fc.nat(), (made, page, syncsAll, luck) => {
+      const content = new FileContent();
+      const rangeAt = (at: number) => ({ start: at - (at % 4_096), end: at - (at % 4_096) + 4_096 });
+      for (const [position, [step, at, length]] of made.entries()) {
+        if (step === "write") content.write(at, new Uint8Array(length).fill(position + 1));
+        else if (step === "resize") content.resize(at);
+        else content.beginSync(rangeAt(at))();
+      }
+      const range = syncsAll ? undefined : rangeAt(4_096 * page);
+      const saved = () => {
+        const bytes = Buffer.alloc(range === undefined ? 5 * 4_096 : 4_096);
+        content.readInto(bytes, range?.start ?? 0);
+        return bytes;
+      };
+      const before = saved();
+      content.beginSync(range)();
+      content.losePower({ below: (count) => luck % count }, { losesAll: false });
+      return saved().equals(before);
+    }),
+  );
+});

@@ -2,6 +2,7 @@
  * The calls for the size, the position and the durability of an open file, and for listing a directory.
  * Source: lseek(2), truncate(2), fallocate(2), fsync(2) and getdents(2).
  */
+import type { PageRange } from "../../../../scenarios/disk/file-content.ts";
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry, DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { Device, NamedFile, rights } from "../files/entry.ts";
@@ -38,9 +39,10 @@ function allocate(caller: Caller, descriptor: number, mode: number, offset: numb
 }
 
 /** Makes the file or directory durable. */
-export function sync(caller: Caller, file: OpenFile, isDataOnly = false): number | Waiting {
+export function sync(caller: Caller, file: OpenFile, isDataOnly = false, range?: PageRange): number | Waiting {
   const entry = diskEntryOf(file);
-  if (entry !== undefined) return caller.change(entry.volume.disk, entry.volume.disk.syncOf(entry.node, isDataOnly));
+  if (entry !== undefined)
+    return caller.change(entry.volume.disk, entry.volume.disk.syncOf(entry.node, isDataOnly, range));
   return file instanceof NamedFile && !(file instanceof Device) ? 0 : E.INVAL;
 }
 

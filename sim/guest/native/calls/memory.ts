@@ -6,7 +6,7 @@ import { Device, NamedFile } from "../files/entry.ts";
 import { guestUser, O } from "../files/open-file.ts";
 import { type MapRequest, mapFlags, protection } from "../kernel/address-space.ts";
 import { type Caller, type Calls, each } from "../kernel/caller.ts";
-import { ints, longs, padded, pageBytes } from "../linux/bytes.ts";
+import { ints, longs, padded, pageBytes, roundUp } from "../linux/bytes.ts";
 import { E, lack } from "../linux/errors.ts";
 import { sync } from "./contents.ts";
 
@@ -45,11 +45,20 @@ export const memoryCalls: Calls = {
     if (advice === removeAdvice) return E.OPNOTSUPP;
     return at % pageBytes === 0 && advice >= 0 && advice <= lastHint ? 0 : E.INVAL;
   },
-  // It syncs the whole file, which is more than Linux promises.
-  msync(caller, at, _length, flags) {
-    const file = caller.process.space.sharedAt(at)?.file;
+  *msync(caller, at, length, flags) {
     if (at % pageBytes !== 0) return E.INVAL;
-    return file !== undefined && flags & waitsForSync ? sync(caller, file) : 0;
+    // The range may cover several mappings.
+    for (let next = at; flags & waitsForSync && next < at + length; ) {
+      const region = caller.process.space.sharedAt(next);
+      if (region === undefined) break;
+      const end = Math.min(roundUp(at + length), region.at + roundUp(region.sizeBytes));
+      const range = { start: region.offset + next - region.at, end: region.offset + end - region.at };
+      const syncing = region.file === undefined ? 0 : sync(caller, region.file, true, range);
+      const result = typeof syncing === "number" ? syncing : yield* syncing;
+      if (result !== 0) return result;
+      next = end;
+    }
+    return 0;
   },
   // The real answer depends on the memory of this computer.
   mincore: (caller, _at, length, resultAt) => caller.write(resultAt, Buffer.alloc(Math.ceil(length / pageBytes), 1)),
