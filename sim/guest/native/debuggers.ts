@@ -24,8 +24,16 @@ export function writeCoreFiles(kernel: Kernel, directory: string): readonly stri
   });
 }
 
-/** The real program is Faultline's launcher, and the thread ids that glibc knows are the simulator's. */
-const gdbSettings = "-iex 'set exec-file-mismatch off' -iex 'set libthread-db-search-path /nowhere'";
+const gdbSettings = [
+  // The real program is Faultline's launcher.
+  "set exec-file-mismatch off",
+  // The thread ids that glibc knows are the simulator's.
+  "set libthread-db-search-path /nowhere",
+  // A pending SIGSTOP would interrupt the first call of a function.
+  "handle SIGSTOP nostop noprint nopass",
+]
+  .map((setting) => `-iex '${setting}'`)
+  .join(" ");
 
 /** Leaves each running process stopped until this thread ends. Returns the commands that attach to them. */
 export function releaseProcesses(kernel: Kernel): readonly string[] {

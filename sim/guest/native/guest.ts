@@ -124,6 +124,10 @@ export class NativeGuest implements GuestProcess {
         onCall?.(call);
       },
       onFault: (fault) => this.#crashes.noteFault(process, thread, fault),
+      onLongSpin: () => {
+        const place = `0x${thread.tracee.registers.instructionAt.toString(16)}`;
+        this.#report(`faultline has seen thread ${thread.id} of ${process.name} spin for a second at ${place}`);
+      },
     });
     this.#executions.set(thread, execution);
     return execution;
@@ -148,8 +152,7 @@ export class NativeGuest implements GuestProcess {
   };
 
   readonly #onEnd = (process: Process): void => {
-    for (const line of this.#crashes.reportOf(process))
-      this.#print(Buffer.from(`${this.#unfinishedLine && "\n"}${line}\n`));
+    for (const line of this.#crashes.reportOf(process)) this.#report(line);
     const statuses = this.#commands.flatMap(({ endStatus }) => endStatus ?? []);
     if (this.#hasEnded || statuses.length < (this.#isShuttingDown ? this.#commands.length : 1)) return;
     if (this.#unfinishedLine !== "") this.#print(Buffer.from("\n"));
@@ -157,6 +160,11 @@ export class NativeGuest implements GuestProcess {
     this.kill(false);
     this.#options.onExit(exitCodeOf(statuses.find((status) => status !== 0) ?? 0));
   };
+
+  /** Adds a line of the simulator to the node's log. */
+  #report(line: string): void {
+    this.#print(Buffer.from(`${this.#unfinishedLine && "\n"}${line}\n`));
+  }
 
   /** A line may make the world kill the node. */
   #print(bytes: Buffer): void {

@@ -233,8 +233,10 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly #noteEnd = (name: string, end: End): void => {
     const limit = limitOf(name, end.log);
     if (limit !== undefined) this.obstacle = limit;
-    else if (!this.run.hasBegun)
-      this.obstacle = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"}`;
+    else if (!this.run.hasBegun) {
+      const remedy = end.how === "exit code 0" ? "; if it has become a daemon, keep it in the foreground" : "";
+      this.obstacle = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${end.how})${remedy}`;
+    }
     this.run.ended(name, limit === undefined && this.run.hasBegun ? end : { ...end, reason: "ownFailure" });
   };
 

@@ -61,7 +61,7 @@ test("a loop, a lack of memory and a failed start each end their run with the re
   looping.start();
   expect(advance(looping, 3_000)).toMatch(/no goroutine yields .* in n1:.*etcdmain\.Main.*main\.go:11/s);
   expect(await reasonOf("--hoard")).toMatch(/^unknown: n1 needs more than 512 MiB.*etcdmain\.hoard/s);
-  expect(await reasonOf("--other")).toBe("unknown: n1 does not start: no such luck");
+  expect(await reasonOf("--other")).toMatch(/^unknown: n1 does not start: no such luck \(exit code \d+\)$/);
 });
 
 test("a tree that does not compile shows the compiler's message", { timeout: buildMsMax }, async ({ skip }) => {

@@ -21,8 +21,11 @@ test("with --attach, a replay leaves stopped processes to gdb, and they end with
   onTestFinished(() => void replay.kill("SIGKILL"));
   let gdb = "";
   for await (gdb of createInterface(replay.stdout)) if (gdb.startsWith("  gdb ")) break;
-  const stacks = execSync(`${gdb} -batch -ex 'thread apply all bt'`, { encoding: "utf8", stdio: "pipe" });
-  expect(stacks).toMatch(/bioProcessBackgroundJobs.* in aeMain /s);
+  const stacks = execSync(`${gdb} -batch -ex 'thread apply all bt' -ex 'print (long) dbTotalServerKeyCount()'`, {
+    encoding: "utf8",
+    stdio: "pipe",
+  });
+  expect(stacks).toMatch(/bioProcessBackgroundJobs.* in aeMain .*\$1 = [1-9]/s);
   replay.kill("SIGKILL");
   // A process that has ended has no memory, also before init has waited for it.
   const maps = `/proc/${gdb.split(" ").at(-1)}/maps`;

@@ -29,13 +29,22 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const run = (words: readonly string[], options: Partial<NativeOptions> = {}, machine: Machine = machineWithData()) =>
   runAlone(machine, (start) => new NativeGuest({ ...start, commands: [{ words }], ...options }), 3_600_000);
 
-test.for(["files", "locks", "mappings", "sockets", "polling", "signals", "processes", "threads"])(
-  "a guest gets the results of Linux for %s",
-  (topic) => {
-    const real = execFileSync(probe, [topic], { cwd: mkdtempSync(join(folder, "real-")), encoding: "utf8" });
-    expect(run([probe, topic])).toMatchObject({ exitCode: 0, lines: real.trimEnd().split("\n") });
-  },
-);
+test.for([
+  "files",
+  "locks",
+  "mappings",
+  "sockets",
+  "polling",
+  "signals",
+  "processes",
+  "robust",
+  "deadlock",
+  "backlog",
+  "threads",
+])("a guest gets the results of Linux for %s", (topic) => {
+  const real = execFileSync(probe, [topic], { cwd: mkdtempSync(join(folder, "real-")), encoding: "utf8" });
+  expect(run([probe, topic])).toMatchObject({ exitCode: 0, lines: real.trimEnd().split("\n") });
+});
 
 test("the seed alone decides races, random numbers, addresses, ids and times", () => {
   const [first, again, other] = [1, 1, 2].map((seed) => run([probe, "chance"], { random: new SimRandom(seed) }).lines);
@@ -48,13 +57,13 @@ test("a sleep takes virtual time", () => {
   expect(run(["sh", "-c", "sleep 1800; date"]).lines).toEqual(["Thu Jan  1 00:30:00 UTC 2026"]);
 });
 
-test("a store into a mapping survives the end of its process, and a power loss only after a sync", () => {
+test("a store into a mapping survives the end of its process, and a power loss only after a sync of its page", () => {
   const machine = machineWithData();
   const stored = (): readonly string[] => run(["sh", "-c", "od -An -tu1 -w4096 a | cut -c1-4"], {}, machine).lines;
   expect(run([probe, "stores"], {}, machine).exitCode).toBe(0);
   expect(stored()).toEqual(["   1", "   2"]);
   machine.disk.tree.losePower({ below: () => 0 });
-  expect(stored()).toEqual(["   1", "   0"]);
+  expect(stored()).toEqual(["   0", "   2"]);
 });
 
 test("a thread stalls before a call, and the stall names both", () => {
@@ -76,6 +85,14 @@ test("a node ends with the first of its commands", () => {
 
 test("a thread that waits in a loop without a call lets the others run", () => {
   expect(run([probe, "spin"])).toMatchObject({ exitCode: 0, lines: ["counter: 1"] });
+});
+
+test("the log names a thread that spins for long", () => {
+  expect(run([probe, "idle"]).lines).toEqual([expect.stringMatching(/ of probe spin for a second at 0x4d0/)]);
+});
+
+test("the sites of stalls do not depend on the length of an argument", () => {
+  expect(run([probe, "depth", "x".repeat(100)]).lines).toEqual(run([probe, "depth"]).lines);
 });
 
 test.for([

@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -18,6 +19,7 @@
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -229,7 +231,60 @@ static void count_together(void *locks) {
   SHOW(counter);
 }
 
+static void *hold(void *mutex) { return (void *)(long)pthread_mutex_lock(mutex); }
+
+/* The owner of a robust mutex ends: first a thread, and then a process for which another one waits. */
+static void robust(void) {
+  pthread_mutex_t *mutex = mmap(0, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  pthread_mutexattr_t kind;
+  pthread_t other;
+  int ends[2];
+  pthread_mutexattr_init(&kind);
+  pthread_mutexattr_setpshared(&kind, PTHREAD_PROCESS_SHARED);
+  pthread_mutexattr_setrobust(&kind, PTHREAD_MUTEX_ROBUST);
+  SHOW(pthread_mutex_init(mutex, &kind) + pipe(ends));
+  pthread_create(&other, 0, hold, mutex);
+  pthread_join(other, 0);
+  SHOW(pthread_mutex_lock(mutex));
+  pthread_mutex_consistent(mutex);
+  pthread_mutex_unlock(mutex);
+  if (fork() == 0) hold(mutex), write(ends[1], "", 1), usleep(10000), raise(SIGKILL);
+  read(ends[0], bytes, 1);
+  SHOW(pthread_mutex_lock(mutex));
+}
+
+/* Two processes each wait for the other's byte. One of them gets EDEADLK. */
+static void deadlock(void) {
+  struct flock first = {.l_type = F_WRLCK, .l_len = 1}, second = {.l_type = F_WRLCK, .l_start = 1, .l_len = 1};
+  int fd = open("a", O_CREAT | O_RDWR, 0600), ends[2];
+  SHOW(fcntl(fd, F_SETLK, &first) + pipe(ends));
+  pid_t child = fork();
+  if (child == 0) fcntl(fd, F_SETLK, &second), write(ends[1], "", 1), exit(fcntl(fd, F_SETLKW, &first) < 0 ? errno : 0);
+  read(ends[0], bytes, 1);
+  int error = fcntl(fd, F_SETLKW, &second) < 0 ? errno : 0;
+  close(fd);
+  SHOW(error + (status_of(child, 0) >> 8));
+}
+
+/* A connection for which no descriptor is free stays in the queue. */
+static void backlog(void) {
+  struct sockaddr_in address = {AF_INET, 0, {htonl(INADDR_LOOPBACK)}};
+  socklen_t length = sizeof address;
+  int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), client = socket(AF_INET, SOCK_STREAM, 0), spare = dup(0);
+  SHOW(bind(listener, (void *)&address, length) + listen(listener, 1) + getsockname(listener, (void *)&address, &length));
+  SHOW(connect(client, (void *)&address, length));
+  await_event(listener, POLLIN);
+  SHOW(setrlimit(RLIMIT_NOFILE, &(struct rlimit){spare + 1, spare + 1}));
+  SHOW(accept(listener, 0, 0));
+  close(spare);
+  SHOW(accept(listener, 0, 0) == spare);
+  SHOW(getsockopt(client, IPPROTO_TCP, TCP_INFO, bytes, &length) ?: bytes[0]);
+  SHOW(getsockopt(listener, IPPROTO_TCP, TCP_INFO, bytes, &length) ?: bytes[0]);
+}
+
 static void threads(void) { count_together(&lock); }
+
+static void depth(void) { SHOW((long)__builtin_frame_address(0) % 2048); }
 
 static void chance(void) {
   struct timespec now;
@@ -245,8 +300,8 @@ static void stores(void) {
   ftruncate(fd, 8192);
   char *shared = mmap(0, 8192, PROT_WRITE, MAP_SHARED, fd, 0);
   shared[0] = 1;
-  SHOW(msync(shared, 8192, MS_SYNC));
   shared[4096] = 2;
+  SHOW(msync(shared + 4096, 1, MS_SYNC));
 }
 
 static void *raise_counter(void *unused) {
@@ -262,6 +317,7 @@ static void spin(void) {
   SHOW(counter);
 }
 
+static void idle(void) { alarm(2); for (;;); }
 static void loop(void) { for (;;) counter++; }
 static void rare_calls(void) { for (;;) if (++counter % (1 << 20) == 0) getppid(); }
 static void missing(void) { syscall(SYS_mq_open, "name", 0); }
@@ -305,6 +361,6 @@ int main(int count, char **given) {
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(files); TOPIC(locks); TOPIC(mappings); TOPIC(sockets); TOPIC(polling); TOPIC(signals); TOPIC(processes);
   TOPIC(threads); TOPIC(chance); TOPIC(stores); TOPIC(spin); TOPIC(loop); TOPIC(missing); TOPIC(crash); TOPIC(escape);
-  TOPIC(watch); TOPIC(rare_calls);
+  TOPIC(watch); TOPIC(rare_calls); TOPIC(robust); TOPIC(deadlock); TOPIC(backlog); TOPIC(depth); TOPIC(idle);
   return 2;
 }

@@ -71,6 +71,7 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
       /initialize: sh .* ends with exit code 3 on n1\nbroken/,
     ],
     ["", ["--guest", "wasm"], /cannot run as WebAssembly: the file names no Go package for redis-server; give --guest/],
+    ['start: () => ["sh", "-c", "sleep 9 &"]', [], /its log is empty \(exit code 0\); .* keep it in the foreground/],
     ['version: ["false"]', [], /the command of version failed; to install the server, run: apt-get install redis/],
     ['start: after("ipcmk -Q")', [], /ipcmk on n1 needs msgget, which the simulator lacks/],
   ] as const)("{ %s } %j ends the command", async ([fields, flags, message]) => {

@@ -56,6 +56,10 @@ function change(caller: Caller, at: number, code: number): boolean {
 
 /** The handlers, by the names of their calls. */
 export const futexCalls: Calls = {
+  set_robust_list({ thread }, at) {
+    thread.robustListAt = at;
+    return 0;
+  },
   /** The fourth argument is the address of a time, or a second count. */
   futex(caller, at, flags, value, fourth, otherAt, last) {
     const { futexes } = caller.kernel;

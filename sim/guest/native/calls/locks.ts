@@ -2,7 +2,7 @@
  * The calls for locks on files. Source: flock(2), and "Advisory record locking" in fcntl(2).
  */
 import type { Lock } from "../../machine/locks.ts";
-import { type DiskEntry, diskEntryOf } from "../files/disk-files.ts";
+import { type DiskEntry, diskEntryOf, type Volume } from "../files/disk-files.ts";
 import { NamedFile } from "../files/entry.ts";
 import type { OpenFile } from "../files/open-file.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
@@ -21,13 +21,34 @@ function* setLock(caller: Caller, entry: DiskEntry | undefined, lock: Lock, how:
   if (entry === undefined) return 0;
   const { node, volume } = entry;
   const { locks } = volume.disk;
-  const attempt = (): number => (locks.take(node, lock) ? 0 : E.AGAIN);
   if (how === "release") locks.release(node, lock);
-  const wait = { on: [volume.unlocks], onSignal: E.RESTART };
-  const result = how === "release" ? 0 : how === "try" ? attempt() : yield* caller.until<number>(attempt, wait);
+  else if (!locks.take(node, lock)) {
+    const result = how === "try" ? E.AGAIN : yield* awaitLock(caller, entry, lock);
+    if (result !== 0) return result;
+  }
   // An exclusive lock may have become a shared one.
-  if (result === 0) volume.unlocks.notify();
+  volume.unlocks.notify();
+  return 0;
+}
+
+function* awaitLock(caller: Caller, { node, volume }: DiskEntry, lock: Lock): Waiting {
+  const { disk, awaitedLocks, unlocks } = volume;
+  const attempt = (): number => (disk.locks.take(node, lock) ? 0 : closesCycle(volume, lock) ? E.DEADLK : E.AGAIN);
+  awaitedLocks.set(lock, () => (caller.thread.state === "ended" ? undefined : disk.locks.rivalOf(node, lock)));
+  const result = yield* caller.until<number>(attempt, { on: [unlocks], onSignal: E.RESTART });
+  awaitedLocks.delete(lock);
   return result;
+}
+
+/** Whether the holder of that awaited lock waits for itself. Linux looks only among the locks that processes hold. */
+function closesCycle({ awaitedLocks }: Volume, wanted: Lock): boolean {
+  const waits = new Set([wanted]);
+  for (const lock of waits) {
+    const rival = lock.processId < 0 ? undefined : awaitedLocks.get(lock)?.();
+    if (rival?.holder === wanted.holder) return true;
+    for (const next of awaitedLocks.keys()) if (next.holder === rival?.holder) waits.add(next);
+  }
+  return false;
 }
 
 /** Carries out one of the `lockCommands` with the `struct flock` at that address. */

@@ -73,6 +73,7 @@ function fork({ kernel, process, thread }: Caller, flags: number): Thread {
 function exitThread(caller: Caller, code: number): undefined {
   const { thread, process, kernel } = caller;
   if (process.liveThreads.length === 1) return void kernel.end(process, statusOf.exit(code));
+  kernel.futexes.abandon(thread, process.space);
   if (thread.idAt !== 0) {
     caller.write(thread.idAt, ints(0));
     kernel.futexes.wake(process.space.keyOf(thread.idAt), 1);

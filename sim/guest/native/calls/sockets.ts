@@ -91,7 +91,9 @@ function giveAddress(caller: Caller, at: number, lengthAt: number, address: Buff
 }
 
 function* accept(caller: Caller, descriptor: number, at: number, lengthAt: number, flags: number): Waiting {
-  const listener = socketOf(caller, descriptor);
+  const [listener, { descriptors, descriptorsMax }] = [socketOf(caller, descriptor), caller.process];
+  // The connection stays in the queue.
+  if (descriptors.lowestFree(0) >= descriptorsMax) return E.MFILE;
   const socket = yield* caller.until(
     () => listener.accept(flags & O.nonBlocking),
     waitFor(caller, listener, option.receiveTimeout),

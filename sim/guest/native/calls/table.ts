@@ -3,7 +3,7 @@
  */
 import type { Call, Caller, Waiting } from "../kernel/caller.ts";
 import { after } from "../kernel/time.ts";
-import { callNumber } from "../linux/x86-64.ts";
+import { callNumber, layout } from "../linux/x86-64.ts";
 import { attributeCalls } from "./attributes.ts";
 import { contentCalls } from "./contents.ts";
 import { descriptorCalls } from "./descriptors.ts";
@@ -23,9 +23,6 @@ import { watchCalls } from "./watches.ts";
 /** A thread can stall before these calls, with which it acts on other threads, on its peers or on its disk. */
 const stallingCalls =
   /^(?:futex|p?writev?(?:64)?|send(?:to|msg)|connect|accept4?|close|f(?:data)?sync|rename(?:at2?)?|unlink(?:at)?)$/;
-
-/** The tops of all stacks of one kind have the same remainder, also those of goroutines. */
-const stackAlignment = 2_048;
 
 /** By their numbers. */
 export function callTable(): readonly (Call | undefined)[] {
@@ -72,7 +69,7 @@ function withStalls(name: string, call: Call): Call {
  */
 function stallOf({ machine, thread, process }: Caller, name: string): number {
   const { stalls, timeline } = machine;
-  const place = `${name} ${thread.tracee.registers.stackAt % stackAlignment}`;
+  const place = `${name} ${thread.tracee.registers.stackAt % layout.stackAlignment}`;
   const site = stalls.siteOf(place, `${place} ${process.name} ${thread.name.replace(/\d+/g, "")}`);
   const durationNs = site === 0 ? 0 : stalls.pass(site, timeline.nowNs);
   if (durationNs >= 0) return durationNs;

@@ -4,6 +4,7 @@
 import { type FileNode, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { sizeOf } from "../../machine/descriptors.ts";
 import type { Disk } from "../../machine/disk.ts";
+import type { Lock } from "../../machine/locks.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { longs, pageBytes } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
@@ -20,6 +21,8 @@ export class Volume {
   readonly copies: MappedCopies;
   /** Notifies when a lock may have become free. */
   readonly unlocks = new Watched();
+  /** For each lock that a call waits for, a function that returns the lock in its way. */
+  readonly awaitedLocks = new Map<Lock, () => Lock | undefined>();
   readonly #pipes = new Map<TreeNode, Pipe>();
 
   constructor(disk: Disk, device: number) {

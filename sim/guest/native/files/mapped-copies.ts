@@ -3,7 +3,7 @@
  * share. Each write to the file is copied into it. Stores into it are found by comparison: before a call uses the file,
  * and when the processes end. They then are unsynced writes, which a kill keeps and a power loss may not.
  */
-import { closeSync, ftruncateSync, readSync, writeSync } from "node:fs";
+import { ftruncateSync, readSync, writeSync } from "node:fs";
 import type { FileNode } from "../../../../scenarios/disk/file-tree.ts";
 import type { Disk, MappedFiles } from "../../machine/disk.ts";
 import { pageBytes, roundUp } from "../linux/bytes.ts";
@@ -66,7 +66,8 @@ export class MappedCopies implements MappedFiles {
   close(): void {
     for (const [file, { descriptor }] of this.#copies) {
       if (file.links > 0) this.beforeSync(file);
-      closeSync(descriptor);
+      // Node warns if a worker closes a descriptor that Node has not opened.
+      supervisor().call(callNumber("close"), descriptor);
     }
     this.#copies.clear();
   }

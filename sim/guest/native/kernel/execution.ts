@@ -43,10 +43,13 @@ export interface ExecutionOptions {
   onCall(call: MadeCall): void;
   /** Runs before a fault without a handler ends the process. */
   onFault(fault: Fault): void;
+  /** Runs when the thread has been in one cycle without a call for about a virtual second. */
+  onLongSpin(): void;
 }
 
 /** A thread in a cycle sleeps for this time, times the number of its sleeps in a row. */
 const spinSleepNs = nsPerMs / 2;
+const longSpinSleeps = 64;
 const firstWallNs = BigInt(firstWallSeconds) * BigInt(nsPerSecond);
 
 /** `stack_t`, as sigaltstack(2) gives it. */
@@ -97,6 +100,7 @@ export class Execution {
     thread.cpuNs += costNs;
     if (stop === "cycle") this.#waiting = this.#rest();
     else if (stop !== "call" && !this.#readsCounter(stop)) this.#raise(stop);
+    if (this.#spinSleeps === longSpinSleeps) this.#options.onLongSpin();
     return stop === "call";
   }
 

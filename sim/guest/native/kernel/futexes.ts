@@ -1,7 +1,15 @@
 /*
  * The threads that wait on futexes. No other thread runs between a comparison and its wait, so no wake-up is lost.
  */
+import { get64, ints } from "../linux/bytes.ts";
+import { Refusal } from "../linux/errors.ts";
+import type { AddressSpace } from "./address-space.ts";
 import type { Thread } from "./thread.ts";
+
+/** The parts of the word of a robust mutex. */
+const [hasWaiters, ownerDied, ownerMask] = [1 << 31, 1 << 30, (1 << 30) - 1];
+/** As on Linux, a longer list counts as a loop. */
+const robustMutexesMax = 2_048;
 
 /** A thread waits until a wake-up has removed this from its queue. */
 export interface Waiter {
@@ -40,5 +48,27 @@ export class Futexes {
     const woken = this.take(key, countMax, bits);
     for (const { thread } of woken) thread.wake();
     return woken.length;
+  }
+
+  /** Marks each robust mutex of a thread that ends, so that its next owner gets EOWNERDEAD. Source: set_robust_list(2). */
+  abandon({ id, tracee, robustListAt: headAt }: Thread, space: AddressSpace): void {
+    if (headAt === 0) return;
+    // The lowest bit of a pointer marks a mutex with priority inheritance.
+    const pointerAt = (at: number): number => 2 * Math.floor(get64(tracee.read(at, 8)) / 2);
+    try {
+      const [offset, pendingAt] = [get64(tracee.read(headAt + 8, 8)), pointerAt(headAt + 16)];
+      const entries = new Set(pendingAt === 0 ? [] : [pendingAt]);
+      for (let [at, left] = [pointerAt(headAt), robustMutexesMax]; at !== headAt && left-- > 0; at = pointerAt(at))
+        entries.add(at);
+      for (const at of [...entries].map((entry) => entry + offset)) {
+        const word = tracee.read(at, 4).readInt32LE();
+        if ((word & ownerMask) === id) tracee.write(at, ints((word & hasWaiters) | ownerDied));
+        // The thread may also have ended between an unlock and its wake-up.
+        if ([0, id].includes(word & ownerMask)) this.wake(space.keyOf(at), 1);
+      }
+    } catch (error) {
+      // Linux also gives up at a bad address.
+      if (!(error instanceof Refusal)) throw error;
+    }
   }
 }

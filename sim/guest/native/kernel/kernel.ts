@@ -136,7 +136,7 @@ export class Kernel {
 
   /** Replaces the real process. The new first thread has the mask and the signals of the caller. */
   exec(process: Process, caller: Thread, image: Image): void {
-    this.#endThreads(process);
+    this.#endThreads(process, false);
     process.image = image;
     process.space = new AddressSpace(this.newId());
     const thread = this.addThread(process, Tracee.launch(), process.id);
@@ -213,12 +213,13 @@ export class Kernel {
   #remove(process: Process, status: number, isSilent: boolean): void {
     process.endStatus = status;
     process.isBorrowing = false;
-    this.#endThreads(process);
+    this.#endThreads(process, isSilent);
     for (const timer of process.timers.values()) timer.set();
     for (const number of process.descriptors.numbers) process.descriptors.close(number, isSilent);
   }
 
-  #endThreads(process: Process): void {
+  #endThreads(process: Process, isSilent: boolean): void {
+    if (!isSilent) for (const thread of process.liveThreads) this.futexes.abandon(thread, process.space);
     const threads = process.threads.splice(0);
     Tracee.kill(threads.map(({ tracee }) => tracee));
     for (const thread of threads) {

@@ -120,7 +120,8 @@ export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBy
   const table = Buffer.concat(
     [count, ...pointers.slice(0, count), 0, ...pointers.slice(count), 0, ...facts].map((value) => longs(value)),
   );
-  const stackAt = roundUp(textsAt - table.length - 15, 16);
+  // The sites of stalls must not depend on the lengths of the arguments.
+  const stackAt = roundUp(textsAt - table.length + 1, layout.stackAlignment) - layout.stackAlignment;
   tracee.write(textsAt, texts);
   tracee.write(stackAt, table);
   const entryAt = interpreter === undefined ? shift + program.entryAt : interpreterShift + interpreter.entryAt;

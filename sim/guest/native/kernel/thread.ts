@@ -21,6 +21,8 @@ export class Thread {
   extendedStates = new Map<number, Buffer>();
   /** The word that is cleared and woken when it ends. */
   idAt = 0;
+  /** The head of its list of robust mutexes, or 0. */
+  robustListAt = 0;
   cpuNs = 0;
   readonly #onReady: (thread: Thread) => void;
 

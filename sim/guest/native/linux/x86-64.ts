@@ -72,6 +72,8 @@ export const layout = {
   heapAt: 0x4e00_0000_0000,
   stackAt: 0x4f00_0000_0000,
   stackBytes: 8 << 20,
+  /** The first frames of all stacks of one kind have the same remainder by this, also those of goroutines. */
+  stackAlignment: 2_048,
   /** One page of code, and then one page that all guests share with the supervisor. */
   codeAt: 0x5000_0000_0000,
   randomFrom: 0x5500_0000_0000,
@@ -327,7 +329,7 @@ function filter(): Buffer {
   const load = (offset: number): Buffer => step(0x20, offset);
   const give = (action: number): Buffer => step(0x06, action);
   const ifEqual = (value: number, ...steps: Buffer[]): Buffer[] => [step(0x15, value, 0, steps.length), ...steps];
-  const [allow, trace, succeed] = [give(0x7fff_0000), give(0x7ff0_0000), give(0x5_0000)];
+  const [allow, trace] = [give(0x7fff_0000), give(0x7ff0_0000)];
   const onCall = (name: string, ...steps: Buffer[]): Buffer[] => ifEqual(callNumber(name), ...steps);
   const [number, architecture, lowAddress, highAddress, thirdArgument, dontNeed] = [0, 4, 8, 12, 32, 4];
   const inGate = [load(number), ...gateCalls.flatMap((name) => onCall(name, allow))];
@@ -335,7 +337,6 @@ function filter(): Buffer {
     load(number),
     // These change only the memory of their caller, and depend on nothing else. So they need no stop.
     ...["munmap", "mprotect"].flatMap((name) => onCall(name, allow)),
-    ...onCall("set_robust_list", succeed),
     ...onCall("madvise", load(thirdArgument), ...ifEqual(dontNeed, allow)),
     load(lowAddress),
     ...ifEqual((gateAt + 4) % 2 ** 32, load(highAddress), ...ifEqual(Math.floor(gateAt / 2 ** 32), ...inGate)),

@@ -14,6 +14,7 @@ import { family, type Message, option, SocketFile, type SocketKind, shut } from 
 const unbound: Address = { ip: anyIp, port: 0 };
 /** The first 12 bytes of an address of IPv4 within IPv6. */
 const mappedPrefix = Buffer.from("00000000000000000000ffff", "hex");
+const tcpStates = { established: 1, synSent: 2, finWait2: 5, close: 7, closeWait: 8, listen: 10 } as const;
 const isMulticast = (ip: number): boolean => ip >>> 28 === 14 || ip === 0xffff_ffff;
 
 /** A `sockaddr_in` or a `sockaddr_in6`. */
@@ -119,6 +120,12 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
     return this.inner.connection?.unread.reduce((sum, part) => sum + part.length, 0) ?? 0;
   }
 
+  /** Of TCP_INFO, only the state is known. */
+  override getOption(name: string): Buffer {
+    const value = super.getOption(name);
+    return name === option.tcpInfo ? padded(value.length, Buffer.of(this.#state)) : value;
+  }
+
   override listen(): number {
     if (this.inner.listener !== undefined) return 0;
     if (this.inner.connection !== undefined) return E.INVAL;
@@ -200,6 +207,14 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   get #status(): number {
     const { connection } = this.inner;
     return connection === undefined ? E.NOTCONN : resultOf(connection.status);
+  }
+
+  get #state(): number {
+    if (this.isListening) return tcpStates.listen;
+    if (this.#status !== 0) return this.#status === E.INPROGRESS ? tcpStates.synSent : tcpStates.close;
+    const isMute = (this.shutBits & shut.writing) !== 0;
+    if (this.inner.connection?.hasPeerEnded) return isMute ? tcpStates.close : tcpStates.closeWait;
+    return isMute ? tcpStates.finWait2 : tcpStates.established;
   }
 
   get #hasError(): boolean {
