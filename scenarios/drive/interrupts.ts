@@ -41,6 +41,7 @@ export const diskTraps: { readonly [Moment in DiskMoment]: Omit<Trap, "id" | "co
   renamed: { when: "after", calls: ["rename"], file: "any" },
   fileRemoved: { when: "after", calls: ["remove"], file: "any" },
   directorySyncStarted: { when: "before", calls: ["directorySync"], file: "any" },
+  synced: { when: "after", calls: ["sync"], file: "any" },
 };
 
 /** A member that is held in a call cannot shut down or defragment, and stops for SIGSTOP only after the call. */

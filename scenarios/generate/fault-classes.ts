@@ -105,7 +105,7 @@ const powerLoss = { kind: "powerLoss", needs: "powerLoss" } as const;
 export const sequenceClasses: ClassRows = {
   kills: { ...kill, faults: crashes("kill"), weight: 3, outage: "kill" },
   repeatedKills: { ...kill, faults: repeatedCrashes("kill"), weight: 2 },
-  terminations: { ...kill, faults: crashes("terminate") },
+  terminations: { ...kill, faults: crashes("terminate"), outage: "terminate" },
   crashesAtCalls: { ...kill, needs: "goroutines", faults: crashesAtCalls, weight: 2 },
   crashesAtFileSteps: { ...kill, needs: "fileCalls", faults: crashesAt(fileSteps) },
   powerLosses: { ...powerLoss, faults: crashes("powerLoss"), weight: 5, outage: "powerLoss" },

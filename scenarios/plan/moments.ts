@@ -33,6 +33,7 @@ const diskMoments = {
   renamed: "has renamed a file",
   fileRemoved: "has removed a file",
   directorySyncStarted: "starts a sync of a directory",
+  synced: "has synced a file",
 } as const;
 
 /** A drill makes these requests itself, for the fault `defragment`. */

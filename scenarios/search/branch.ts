@@ -3,7 +3,7 @@
  * it. Nothing that a branch adds or removes lies before that moment.
  *
  * The usual step depends on the landmark:
- * - After a change of a file, the node crashes or its disk fails.
+ * - Just before or after a change of a file, the node crashes or its disk fails.
  * - At a function, only the goroutine that has reached it stalls, while another fault happens.
  * - At a log line or an assertion, the node crashes, is cut off or gets an operation. Or the last faults end, or come
  *   again.
@@ -30,6 +30,8 @@ export interface Branch extends Pick<Landmark, "kind" | "member"> {
   readonly atMs: number;
   /** As in the landmark. */
   readonly site?: number | undefined;
+  /** As in the landmark. Only the first branch at a change of a file has it. */
+  readonly call?: number | undefined;
   readonly seed: number;
 }
 
@@ -54,7 +56,7 @@ export function branchOf(
   const { load } = branching;
   const kept = load === undefined ? plan.faults : pastOf(plan.faults, branch.atMs, 3 * electionMsOf(context));
   const scene = { ...branch, context, profile, branching, kept, syncMsMax: plan.syncMs.max };
-  const step = oneOf(random, steps[branch.kind])(scene);
+  const step = branch.call === undefined ? oneOf(random, steps[branch.kind])(scene) : crashBefore(branch.call, scene);
   const added = step.length > 0 ? step : anyEpisode(scene);
   const lastMs = Math.max(branch.atMs, ...added.map(({ atMs }) => atMs));
   // What the first step has left behind may show only after another fault.
@@ -84,7 +86,7 @@ type Step = (scene: Scene) => readonly PlannedFault[];
 
 /** The steps that suit each kind of landmark, each as often as it is chosen. */
 const steps: { readonly [Kind in Branch["kind"]]: readonly [Step, ...Step[]] } = {
-  file: [crash, crash, crash, crash, crash, crash, diskError, anyEpisode],
+  file: [crash, crash, crash, crash, diskError, diskError, anyEpisode],
   site: [stall, stall, stall, stall, stall, crash, anyEpisode],
   line: [crash, crash, outage, outage, operation, operation, repetition, repetition, healing, anyEpisode],
 };
@@ -120,6 +122,14 @@ function crash(scene: Scene): readonly PlannedFault[] {
   return someOf(random, rows, 1).flatMap(({ outage = "kill" }) =>
     [member, ...others].flatMap((name) => outageOf(outage, name, episode)),
   );
+}
+
+/** The node crashes just before the change of a file, for example with a new file that is still empty. */
+function crashBefore(call: number, { atMs, context, branching }: Scene): readonly PlannedFault[] {
+  const { random } = context;
+  const crashes = branching.rows.flatMap(({ outage }) => (outage === "kill" || outage === "powerLoss" ? outage : []));
+  const how = { after: "hostCalled", count: call, forMs: upTo(random, electionMsOf(context)) } as const;
+  return someOf(random, crashes, 1).map((by) => at(atMs).interrupt({ ...how, by }));
 }
 
 /** Takes the node out of the cluster, or else one with which it may be working. */

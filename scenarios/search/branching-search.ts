@@ -8,7 +8,7 @@ import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
 import type { Plan } from "../plan/plan.ts";
 import { someOf, withProbability } from "../random-values.ts";
 import { type Branch, branchOf } from "./branch.ts";
-import type { Landmark } from "./landmarks.ts";
+import { firstNameOf, type Landmark } from "./landmarks.ts";
 import { PlanSearch, type PlanSearchOptions } from "./plan-search.ts";
 
 /** Generates a plan: that of a seed, changed by each branch in turn. */
@@ -31,9 +31,8 @@ interface Visit {
 }
 
 interface Known {
-  /** The runs that have reached the landmark, and the branches that have begun there. */
+  /** The runs that have reached the landmark. */
   runs: number;
-  branches: number;
   /** A sample of those runs. */
   readonly visits: Visit[];
 }
@@ -43,6 +42,8 @@ const visitsMax = 6;
 const branchesMax = 4;
 /** Earlier landmarks belong to the calm cluster. */
 const firstMs = 100;
+/** Of the branches, until each change of a file has had one. A server has only some dozens of them. */
+const untriedPercent = 50;
 const inheritedPercent = 30;
 const savedMax = 100;
 
@@ -53,6 +54,8 @@ export class BranchingSearch {
   readonly #inherited: Descent[];
   /** By the name of the landmark. */
   readonly #known = new Map<string, Known>();
+  /** The branches that have begun at a landmark, whichever time a node had reached it. */
+  readonly #branches = new Map<string, number>();
   #runs = 0;
 
   /** @param inherited what other searches have saved. It runs again, because the server may have changed */
@@ -93,7 +96,7 @@ export class BranchingSearch {
       const { name, atMs } = landmark;
       if (atMs <= sharedUntilMs || atMs >= plan.phases.safetyMs || counted.has(name)) continue;
       counted.add(name);
-      const known = this.#known.get(name) ?? { runs: 0, branches: 0, visits: [] };
+      const known = this.#known.get(name) ?? { runs: 0, visits: [] };
       this.#known.set(name, known);
       known.runs += 1;
       if (!isKept || atMs < firstMs) continue;
@@ -104,26 +107,37 @@ export class BranchingSearch {
   }
 
   /**
-   * Each kind gets a third of the branches, because a server has far more lines than steps of files. A landmark is chosen
+   * Each kind gets a third of the other branches, because a server has far more lines than steps of files. A landmark is chosen
    * the more often, the fewer runs have reached it, the fewer branches have begun there, and the sooner a run gets there.
    */
   #branch(): Descent | undefined {
     const random = this.#random;
     const all = [...this.#known.values()].flatMap((known) =>
       someOf(random, known.visits, 1).map((visit) => {
-        return { known, visit, weight: 1 / (Math.sqrt(known.runs) * (1 + known.branches) * visit.cost) };
+        const branches = this.#branches.get(firstNameOf(visit.landmark)) ?? 0;
+        return { visit, branches, weight: 1 / (Math.sqrt(known.runs) * (1 + branches) * visit.cost) };
       }),
     );
     const [kind] = someOf(random, [...new Set(all.map(({ visit }) => visit.landmark.kind))], 1);
-    const offers = all.filter(({ visit }) => visit.landmark.kind === kind);
+    const untried = all.filter(({ visit, branches }) => visit.landmark.kind === "file" && branches === 0);
+    const takesUntried = withProbability(random, untriedPercent) && untried.length > 0;
+    const offers = takesUntried ? untried : all.filter(({ visit }) => visit.landmark.kind === kind);
     let rest = (offers.reduce((sum, { weight }) => sum + weight, 0) * random.nextUint32()) / 2 ** 32;
-    for (const { known, visit, weight } of offers) {
+    for (const { visit, branches, weight } of offers) {
       rest -= weight;
       if (rest >= 0) continue;
       const { descent, landmark } = visit;
       const { member, site } = landmark;
-      known.branches += 1;
-      const branch = { atMs: Math.floor(landmark.atMs), member, kind: landmark.kind, site, seed: random.nextUint32() };
+      const call = branches === 0 ? landmark.call : undefined;
+      this.#branches.set(firstNameOf(landmark), branches + 1);
+      const branch = {
+        atMs: Math.floor(landmark.atMs),
+        member,
+        kind: landmark.kind,
+        site,
+        call,
+        seed: random.nextUint32(),
+      };
       return { seed: descent.seed, branches: [...descent.branches, branch] };
     }
     return undefined;

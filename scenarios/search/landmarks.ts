@@ -15,6 +15,8 @@ export interface Landmark {
   readonly atMs: number;
   /** Set for the kind "site". */
   readonly site?: number;
+  /** Set for the kind "file": its number among the moments `hostCalled` of its millisecond, from 1. */
+  readonly call?: number;
 }
 
 /** A second and a third time at the same node count as landmarks of their own, because they meet what the first has left. */
@@ -37,6 +39,9 @@ export class Landmarks {
     this.all.push(times === 1 ? landmark : { ...landmark, name: `${landmark.name} (${times})` });
   }
 }
+
+/** The name without the number of its time. */
+export const firstNameOf = ({ name }: Landmark): string => name.replace(/ \(\d\)$/, "");
 
 /** Names with a digit differ from run to run, and so do some without: a random suffix is long, or has capitals. */
 export const formOfPath = (path: string): string => path.replace(/[a-z]*[\dA-Z][^/.]*|[a-z]{12,}/g, "N");

@@ -119,6 +119,8 @@ export class FinalSession {
   readonly #givenUp = new Set<number>();
   /** By read and member: the acknowledged call that the last read lacked, after the time to catch up. */
   readonly #lacking = new Map<Read, Map<number, number | undefined>>();
+  /** The first answer to each read since it was last repeated. */
+  readonly #firstAnswers = new Map<Read, OperationAnswer>();
   #leader = 0;
   /** By its length: the end of the time in which answers may catch up. */
   readonly #catchUpEndsMs = new Map<number, number>();
@@ -272,7 +274,11 @@ export class FinalSession {
 
   /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
   #handleValue(step: Step, read: Read, answer: OperationAnswer, nowMs: number): void {
-    const missed = read.awaited?.(answer);
+    const first = this.#firstAnswers.get(read);
+    const awaited = read.awaited?.(answer);
+    const missed = awaited ?? (first === undefined || read.isFresh ? undefined : read.differenceOf?.(first, answer));
+    if (missed === undefined) this.#firstAnswers.set(read, first ?? answer);
+    else this.#firstAnswers.delete(read);
     const lacking = (this.#lacking.get(read) ?? new Map()).set(step.member, undefined);
     this.#lacking.set(read, lacking);
     this.#advance();
@@ -286,7 +292,14 @@ export class FinalSession {
       return;
     }
     this.#isStale = true;
-    if (!read.isFresh && missed !== "agreement") lacking.set(step.member, missed.id);
+    if (read.isFresh || missed === "agreement") return;
+    if (awaited !== undefined) lacking.set(step.member, missed.id);
+    else if (this.#missing.length === 0)
+      this.#noteMissing(
+        step,
+        `the members still disagree on the effect of call ${missed.id} after ${this.#boundMs} ms`,
+        [missed.id],
+      );
   }
 
   /** A write that all members lack is lost, which the check `durable` reports. */

@@ -93,6 +93,8 @@ export interface FinalRead<Request = Tagged, Answer = Tagged> {
   readonly isFresh?: boolean;
   /** Returns what the answer lacks. All nodes are then read again: only a write that stays away is lost. */
   awaited?(answer: Answer): Call | "agreement" | undefined;
+  /** Returns a write that only one of two answers shows. Each node must show it in the end, or none. */
+  differenceOf?(one: Answer, other: Answer): Call | undefined;
   /** Each node is asked, even if only the leader answers other reads. */
   readonly isOfEachNode?: boolean;
 }

@@ -33,7 +33,10 @@ const runShapes: { readonly [Kind in keyof Runs]: Shape } = {
     scenario: name,
     seed: number,
     branches: listOf(
-      objectOf({ atMs: milliseconds, member: name, kind: oneOfTexts(landmarkKinds), seed: number }, { site }),
+      objectOf(
+        { atMs: milliseconds, member: name, kind: oneOfTexts(landmarkKinds), seed: number },
+        { site, call: number },
+      ),
     ),
   }),
 };

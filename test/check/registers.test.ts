@@ -102,9 +102,10 @@ function finalReads(
   valueAt: (member: number, nowMs: number) => string | undefined,
   leader?: number,
   how: FinalReads = {},
+  later: readonly HistoryEvent[] = [],
 ) {
   const recorder = new Recorder({ plan: { clients: [], watches: [] } });
-  for (const event of [...put("a"), final]) recorder.record(event);
+  for (const event of [...put("a"), ...later, final]) recorder.record(event);
   const session = new FinalSession({
     members: ["n1", "n2"],
     recorder,
@@ -145,6 +146,14 @@ function finalReads(
 test("after a stale final read, all members are read again until it has caught up", () => {
   const result = finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? undefined : "a"));
   expect(result).toEqual({ asked: [0, 1, 0, 1], missing: [] });
+});
+
+test("a write with an unknown outcome must reach all members, or none", () => {
+  const lost = put("b", "unknown");
+  expect(finalReads((member) => (member === 1 ? "b" : "a"), undefined, {}, lost).missing).toEqual(["n2"]);
+  expect(
+    finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? "b" : "a"), undefined, {}, lost).missing,
+  ).toEqual([]);
 });
 
 test("after a restart, only that member repeats a read that must be fresh, and all repeat one that may be stale", () => {

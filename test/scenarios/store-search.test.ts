@@ -93,6 +93,21 @@ describe("the plans of a store", () => {
     expect(Math.max(...starts.map((ms) => starts.filter((other) => other === ms).length))).toBeGreaterThan(100);
   });
 
+  test("hand the majority over without a pause, and write a new key at each node then", () => {
+    const plans = simulated.filter(({ features = [] }) => features.includes("faults-of/handovers"));
+    const swapsMs = ({ faults }: Plan): number[] =>
+      faults.flatMap(({ atMs, fault }, position) => {
+        const before = faults[position - 1];
+        return fault.fault === "isolate" && before?.atMs === atMs && before.fault.fault === "healNetwork" ? atMs : [];
+      });
+    const plan = plans.find((each) => swapsMs(each).length > 0) ?? expect.unreachable();
+    const [swapMs = 0] = swapsMs(plan);
+    const writers = plan.clients.filter(
+      ({ failover, calls }) => !failover && Math.abs((calls[0]?.atMs ?? 0) - swapMs) < 40,
+    );
+    expect(new Set(writers.map(({ home }) => home)).size).toBe(3);
+  });
+
   test("have a steady load for the default seed, so that a single run gives each check its evidence", () => {
     expect(simulated[1]?.features).toContain("load-of/steady");
   });
@@ -140,7 +155,7 @@ describe("the plans of a store", () => {
     const withoutPowerLoss = faultsOf(plansOf(40, { exceptFaults: ["powerLoss"] })).flatMap(withMadeFault);
     expect(withoutPowerLoss.filter((fault) => "powerLoss" in fault && fault.powerLoss)).toEqual([]);
     const exceptFaults = ["kill", "partition", "slowLinks", "slowDisk", "failingDisk", "clockJump"] as const;
-    expect(namesOf(plansOf(20, { exceptFaults }))).toEqual(["pause", "stall"]);
+    expect(namesOf(plansOf(20, { exceptFaults }))).toEqual(["interrupt", "pause", "stall"]);
   });
 
   test("have damage and operations only if the file names them, and damage one node in each sequence", () => {

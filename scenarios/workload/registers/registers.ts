@@ -99,6 +99,13 @@ export const registers = {
       isFresh: store.promises.includes("linearizable-reads"),
       awaited: (answer) =>
         catchesUp && answer.op === "range" ? writes.replacing(key, answer.kvs[0]?.value) : undefined,
+      differenceOf(...answers) {
+        const values = new Set(answers.map((answer) => (answer.op === "range" ? answer.kvs[0]?.value : undefined)));
+        const writers = [...values].flatMap((value) =>
+          value === undefined ? [] : (writes.writerOf(key, value) ?? []),
+        );
+        return catchesUp && values.size > 1 ? writers.sort((a, b) => a.call - b.call).at(-1) : undefined;
+      },
     }));
   },
   finalWritesOf: finalValuesOf,

@@ -126,7 +126,8 @@ export abstract class GuestNode {
     const { stalls, disk } = this.machine;
     this.landmarks = new Landmarks();
     stalls.onFirstPass = (site) => this.reach({ kind: "site", name: String(site), site });
-    disk.onChange = ({ call, path }) => this.reach({ kind: "file", name: `${call} ${formOfPath(path)}` });
+    disk.onChange = ({ call, path }) =>
+      this.reach({ kind: "file", name: `${call} ${formOfPath(path)}`, call: this.stage.hostCalls() });
   }
 
   reach(reached: Omit<Landmark, "member" | "atMs">): void {

@@ -29,6 +29,8 @@ export interface Stage {
   readonly log: (node: string, line: LogLine) => void;
   /** Runs inside a call of the node to its host. */
   readonly notice: (node: string, moment: CriticalMoment) => void;
+  /** How often the nodes have noticed `hostCalled` in this millisecond of the history. */
+  readonly hostCalls: () => number;
   readonly started: (node: string) => void;
   readonly ended: (node: string, end: End) => void;
   /** Ends the run without a verdict. */

@@ -81,6 +81,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   #ending: Ending | undefined;
   #leaks: LeakSearch | undefined;
   #hasEnded = false;
+  readonly #hostCalls = { atMs: 0, count: 0 };
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
 
@@ -110,6 +111,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const stage: Stage = {
       ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs },
       ...{ log: this.#log, notice: this.#notice, ended: this.#noteEnd },
+      hostCalls: () => this.#hostCalls.count,
       record: (event) => this.run.record(event),
       started: (name) => this.run.started(name),
       giveUp: (reason) => {
@@ -242,8 +244,15 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   readonly #notice = (name: string, moment: CriticalMoment): void => {
     if (moment === "snapshotInstalled" && this.#ending === undefined) this.installedSnapshots += 1;
+    if (moment === "hostCalled") this.#countHostCall();
     this.#machines?.notice(name, moment);
   };
+
+  #countHostCall(): void {
+    const [calls, atMs] = [this.#hostCalls, Math.floor(this.nowMs())];
+    calls.count = atMs === calls.atMs ? calls.count + 1 : 1;
+    calls.atMs = atMs;
+  }
 
   readonly #log = (lane: string, { text, place, describe }: LogLine): void => {
     if (this.#ending !== undefined) return;

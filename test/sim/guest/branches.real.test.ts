@@ -43,5 +43,13 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
       expect(await digestOf(branch, atMs - 0.001)).toBe(before);
       expect(await digestOf(branch)).not.toBe(result.digest);
     }
+
+    // A change that follows another call within its millisecond.
+    const change = reached.landmarks.find(({ call = 0, atMs }) => call > 1 && atMs > 10) ?? expect.unreachable();
+    const exact = branchOf(plan, { ...change, atMs: Math.floor(change.atMs), seed: 1 }, { branching, profile, random });
+    const { history } = (await runOnGuests(complete(exact))).result;
+    expect(history).toContainEqual(
+      expect.objectContaining({ fault: "interrupt", atMs: change.atMs, members: [change.member] }),
+    );
   });
 });

@@ -53,6 +53,21 @@ const duringOperations: Aim = ({ atMs, faults }, { random }) =>
     ? several(3, () => ({ fromMs: atMs + upTo(random, 8) - 2, calls: 2, sources: [newKeys(1), writes(1)] }))
     : [];
 
+/**
+ * A write at each node as a fault begins, of which a deposed leader may keep one. Another write follows when the others
+ * have had time for an election. No later write hides the loss of these new keys.
+ */
+const eachSide: Aim = ({ atMs, nextMs, faults }, context) => {
+  const { random, members } = context;
+  if (faults.every(({ fault }) => isRepair(fault))) return [];
+  const sources = [newKeys(1)];
+  const fromMs = atMs + oneOf(random, [-upTo(random, 8), 1 + upTo(random, 32), 1 + upTo(random, 32)]);
+  const early = members.map((_, staysAt) => ({ fromMs, calls: 1, sources, staysAt }));
+  const lateMs = nextMs - upTo(random, (nextMs - atMs) >> 2);
+  const late = someOf(random, early, 2).map((volley) => ({ ...volley, fromMs: lateMs }));
+  return nextMs - atMs < electionMsOf(context) >> 1 ? early : [...early, ...late];
+};
+
 /** A few calls that a node misses. */
 const missed: Aim = ({ atMs, nextMs }, context, { sources }) => {
   const { random } = context;
@@ -121,12 +136,12 @@ const aimed =
 
 /** All calls of a light run from its first fault on. */
 export const nearFaults = aimed((moments, context, shape) => {
-  const probes = { fromMs: context.safetyMs, untilMs: context.callsUntilMs, calls: probeCalls, sources: [writes(1)] };
   const { random } = context;
   // Each run spends its calls on other aims.
   const aims = [
     { aim: duringOperations, percent: 100 },
     { aim: around, percent: 80 },
+    { aim: eachSide, percent: oneOf(random, [0, 30, 80]) },
     { aim: missed, percent: oneOf(random, [20, 50, 90]) },
     { aim: afterNews, percent: oneOf(random, [0, 15, 70]) },
     { aim: compared, percent: oneOf(random, [0, 20, 60]) },
@@ -141,15 +156,28 @@ export const nearFaults = aimed((moments, context, shape) => {
     left -= calls;
     return offer;
   });
+  return [...volleys, ...backlogsOf(moments, context, shape), ...probesOf(context)];
+});
+
+/** All calls of a run in which the majority changes again and again. */
+export const onEachSide = aimed((moments, context, shape) => [
+  ...moments.slice(0, 10).flatMap((moment) => eachSide(moment, context, shape)),
+  ...backlogsOf(moments, context, shape),
+  ...probesOf(context),
+]);
+
+function backlogsOf(moments: readonly Moment[], context: GenerationContext, shape: LoadShape): readonly Volley[] {
+  const { random } = context;
   const outages = moments.filter(
     ({ atMs, nextMs, faults }) =>
       nextMs - atMs >= electionMsOf(context) && !faults.every(({ fault }) => isRepair(fault)),
   );
-  const backlogs = someOf(random, outages, oneOf(random, [0, 0, 0, 1, 1, 2])).flatMap((it) =>
-    backlog(it, context, shape),
-  );
-  return [...volleys, ...backlogs, probes, probes];
-});
+  return someOf(random, outages, oneOf(random, [0, 0, 0, 1, 1, 2])).flatMap((it) => backlog(it, context, shape));
+}
+
+/** The writes that prove progress after the healing. */
+const probesOf = ({ safetyMs, callsUntilMs }: GenerationContext): Volley[] =>
+  several(2, () => ({ fromMs: safetyMs, untilMs: callsUntilMs, calls: probeCalls, sources: [writes(1)] }));
 
 /** Writes before the first fault, because a store that is slow to recover may acknowledge nothing until the healing. */
 export const opening = aimed((_, __, { sources }) => [{ fromMs: 0, calls: 5, sources: [writes(4), ...sources] }]);
@@ -213,8 +241,10 @@ export const contention =
     );
   };
 
-/** Lasting faults begin with the run, and have no moment. */
-function momentsOf({ faults = [], safetyMs }: GenerationContext): Moment[] {
+/** Lasting faults begin with the run, and have no moment. Calls would use up the syncs for which an interrupt waits. */
+function momentsOf({ faults: all = [], safetyMs }: GenerationContext): Moment[] {
+  const awaitsSync = ({ fault }: PlannedFault): boolean => fault.fault === "interrupt" && fault.after === "synced";
+  const faults = all.filter((planned) => !awaitsSync(planned));
   const timesMs = [...new Set(faults.map(({ atMs }) => atMs))].filter((ms) => ms > 0);
   return timesMs.map((atMs, position) => ({
     atMs,

@@ -17,9 +17,9 @@ import type { WorldProfile } from "../../../plan/profile.ts";
 import type { Scenario, Workload } from "../../../plan/scenario.ts";
 import { oneOf, someOf, withProbability } from "../../../random-values.ts";
 import type { StoreFacts } from "../facts.ts";
-import { type AimedLoad, contention, floods, nearFaults, nearOperations, opening } from "./aimed-load.ts";
+import { type AimedLoad, contention, floods, nearFaults, nearOperations, onEachSide, opening } from "./aimed-load.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
-import { classRowsOf, storeFeatures, storeTopics } from "./store-topics.ts";
+import { classRowsOf, handoversTopic, storeFeatures, storeTopics } from "./store-topics.ts";
 
 /** What lists and commands know of the scenario without a store file. */
 export const storeFaults = {
@@ -37,6 +37,7 @@ const steadily: AimedLoad = (_, context, shape) => [...storeLoad(callsPerSecond,
 /** The parts of each load. */
 const loads = {
   light: [opening, nearFaults],
+  sides: [opening, onEachSide],
   steady: [steadily, nearOperations],
   heavy: [opening, nearFaults, floods],
 } as const;
@@ -91,7 +92,8 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };
       if (percent < 16) return { load: loadOf("steady"), faults: anyFaults, turn: turns.broad };
       // In real time, calls cost little, and faults come too late for calls that are aimed at them.
-      return { load: loadOf(profile.pace.awaitsRestarts ? "steady" : "light"), faults, turn: faults };
+      if (profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
+      return { load: loadOf(faults.name === handoversTopic ? "sides" : "light"), faults, turn: faults, isTuned: true };
     },
     combine(random, profile, recipe) {
       const { pace } = profile;
@@ -103,7 +105,8 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       const { added, names: features } = featuresFor(main, recipe, random, pace);
       const { settings = {}, ...topic } = joinTopics([...added, main]);
       const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
-      const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + 4 * failoverMs;
+      const elections = recipe.faults.name === handoversTopic ? 7 : 4;
+      const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + elections * failoverMs;
       const ms = waitsMs + Math.round(lengthMs * oneOf(random.fork("length"), pace.lengthFactors));
       return {
         ...(Object.keys(settings).length > 0 && { settings }),

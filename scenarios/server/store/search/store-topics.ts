@@ -10,7 +10,7 @@ import {
   singleClasses,
 } from "../../../generate/fault-classes.ts";
 import { laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
-import { laggingMembers, type Outage, outageOf, overlapping } from "../../../generate/outages.ts";
+import { handovers, laggingMembers, type Outage, outageOf, overlapping } from "../../../generate/outages.ts";
 import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../../generate/recipe.ts";
 import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../../generate/sequence.ts";
 import { anyMember } from "../../../generate/swarm.ts";
@@ -63,6 +63,9 @@ const relatives: { readonly [name: string]: readonly (StoreFault | Ability)[] } 
   operations: ["operations"],
 };
 
+/** Its runs need time for several elections, and writes at each node in each turn. */
+export const handoversTopic = "handovers";
+
 /** The topics of faults, with their runs in each round of a search. The first has all classes. Empty if none applies. */
 export function storeTopics(store: StoreFacts, profile: WorldProfile): (MainTopic & { share: number })[] {
   const rows = Object.values(classRowsOf(store)).filter(({ needs }) => profile.abilities.has(needs));
@@ -78,11 +81,20 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): (MainTopi
     return one === undefined ? [] : [overlapping([one, ...other])];
   };
   const [outage, ...outages] = rows.flatMap((row) => row.outage ?? []);
+  // Damages and operations.
+  const ownClasses = rows.flatMap(({ kind, faults }) => (kind === undefined ? faults : []));
   if (rows.length === 0) return [];
   return [
     topic("any-faults", 2, () => classesOf(rows, profile)),
     topic("pairs", 2, pairOf),
-    ...(outage && store.nodes > 1 ? [topic("lagging-node", 2, () => [laggingMembers([outage, ...outages])])] : []),
+    ...(outage && store.nodes > 1
+      ? [
+          topic("lagging-node", 2, () => [laggingMembers([outage, ...outages])]),
+          topic(handoversTopic, 6, () => [
+            handovers([outage, ...outages], ownClasses, profile.abilities.has("fileCalls")),
+          ]),
+        ]
+      : []),
     ...Object.entries(relatives).flatMap(([name, kinds]) => {
       const classes = classesOf(
         rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)),
@@ -130,7 +142,7 @@ export function storeFeatures(store: StoreFacts): FeatureKinds {
     ],
   );
   return {
-    fault: { features: featuresOfClasses(classRowsOf(store)), percents: [0, 0, 10, 25] },
+    fault: { features: featuresOfClasses(classRowsOf(store)), percents: [0, 0, 10, 25], tunedPercents: [0, 0, 5, 10] },
     lasting: {
       features: Object.fromEntries(lasting.map(([name, row]) => [name, featureOf(name, row)])),
       percents: [0, 30, 60],
