@@ -26,7 +26,7 @@ export interface PlanWorld extends FaultWorld, FinalReads, WriterWorld, Pick<Lin
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
   /** All nodes have answered the final reads. It may restart some, and answers with them. The reads are then repeated. */
-  readonly afterFinalReads?: ((answer: (restarted: readonly number[]) => void) => void) | undefined;
+  readonly afterFinalReads?: ((answer: (restarted: readonly string[]) => void) => void) | undefined;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
@@ -87,7 +87,7 @@ export class PlanRunner {
           this.#noteFinalReads(missing);
           // Watches have nothing to catch up with at a member that is broken.
           const end = () => this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
-          const goOn = (restarted: readonly number[]) => (restarted.length > 0 ? this.#beginFinal(restarted) : end());
+          const goOn = (restarted: readonly string[]) => (restarted.length > 0 ? this.#beginFinal(restarted) : end());
           // Each further series of reads would wait for the same answer until its time limit.
           if (missing.length > 0 || isStale || world.afterFinalReads === undefined) end();
           else world.afterFinalReads((restarted) => this.#handle(() => goOn(restarted)));
@@ -193,9 +193,13 @@ export class PlanRunner {
   };
 
   /** Another store may need as long for each of its nodes as for its first write. */
-  #beginFinal(restarted?: readonly number[]): void {
+  #beginFinal(restarted?: readonly string[]): void {
     const world = this.#world;
-    this.#sessions.beginFinal({ ...world, restarted }, world.keyByKey && world.plan.phases.progressBoundMs);
+    const mustAgree = world.plan.audits?.includes("agreement");
+    // A node that takes no calls may be behind any member.
+    const positions = restarted?.map((name) => world.members.indexOf(name));
+    const how = { ...world, mustAgree, restarted: positions?.includes(-1) ? undefined : positions };
+    this.#sessions.beginFinal(how, world.keyByKey && world.plan.phases.progressBoundMs);
   }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {

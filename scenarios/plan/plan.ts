@@ -264,8 +264,8 @@ export function missingWorkloadOf({ clients }: Plan, has: readonly string[] = []
   return missing && `the plan has calls of ${missing.name}; give --target a store file with ${missing.needs}`;
 }
 
-/** Each adds the check of its name. Only the simulator has "idle". */
-export const auditNames = ["majority", "restarts", "idle"] as const;
+/** Each adds the check of its name, but "agreement" adds to `final-reads`. Only the simulator has "idle". */
+export const auditNames = ["majority", "agreement", "restarts", "idle"] as const;
 
 export const leftOutKinds = ["fault", "check", "setting", "flag", "situation", "test"] as const;
 

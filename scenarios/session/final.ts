@@ -42,6 +42,8 @@ export interface FinalReads {
   readonly callMs?: number | undefined;
   /** With `keyByKey`: the members that have restarted since all were read. Only they get the reads that must be fresh. */
   readonly restarted?: readonly number[] | undefined;
+  /** With `keyByKey`: the members must also agree on each write with an unknown outcome. */
+  readonly mustAgree?: boolean | undefined;
 }
 
 /** A client that gives a call up sooner proves no lack of progress. */
@@ -114,6 +116,7 @@ export class FinalSession {
   /** Members whose read reported an older revision than a client had seen. Waiting would not repair them. */
   readonly #fallenBack = new Set<number>();
   readonly #boundMs: number;
+  readonly #mustAgree: boolean;
   readonly #attemptMs: number;
   /** Members that have failed the read of one key. They are not asked for the others. */
   readonly #givenUp = new Set<number>();
@@ -162,6 +165,7 @@ export class FinalSession {
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
     const { keyByKey, withoutHashes, recorder, restarted } = options;
     this.#attemptMs = Math.max(attemptMs, callMsOf(options));
+    this.#mustAgree = options.mustAgree === true;
     this.#boundMs = options.boundMs ?? stepBoundMs;
     const history = keyByKey && compileHistory(recorder.history);
     const ofStore =
@@ -274,7 +278,7 @@ export class FinalSession {
 
   /** After a stale value, all members are read again: one that still shows the write may be about to roll it back. */
   #handleValue(step: Step, read: Read, answer: OperationAnswer, nowMs: number): void {
-    const first = this.#firstAnswers.get(read);
+    const first = this.#mustAgree ? this.#firstAnswers.get(read) : undefined;
     const awaited = read.awaited?.(answer);
     const missed = awaited ?? (first === undefined || read.isFresh ? undefined : read.differenceOf?.(first, answer));
     if (missed === undefined) this.#firstAnswers.set(read, first ?? answer);
@@ -294,12 +298,10 @@ export class FinalSession {
     this.#isStale = true;
     if (read.isFresh || missed === "agreement") return;
     if (awaited !== undefined) lacking.set(step.member, missed.id);
-    else if (this.#missing.length === 0)
-      this.#noteMissing(
-        step,
-        `the members still disagree on the effect of call ${missed.id} after ${this.#boundMs} ms`,
-        [missed.id],
-      );
+    else if (this.#missing.length === 0) {
+      const text = `${this.#boundMs} ms after the healing, only some members show the effect of ${missed.text()}`;
+      this.#missing.push({ rule: "nodes-disagree", text, calls: [missed.id], watches: [], member: this.#nameOf(step) });
+    }
   }
 
   /** A write that all members lack is lost, which the check `durable` reports. */

@@ -148,11 +148,15 @@ test("after a stale final read, all members are read again until it has caught u
   expect(result).toEqual({ asked: [0, 1, 0, 1], missing: [] });
 });
 
-test("a write with an unknown outcome must reach all members, or none", () => {
+test("a write with an unknown outcome must reach all members or none, if the plan says so", () => {
   const lost = put("b", "unknown");
-  expect(finalReads((member) => (member === 1 ? "b" : "a"), undefined, {}, lost).missing).toEqual(["n2"]);
+  expect(finalReads((member) => (member === 1 ? "b" : "a"), undefined, {}, lost).missing).toEqual([]);
+  expect(finalReads((member) => (member === 1 ? "b" : "a"), undefined, { mustAgree: true }, lost).missing).toEqual([
+    "n2",
+  ]);
   expect(
-    finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? "b" : "a"), undefined, {}, lost).missing,
+    finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? "b" : "a"), undefined, { mustAgree: true }, lost)
+      .missing,
   ).toEqual([]);
 });
 

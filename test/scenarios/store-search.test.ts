@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { isRepair } from "../../scenarios/plan/faults.ts";
 import { allAbilitiesOf, withMadeFault } from "../../scenarios/plan/interrupt-faults.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
+import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
@@ -78,6 +78,22 @@ describe("the plans of a store", () => {
     expect(namesOf(simulated)).toEqual(
       expect.arrayContaining(["stall", "interrupt", "delayLink", "lagConnections", "clockDrift"]),
     );
+  });
+
+  test("have each audit, unless the file switches it off", () => {
+    const auditsOf = (plans: readonly Plan[]) => new Set(plans.flatMap(({ audits = [] }) => audits));
+    expect(auditsOf(simulated)).toEqual(new Set(auditNames));
+    expect(auditsOf(plansOf(40, { worksWhenIdle: true, promises: ["durable"] }))).toEqual(
+      new Set(["majority", "restarts"]),
+    );
+  });
+
+  test("have values above 1 KiB only if the file allows them", () => {
+    const sizesOf = (plans: readonly Plan[]) =>
+      plans.flatMap(callsOf).map(({ operation }) => (operation.op === "put" ? operation.value.length : 0));
+    expect([simulated, plansOf(150, { valueBytesMax: 5_000 })].map((plans) => Math.max(...sizesOf(plans)))).toEqual([
+      1_024, 5_000,
+    ]);
   });
 
   test("have faults in each run", () => {

@@ -54,7 +54,7 @@ function lasts(fault: Fault, failoverMs: number): boolean {
   }
 }
 
-/** A healing leaves the parameters of the links, and damage. */
+/** A healing leaves damage, and in some worlds the parameters of the links. */
 function ends({ fault, result }: Outcome, earlier: Outcome): boolean {
   const repair = repairOf(earlier.fault)?.fault;
   if (fault.fault === "healAll") return earlier.fault.fault !== "linkLaw" && earlier.fault.fault !== "damageDisk";

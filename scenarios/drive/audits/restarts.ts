@@ -27,7 +27,7 @@ export class RestartAudit {
   }
 
   /** Restarts nodes up to the next change of the leader. Returns them, unless further final reads can show nothing new. */
-  *nextRound(): Work<readonly number[]> {
+  *nextRound(): Work<readonly string[]> {
     const { machines, server, isDamaged } = this.#world;
     // A damaged node may refuse to start, or to count for a majority.
     const isWhole = (name: string): boolean => machines.stateOf(name) === "running" && !isDamaged(name);
@@ -39,7 +39,7 @@ export class RestartAudit {
       if (!(yield* this.#restart(node, node === leader))) return [];
       if (node === leader) break;
     }
-    return [...this.#restarted].slice(before);
+    return [...this.#restarted].slice(before).flatMap((node) => machines.names[node] ?? []);
   }
 
   /** Returns whether the node is ready again. */

@@ -99,6 +99,8 @@ const storeShape = objectOf(
   {
     clientsAt: listOf(name),
     needsAllNodes: trueOrFalse,
+    worksWhenIdle: trueOrFalse,
+    valueBytesMax: wholeNumber({ min: 1_024, max: Number.MAX_SAFE_INTEGER }),
     needsRestartAfterDiskError: trueOrFalse,
     fileSystem: oneOfTexts(fileSystemKinds),
     readsAt: oneOfTexts(["each", "leader"]),

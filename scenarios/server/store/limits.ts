@@ -20,6 +20,7 @@ export const progressMsOf = (store: StoreFacts): number => recoveryMsOf(store) +
 export function remedyFor(violation: Violation, store: StoreFacts, file: string): string | undefined {
   const { rule, followsDiskError, isLate } = violation;
   if (rule === "shutdown-late") return `if the server needs longer for an orderly stop, raise stopMs in ${file}`;
+  if (rule === "busy-loop") return `if that is periodic work, add worksWhenIdle: true to ${file}`;
   if (followsDiskError) {
     const usual = `${stopsWithinMs} ms, or ${exitTakesMsMax} ms once the disk works again`;
     const limit = store.stopMs === undefined ? usual : `${store.stopMs} ms`;

@@ -120,7 +120,10 @@ export class StoreServer implements Server {
   }
 
   *#writeAt(node: number): Work<string | undefined> {
-    const [write] = probesOf(this.store, this.#probeKey, `a${++this.#writes}`).rewrites;
+    const [{ has }, { keyOf = (key: string) => key }, mark] = [this.store, this.#world, `a${++this.#writes}`];
+    // A compare-and-set certainly writes only if its key is new.
+    const key = has.includes("compareAndSet") && !has.includes("write") ? keyOf(probeKey + mark) : this.#probeKey;
+    const [write] = probesOf(this.store, key, mark).rewrites;
     const result = write && (yield* ask(this.#world, callMsOf(this.store), node, write));
     return result !== undefined && "error" in result ? result.error.message : undefined;
   }

@@ -50,6 +50,10 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   readonly readsAt?: "each" | "leader";
   /** True: it may refuse writes while any node is away. Default: with `isLeader`, a majority of each group must suffice. */
   readonly needsAllNodes?: boolean;
+  /** True: without clients, a node may stay far busier than it was on an empty store. That switches the check `idle` off. */
+  readonly worksWhenIdle?: boolean;
+  /** The size of the largest value that the store takes. Default: 1,024. */
+  readonly valueBytesMax?: number;
   /** The faults that the store does not promise to survive. The drill leaves them out. */
   readonly exceptFaults?: readonly StoreFault[];
   /** True: after an error of its disk, a node may refuse its work until it is restarted. The repair then restarts it. */

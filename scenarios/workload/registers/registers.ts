@@ -15,7 +15,7 @@ import { missingEffectOf } from "./effects.ts";
 import { finalValuesOf, RegisterWrites } from "./writes.ts";
 
 export interface RegisterFile<Client> {
-  /** Returns undefined or null if the key does not exist. Keys are short ASCII texts, and values have up to 16 KB. */
+  /** Returns undefined or null if the key does not exist. Keys are short ASCII texts, and values have up to `valueBytesMax`. */
   read?(client: Client, key: string): Awaitable<string | undefined | null>;
   /** Creates or replaces the key. The result false counts as an error. */
   write?(client: Client, key: string, value: string): Awaitable<unknown>;

@@ -15,7 +15,10 @@ export const idleCheck = "idle";
 
 /** A node is busy if it exceeds this many times the busiest node of the calm cluster, and the slack. */
 const factor = 3;
-const slack: Activity = { writes: 10, lines: 0 };
+/** For each second. */
+const slack: Activity = { writes: 30, lines: 1.5 };
+/** After the plan, a node must be quiet for so many periods at once. A loop with longer pauses stays unseen. */
+const quietPeriods = 2;
 /** Work that a fault has left, such as a catch-up or a retry with a limit, ends within this time. */
 const quietWithinMs = 60_000;
 
@@ -29,7 +32,7 @@ export class IdleAudit {
   constructor(stage: Pick<Stage, "timeline" | "network">, nodes: readonly GuestNode[], failoverMs: number) {
     this.#stage = stage;
     this.#nodes = nodes;
-    this.#periodMs = Math.max(1_000, 2 * failoverMs);
+    this.#periodMs = Math.max(2_000, failoverMs);
   }
 
   /** Empty unless the run has ended with all nodes running. */
@@ -40,7 +43,7 @@ export class IdleAudit {
 
   /** Call it before the first call of the plan. */
   *measureCalm(): Work {
-    const all = [...(yield* this.#measure(this.#nodes)).values()];
+    const all = [...(yield* this.#measure(this.#nodes, 1)).values()];
     this.#calm = {
       writes: Math.max(...all.map(({ writes }) => writes)),
       lines: Math.max(...all.map(({ lines }) => lines)),
@@ -54,9 +57,12 @@ export class IdleAudit {
     network.shutOutClients();
     let busy: readonly (readonly [GuestNode, Activity])[] = this.#nodes.map((node) => [node, this.#calm]);
     for (const untilMs = timeline.nowMs + quietWithinMs; isWhole() && busy.length > 0 && timeline.nowMs < untilMs; ) {
-      busy = [...(yield* this.#measure(busy.map(([node]) => node)))].filter(
-        ([, it]) => this.#exceeds(it, "writes") || this.#exceeds(it, "lines"),
-      );
+      busy = [
+        ...(yield* this.#measure(
+          busy.map(([node]) => node),
+          quietPeriods,
+        )),
+      ].filter(([, it]) => this.#exceeds(it, "writes") || this.#exceeds(it, "lines"));
     }
     network.admitClients();
     // The peers of a node in a loop answer it, so a node that logs is the better evidence.
@@ -65,12 +71,12 @@ export class IdleAudit {
   }
 
   #exceeds(activity: Activity, kind: keyof Activity): boolean {
-    return activity[kind] > factor * this.#calm[kind] + slack[kind];
+    return activity[kind] > quietPeriods * (factor * this.#calm[kind] + (slack[kind] * this.#periodMs) / 1_000);
   }
 
-  *#measure(nodes: readonly GuestNode[]): Work<Map<GuestNode, Activity>> {
+  *#measure(nodes: readonly GuestNode[], periods: number): Work<Map<GuestNode, Activity>> {
     const before = nodes.map((node) => ({ node, ...node.activity }));
-    yield* sleep(this.#stage.timeline.later, this.#periodMs);
+    yield* sleep(this.#stage.timeline.later, periods * this.#periodMs);
     return new Map(
       before.map(({ node, writes, lines }) => [
         node,
@@ -82,8 +88,8 @@ export class IdleAudit {
   #violationOf({ name, lines: log }: GuestNode, activity: Activity): Violation {
     const { writes, lines } = activity;
     const repeated = this.#exceeds(activity, "lines") ? commonestOf(log.slice(-lines)) : undefined;
-    const counts = `${writes} writes to sockets and files and ${lines} log lines in ${this.#periodMs} ms`;
-    const calm = `before the faults, no node had more than ${this.#calm.writes} and ${this.#calm.lines}`;
+    const counts = `${writes} writes to sockets and files and ${lines} log lines in ${quietPeriods * this.#periodMs} ms`;
+    const calm = `before the faults, no node had more than ${this.#calm.writes} and ${this.#calm.lines} in ${this.#periodMs} ms`;
     const repeats = repeated === undefined ? "" : `; it repeats: ${shortened(repeated)}`;
     return {
       rule: "busy-loop",

@@ -176,7 +176,7 @@ class GuestShrinking {
   /** Each attempt is shorter without them. */
   *#dropAudits(): Attempts<Plan> {
     const { plan } = this.#smallest;
-    const audits = plan.audits?.filter((name) => name === this.#check) ?? [];
+    const audits = plan.audits?.filter((name) => name === this.#check || name === "agreement") ?? [];
     if (audits.length < (plan.audits?.length ?? 0)) yield* this.#smallest.offer({ ...plan, audits });
   }
 

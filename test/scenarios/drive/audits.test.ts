@@ -114,7 +114,7 @@ describe("the audit of restarts", () => {
   }
 
   test("kills each leader in turn, and reads under its successor", () => {
-    const made = ["kill n2", "reads at 1", "kill n3", "reads at 2", "kill n1", "reads at 0"];
+    const made = ["kill n2", "reads at n2", "kill n3", "reads at n3", "kill n1", "reads at n1"];
     expect(audit()).toMatchObject({ made, checks: [{ verdict: "holds", judged: 3 }] });
   });
 

@@ -103,10 +103,10 @@ const afterNews: Aim = ({ atMs, nextMs }, context, { sources }) => {
   return [{ fromMs: atMs - 4 - upTo(random, 32), calls: 2, sources: [writes(1)] }, ...readers];
 };
 
-/** Fills windows, batches and queues, and makes megabytes of state. */
-const flood: Aim = ({ atMs }, { random }) => {
+/** Fills windows, batches and queues, and makes megabytes of state if the store takes large values. */
+const flood: Aim = ({ atMs }, { random }, { valueBytesMax = 1_024 }) => {
   const fromMs = atMs + oneOf(random, [-upTo(random, 64), upTo(random, 512)]);
-  const sources = [largeWrites(1, oneOf(random, [100, 16_000, 16_000]))];
+  const sources = [largeWrites(1, Math.min(valueBytesMax, oneOf(random, [100, 16_000, 16_000])))];
   return several(between(random, { min: 150, max: 300 }), () => ({ fromMs, calls: 1, sources }));
 };
 

@@ -64,6 +64,8 @@ export interface LoadShape {
   readonly sources: readonly OperationSource[];
   /** The calls of each such period are due together, so that they overlap. */
   readonly burstEveryMs: number;
+  /** As in the store file. */
+  readonly valueBytesMax?: number | undefined;
 }
 
 const mixed: LoadShape = { keys: 3, sources: [gets(1), writes(2), newKeys(2), updates(8)], burstEveryMs: 50 };

@@ -76,7 +76,7 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
 
 function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Menu<MainTopic> {
   const failoverMs = failoverMsOf(store);
-  const shapeOf = (random: Random): LoadShape => oneOf(random, loadShapes);
+  const shapeOf = (random: Random): LoadShape => ({ ...oneOf(random, loadShapes), valueBytesMax: store.valueBytesMax });
   const loadOf = (name: keyof typeof loads): MainTopic => ({
     name,
     generate: (random) => ({ workload: workloadOf(loads[name], shapeOf(random), store) }),
@@ -114,7 +114,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
         ...{
           faults,
           features,
-          audits: auditsOf(random.fork("audits"), profile),
+          audits: auditsOf(random.fork("audits"), profile, store),
           durationMs: { sim: ms, real: ms },
           awaitsFaults: true,
         },
@@ -129,11 +129,12 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
   };
 }
 
-/** Restarts and idle time can cost as much as a light run itself, so only some runs have them. */
-const auditsOf = (random: Random, { world }: WorldProfile): NonNullable<Plan["audits"]> => [
+/** Restarts and idle time can cost as much as a light run itself, so only some runs have them. Drills count no activity. */
+const auditsOf = (random: Random, { pace }: WorldProfile, store: StoreFacts): NonNullable<Plan["audits"]> => [
   "majority",
+  ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
   ...(withProbability(random, 25) ? (["restarts"] as const) : []),
-  ...(withProbability(random, 25) && world === "sim" ? (["idle"] as const) : []),
+  ...(withProbability(random, 15) && !pace.awaitsRestarts && store.worksWhenIdle !== true ? (["idle"] as const) : []),
 ];
 
 const workloadOf =

@@ -34,6 +34,7 @@ export default store({
   needsRestartAfterDiskError: true,
   failoverMs: 5_000,
   startMs: 30_000,
+  valueBytesMax: 1_000_000,
 
   prepare({ name, host, ports, directory }, nodes) {
     const config = {
