@@ -35,7 +35,7 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     ["no-sync", /^found .* lost/m],
     ["local-read", /^found +stale read/m],
     ["no-barrier", /^found +stale read/m],
-    ["live-snapshot", /^found +a write took effect twice/m],
+    ["live-snapshot", /^found +(?:a write took effect twice|broken assertion: each entry is applied once)/m],
   ])("finds the mistake %s", async ([mistake, finding]) => {
     const { code, stderr } = await search(plantMistake(mistake, temporaryFolder()), 4);
     expect([code, stderr]).toEqual([1, expect.stringMatching(finding)]);

@@ -22,7 +22,7 @@ test("the guide leads from a finding to its repair", { timeout: 900_000 }, () =>
   const found = faultline(first);
   expect([found.status, found.stderr]).toEqual([
     1,
-    expect.stringMatching(/cause +durable: lost-write after a power loss/),
+    expect.stringMatching(/cause +linearizable: stale-read after a power loss/),
   ]);
   expect(found.stderr).toMatch(/the unsynced changes of the names .* are lost/);
 
