@@ -25,7 +25,7 @@ function callText({ threadId, number, firstArguments, path, result }: MadeCall):
   return `[${threadId}] ${callName(number)}(${firstArguments.map(numberText).join(", ")})${path === undefined ? "" : ` "${path}"`}${outcome}`;
 }
 
-/** Remembers the last calls and the fault of each process. */
+/** Remembers the last calls and the last fault of each process. */
 export class CrashNotes {
   readonly #calls = new WeakMap<Process, MadeCall[]>();
   readonly #faults = new WeakMap<Process, Fault & { readonly instructionAt: number }>();
@@ -47,9 +47,10 @@ export class CrashNotes {
     const fault = this.#faults.get(process);
     const calls = (this.#calls.get(process) ?? []).map((call) => `    ${callText(call)}`);
     const head = `${signalName(signal)}: the end of ${process.name}`;
-    // A process that raises the signal itself has logged why. Indented lines do not count as a further reason.
+    // A process that raises the signal itself has logged why, unless its handler only passes a fault on. Indented lines do
+    // not count as a further reason.
     const first =
-      fault === undefined
+      fault?.signal !== signal
         ? `  ${head}`
         : `${head}, by the instruction at ${numberText(fault.instructionAt)} for the address ${numberText(fault.address)}`;
     return [first, "  its last system calls:", ...calls];

@@ -121,6 +121,10 @@ test("a crash shows its signal, its address and the last calls", () => {
   expect(lines.at(-1)).toMatch(/openat\(-100, .*\) "settings" = ENOENT$/);
 });
 
+test("a crash keeps its place if a handler raises its signal again", () => {
+  expect(run([probe, "handled_crash"]).lines[0]).toMatch(/^SIGSEGV: .* for the address 16$/);
+});
+
 test("a guest reaches no socket, file or process of this test", async () => {
   const [file, socketPath] = [join(folder, "kept"), join(folder, "socket")];
   writeFileSync(file, "kept", { mode: 0o666 });

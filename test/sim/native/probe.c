@@ -334,6 +334,9 @@ static void crash(void) {
   *(volatile int *)16 = 0;
 }
 
+static void raise_again(int number) { signal(number, SIG_DFL), raise(number); }
+static void handled_crash(void) { signal(SIGSEGV, raise_again), crash(); }
+
 /* Takes a port, the path of a Unix socket, the path of a file, and the id of a process. */
 static void escape(void) {
   struct sockaddr_in address = {AF_INET, htons(atoi(words[2])), {htonl(INADDR_LOOPBACK)}};
@@ -362,5 +365,6 @@ int main(int count, char **given) {
   TOPIC(files); TOPIC(locks); TOPIC(mappings); TOPIC(sockets); TOPIC(polling); TOPIC(signals); TOPIC(processes);
   TOPIC(threads); TOPIC(chance); TOPIC(stores); TOPIC(spin); TOPIC(loop); TOPIC(missing); TOPIC(crash); TOPIC(escape);
   TOPIC(watch); TOPIC(rare_calls); TOPIC(robust); TOPIC(deadlock); TOPIC(backlog); TOPIC(depth); TOPIC(idle);
+  TOPIC(handled_crash);
   return 2;
 }

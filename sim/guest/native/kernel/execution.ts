@@ -41,7 +41,7 @@ export interface ExecutionOptions {
   readonly computeMsMax: number;
   /** Runs before the call. Its path and its result are filled in later. */
   onCall(call: MadeCall): void;
-  /** Runs before a fault without a handler ends the process. */
+  /** Runs before a fault starts its handler or ends the process. */
   onFault(fault: Fault): void;
   /** Runs when the thread has been in one cycle without a call for about a virtual second. */
   onLongSpin(): void;
@@ -120,12 +120,10 @@ export class Execution {
   #raise(fault: Fault): void {
     const { thread, process, kernel } = this.#caller;
     const { signal } = fault;
+    this.#options.onFault(fault);
     if (effectOf(signal, process.actionOf(signal)) === "handler" && !(thread.mask & bitOf(signal))) {
       this.#enterHandler(fault);
-    } else {
-      this.#options.onFault(fault);
-      kernel.end(process, signal);
-    }
+    } else kernel.end(process, signal);
   }
 
   *#rest(): Waiting<undefined> {
