@@ -95,7 +95,9 @@ async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<Gue
   }
   const differences = differencesOf(plan, { ...plan, store });
   if (differences.length > 0)
-    process.stderr.write(`the plan ran on another system, so this run may differ: ${differences.join("; ")}\n`);
+    process.stderr.write(
+      `the plan ran with other programs or on another processor, so this run may differ: ${differences.join("; ")}\n`,
+    );
   return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
 }
 

@@ -59,7 +59,7 @@ async function measure([target, violates]: (typeof rows)[number]): Promise<void>
   if (verdict !== expected || (expected === "violated" && (foundMs === undefined || seconds > searchS.violated)))
     process.exitCode = 1;
   const found = [...new Set(causes.map(({ check }) => `\`${check}\``))].join(", ");
-  const cells = [`\`${target}\``, tested[0]?.version, expected, verdict, seconds, runs, faults, found || "–"];
+  const cells = [`\`${target}\``, tested[0]?.version, verdict, seconds, runs, faults, found || "–"];
   const lines = readFileSync(page, "utf8").split("\n");
   const position = lines.findLastIndex((line) => line.startsWith(`| ${cells[0]} |`));
   writeFileSync(page, lines.with(position, `| ${cells.join(" | ")} |`).join("\n"));

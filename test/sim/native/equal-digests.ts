@@ -2,7 +2,7 @@
  * Runs the first plans of each store's search in two fresh processes, and compares their digests. The second process takes
  * the plans in the opposite order. If root starts this script, that process runs as the user nobody.
  *
- *   npm run build && node --import tsx test/sim/native/equal-digests.ts [--plans 30] [--until-ms 6000] TARGET…
+ *   npm run build && node --import tsx test/sim/native/equal-digests.ts [--first 1] [--plans 30] [--until-ms 6000] TARGET…
  *
  * Keep the computer busy meanwhile: a real timer or a real race would then show.
  */
@@ -24,6 +24,7 @@ interface Row {
 const nobody = 65_534;
 const { values, positionals: targets } = parseArgs({
   options: {
+    first: { type: "string", default: "1" },
     plans: { type: "string", default: "30" },
     "until-ms": { type: "string", default: "6000" },
     /** Makes this process one of the two. */
@@ -58,7 +59,7 @@ function rowsOf(target: string, seeds: readonly number[], uid?: number): readonl
 }
 
 function compare(target: string): void {
-  const seeds = Array.from({ length: Number(values.plans) }, (_, position) => position + 1);
+  const seeds = Array.from({ length: Number(values.plans) }, (_, position) => Number(values.first) + position);
   const first = rowsOf(target, seeds);
   const second = rowsOf(target, seeds.toReversed(), process.getuid?.() === 0 ? nobody : undefined).toReversed();
   const unequal = first.filter(({ digest }, at) => digest !== second[at]?.digest).map(({ seed }) => seed);
