@@ -2,6 +2,18 @@
  * Measures the CPU time of one simulated event by component, and the share of the checks in a run.
  *
  *     node --import tsx test/bench/cost/event.ts [SCENARIO]
+ *
+ * With Node 20, these patterns cost time in hot code. The first two slow down other functions, so a profile hides them.
+ * - Each result of `{ ...object, field }` can have its own shape, so every read of it misses V8's caches. `node --log-ic`
+ *   lists the misses. List the fields, or use `withFields` of core.
+ * - A small integer that is computed from a number of 2^31 or more stays a floating-point number, and each field that
+ *   receives it needs an allocation. `node --no-sparkplug --trace-generalization` prints such fields. Use `Math.trunc`.
+ * - `list[list.length - 1]` of an empty list looks up the property "-1". Use `list.at(-1)`.
+ * - `new Uint8Array(n)` above 64 bytes, and `subarray` of a smaller one, allocate outside the heap. Use `ByteSlab`.
+ * - If a long-lived `Map` gets entries that are soon deleted, its replaced tables keep them alive until a full collection.
+ *   Use `InflightMap` of core.
+ * - Each read of `get #name()` calls V8's runtime. Use a private method.
+ * - The iterator of `for … of` costs more than the work on a short list. Use a position, or test the length first.
  */
 import { Session } from "node:inspector/promises";
 import { parseArgs } from "node:util";
