@@ -1,14 +1,17 @@
 /*
  * Counts the faults that the simulator and the drills make on a store in a minute.
  */
+
 import { spawnSync } from "node:child_process";
 import { faultlineCommand } from "../../chaos/cluster/programs.ts";
 import type { SearchSummary } from "../../chaos/drill/search/summary.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
+import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../sim/guest/scope.ts";
 import { subjectOf } from "../../sim/guest/subject-of.ts";
+import { SimRandom } from "../../sim/random.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 
 /** Without stalls, of which a history has hundreds, and without the moments that only lead to a fault. */
@@ -32,12 +35,18 @@ export async function subjectNamed(text: string) {
 
 /** Runs plans of the search for so many CPU seconds, which include those of native guests. */
 export async function simulatedFaultsPerMinute(target: string, seconds: number): Promise<number> {
-  const subject = await subjectNamed(target);
+  const { searched: scenario, profile, complete } = await subjectNamed(target);
+  // Successive seeds would have steady and heavy loads four times as often as a search takes them.
+  const search = new PlanSearch({
+    scenario,
+    profile,
+    firstSeed: 1,
+    seedStep: 1,
+    randomOf: (seed) => new SimRandom(seed),
+  });
   const beganS = cpuS();
   let faults = 0;
-  for (let seed = 1; cpuS() - beganS < seconds; seed++) {
-    faults += faultsOf((await guestScope.run(subject.planOf(subject.searched, seed))).history);
-  }
+  while (cpuS() - beganS < seconds) faults += faultsOf((await guestScope.run(complete(search.next()))).history);
   return (faults * 60) / (cpuS() - beganS);
 }
 
