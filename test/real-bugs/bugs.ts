@@ -2,6 +2,9 @@
  * The released bugs in the track record of etcd's robustness tests (tests/robustness/README.md in etcd-io/etcd), and the
  * cause under which a search reports each. The search does not read this list, but its scenarios were written with
  * these bugs known.
+ *
+ * To repeat `false-corruption` by hand, start three members with `--corrupt-check-time=200ms --compaction-batch-limit=1
+ * --compaction-sleep-interval=50ms`. Put one key 60 times, delete it, and compact at the newest revision.
  */
 
 export interface RealBug {
