@@ -25,7 +25,7 @@ export interface PlanWorld extends FaultWorld, FinalReads, WriterWorld, Pick<Lin
   readonly isDamaged?: (name: string) => boolean;
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
-  /** All nodes have answered the final reads. It may restart some, and answers with them. The reads are then repeated. */
+  /** Runs after the final reads, and answers with the nodes that it has restarted. If there are any, the reads are repeated. */
   readonly afterFinalReads?: ((answer: (restarted: readonly string[]) => void) => void) | undefined;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
@@ -196,7 +196,7 @@ export class PlanRunner {
   #beginFinal(restarted?: readonly string[]): void {
     const world = this.#world;
     const mustAgree = world.plan.audits?.includes("agreement");
-    // A node that takes no calls may be behind any member.
+    // Any member may forward its calls to a node that serves no clients, so all are read after such a restart.
     const positions = restarted?.map((name) => world.members.indexOf(name));
     const how = { ...world, mustAgree, restarted: positions?.includes(-1) ? undefined : positions };
     this.#sessions.beginFinal(how, world.keyByKey && world.plan.phases.progressBoundMs);

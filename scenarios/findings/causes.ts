@@ -84,7 +84,7 @@ export function findingsOf(run: CheckedRun): Finding[] {
   return [...findings.values()];
 }
 
-/** A leak holds other resources. In a cluster that takes no write after the healing, other calls fail too. */
+/** A leaked resource follows from the leak that holds it, and each other halt follows from a lack of progress. */
 const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Evidence): boolean =>
   heldBy === undefined
     ? haltSigns !== undefined && earlier.check === "progress"

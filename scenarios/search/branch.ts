@@ -112,24 +112,25 @@ function anyEpisode(scene: Scene): readonly PlannedFault[] {
   return episodeAt(soonMs(scene), scene);
 }
 
+const crashesOf = ({ rows }: Branching) =>
+  rows.flatMap(({ outage }) => (outage === "kill" || outage === "powerLoss" ? outage : []));
+
 /** The node crashes, sometimes together with others, which could hide what it loses. */
 function crash(scene: Scene): readonly PlannedFault[] {
   const { member, context, branching } = scene;
   const { random, members } = context;
-  const rows = branching.rows.filter(({ outage }) => outage === "kill" || outage === "powerLoss");
   const episode = episodeFrom(soonMs(scene), context);
   const others = withProbability(random, 30) ? members.filter((name) => name !== member) : [];
-  return someOf(random, rows, 1).flatMap(({ outage = "kill" }) =>
-    [member, ...others].flatMap((name) => outageOf(outage, name, episode)),
+  return someOf(random, crashesOf(branching), 1).flatMap((by) =>
+    [member, ...others].flatMap((name) => outageOf(by, name, episode)),
   );
 }
 
 /** The node crashes just before the change of a file, for example with a new file that is still empty. */
 function crashBefore(call: number, { atMs, context, branching }: Scene): readonly PlannedFault[] {
   const { random } = context;
-  const crashes = branching.rows.flatMap(({ outage }) => (outage === "kill" || outage === "powerLoss" ? outage : []));
   const how = { after: "hostCalled", count: call, forMs: upTo(random, electionMsOf(context)) } as const;
-  return someOf(random, crashes, 1).map((by) => at(atMs).interrupt({ ...how, by }));
+  return someOf(random, crashesOf(branching), 1).map((by) => at(atMs).interrupt({ ...how, by }));
 }
 
 /** Takes the node out of the cluster, or else one with which it may be working. */

@@ -42,7 +42,7 @@ const visitsMax = 6;
 const branchesMax = 4;
 /** Earlier landmarks belong to the calm cluster. */
 const firstMs = 100;
-/** Of the branches, until each change of a file has had one. A server has only some dozens of them. */
+/** This share of the branches begins at a change of a file that has had none. A server has only dozens of such changes. */
 const untriedPercent = 50;
 const inheritedPercent = 30;
 const savedMax = 100;
@@ -54,7 +54,7 @@ export class BranchingSearch {
   readonly #inherited: Descent[];
   /** By the name of the landmark. */
   readonly #known = new Map<string, Known>();
-  /** The branches that have begun at a landmark, whichever time a node had reached it. */
+  /** The number of branches at each landmark. Its first, second and third occurrence count together. */
   readonly #branches = new Map<string, number>();
   #runs = 0;
 

@@ -15,7 +15,7 @@ export interface Landmark {
   readonly atMs: number;
   /** Set for the kind "site". */
   readonly site?: number;
-  /** Set for the kind "file": its number among the moments `hostCalled` of its millisecond, from 1. */
+  /** Set for the kind "file": how many moments `hostCalled` its millisecond has had, including this change. */
   readonly call?: number;
 }
 
@@ -40,7 +40,7 @@ export class Landmarks {
   }
 }
 
-/** The name without the number of its time. */
+/** The name without the suffix of a repeated occurrence, such as " (2)". */
 export const firstNameOf = ({ name }: Landmark): string => name.replace(/ \(\d\)$/, "");
 
 /** Names with a digit differ from run to run, and so do some without: a random suffix is long, or has capitals. */

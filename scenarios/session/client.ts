@@ -101,7 +101,7 @@ export class ClientSession {
     return true;
   }
 
-  get #awaitsNews(): boolean {
+  #awaitsNews(): boolean {
     return this.#followed !== undefined && !this.#hasNews;
   }
 
@@ -123,7 +123,7 @@ export class ClientSession {
 
   #maybeCall(outputs: ClientOutput[], nowMs: number): void {
     const call = this.#calls[this.#next];
-    if (call === undefined || this.#stopped || this.#awaitsNews || nowMs < this.#timeOf(call)) return;
+    if (call === undefined || this.#stopped || this.#awaitsNews() || nowMs < this.#timeOf(call)) return;
     if (this.#followsWrites && !this.#hasSeenWrite()) {
       this.#notBeforeMs = nowMs + followEveryMs;
       return;
@@ -170,7 +170,7 @@ export class ClientSession {
    */
   #nextTimeMs(): number | undefined {
     if (this.#inFlight !== undefined) return this.#inFlight.deadlineMs;
-    const call = this.#stopped || this.#awaitsNews ? undefined : this.#calls[this.#next];
+    const call = this.#stopped || this.#awaitsNews() ? undefined : this.#calls[this.#next];
     return call === undefined ? undefined : this.#timeOf(call);
   }
 

@@ -228,7 +228,7 @@ const encounters =
       .map((calls) => ({ client: ++lastClient, home: random.below(members.length), timeoutMs, failover: true, calls }));
   };
 
-/** The calls that overlap, for the workloads that need them. A crowd would disturb encounters, so a run has one of both. */
+/** The calls that overlap, for the workloads that need them. A crowd would disturb encounters, so a run has only one of them. */
 export const contention =
   (store: Offer): AimedLoad =>
   (others, context, shape) => {

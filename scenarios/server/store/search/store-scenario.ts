@@ -129,7 +129,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
   };
 }
 
-/** Restarts and idle time can cost as much as a light run itself, so only some runs have them. Drills count no activity. */
+/** Restarts and idle time can cost as much as a light run itself, so only some runs have them. Only the simulator has "idle". */
 const auditsOf = (random: Random, { pace }: WorldProfile, store: StoreFacts): NonNullable<Plan["audits"]> => [
   "majority",
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),

@@ -27,10 +27,10 @@ export function useNodeFetch(Pool: Agent): () => void {
   // These limits share a timer that outlives the run. Each call of a store file has an earlier limit.
   Reflect.set(realGlobal, poolKey, new Pool({ headersTimeout: 0, bodyTimeout: 0, connect: { timeout: 0 } }));
   // If the collector took a response with an unread body, Node would close its connection at an arbitrary moment.
-  let unread: Response[] = [];
+  const responses: Response[] = [];
   const keeping: typeof fetch = async (...given) => {
     const response = await nodeFetch(...given);
-    unread = [...unread.filter(({ body, bodyUsed }) => body !== null && !bodyUsed), response];
+    responses.push(response);
     return response;
   };
   const restoreFetch = replace(globalThis, { fetch: keeping });
