@@ -18,12 +18,13 @@ const long = "test/**/*.long.test.ts";
  */
 const isolated = [
   "test/sim/program/*",
-  "test/sim/guest/{go-packages,client-sandbox,stores}",
+  "test/sim/guest/{branches,causes,client-sandbox,ends,go-packages,stores}",
   "test/sim/native/stores",
   "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
   "test/planted/reproductions",
   "test/server/idle-load",
 ].map((name) => `${name}{,.real}.test.ts`);
+const shared = { isolate: false, setupFiles: "./test/kit/shared-worker.ts" };
 
 /** Files of `npm test` that repeat their checks more often in `npm run test:long`. */
 function filesWithRepetitions(): string[] {
@@ -51,9 +52,9 @@ export default defineConfig(({ mode }) => ({
     sequence: { sequencer: LongestFirst },
     reporters: ["default", "./test/kit/plain-reporter.ts"],
     projects: [
-      { extends: true, test: { name: "real", include: [real], exclude: isolated, isolate: false } },
+      { extends: true, test: { name: "real", include: [real], exclude: isolated, ...shared } },
       { extends: true, test: { name: "isolated", include: isolated, exclude: [long] } },
-      { extends: true, test: { name: "quick", include: [all], exclude: [real, long, ...isolated], isolate: false } },
+      { extends: true, test: { name: "quick", include: [all], exclude: [real, long, ...isolated], ...shared } },
       {
         extends: true,
         test: {
