@@ -5,9 +5,13 @@
  * get a second copy: fast-check has separate types for `import` and `require`, which do not accept each other.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { posix } from "node:path";
 
+const { dirname, join } = posix;
 const relativeImport = /(?<=from |import\()"(\.[^"]*)\.[jt]s"/g;
+
+/** All copies lie in one folder, because each further folder would take a block of the disk. */
+const nameOf = (path: string): string => path.replaceAll("/", ".");
 
 /** @param entries paths from `dist`, without an extension */
 export function copyDeclarations(
@@ -17,17 +21,26 @@ export function copyDeclarations(
   const textOf = (path: string): string => readFileSync(join(from, `${path}.d.ts`), "utf8");
   const hasModuleCopy = (path: string): boolean => entries.includes(path) || textOf(path).includes('"fast-check"');
   const paths = new Set(entries);
+  mkdirSync(to);
   // The loop also visits the files that it adds.
   for (const path of paths) {
-    const text = textOf(path);
-    for (const [, name = ""] of text.matchAll(relativeImport)) paths.add(join(dirname(path), name));
-    mkdirSync(dirname(join(to, path)), { recursive: true });
     // Older compilers accept no `.ts` in an import.
-    writeFileSync(join(to, `${path}.d.ts`), text.replace(relativeImport, '"$1.js"'));
-    if (!hasModuleCopy(path)) continue;
-    const importOf = (_all: string, name: string) =>
-      `"${name}.${hasModuleCopy(join(dirname(path), name)) ? "mjs" : "js"}"`;
-    writeFileSync(join(to, `${path}.d.mts`), text.replace(relativeImport, importOf));
+    const copyWith = (extensionOf: (imported: string) => string): string =>
+      textOf(path).replace(relativeImport, (_all, name: string) => {
+        const imported = join(dirname(path), name);
+        paths.add(imported);
+        return `"./${nameOf(imported)}.${extensionOf(imported)}"`;
+      });
+    const copy = join(to, nameOf(path));
+    writeFileSync(
+      `${copy}.d.ts`,
+      copyWith(() => "js"),
+    );
+    if (hasModuleCopy(path))
+      writeFileSync(
+        `${copy}.d.mts`,
+        copyWith((imported) => (hasModuleCopy(imported) ? "mjs" : "js")),
+      );
   }
   writeFileSync(join(to, "package.json"), '{ "type": "commonjs" }\n');
 }

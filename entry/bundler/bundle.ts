@@ -60,6 +60,7 @@ const commonOptions = {
   platform: "node",
   target: "node20.19",
   minifyWhitespace: true,
+  minifySyntax: true,
   lineLimit: 120,
   metafile: true,
 } as const satisfies BuildOptions;
@@ -143,7 +144,7 @@ async function writeCommonJsLibrary(): Promise<void> {
 
 /** Higher qualities save little and make the build slow. */
 const compressed = (file: string): Buffer =>
-  brotliCompressSync(readFileSync(file), { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } });
+  brotliCompressSync(readFileSync(file), { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } });
 
 /** Jest's modules have no `_compile`. An indirect `eval` runs the code with the global object of the test. */
 const loaderOfCompressed = `const bytes = require("node:fs").readFileSync(__filename + ".br");
@@ -173,8 +174,6 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     ...bundleForm,
     entryPoints: [join(dist, module)],
     outfile: bundlePath(name),
-    // Shell scripts call etcdctl in loops.
-    minifySyntax: name === "etcdctl",
     plugins: [
       ...(module.startsWith("sim/") || name === "real" ? [recordingPlugin] : []),
       projectRules(bundledPackages, "__dirname"),
