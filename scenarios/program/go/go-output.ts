@@ -19,6 +19,8 @@ const crashLinesMax = 20_000;
 const linesAfterCrashMax = 20;
 const testsShownMax = 5;
 const jsonOutput = /^\{.*"Action":"output".*"Output":("(?:[^"\\\p{Cc}]|\\["\\/bfnrt]|\\u[\da-f]{4})*")/u;
+/** A running benchmark has printed its name without a line break. */
+const crashHeading = /^(?:Benchmark\S* *\t)?((?:panic|fatal error): .*)/;
 const complaint =
   /^(?:flag provided but not defined: |flag needs an argument: |invalid (?:boolean )?value .* for |testing: invalid regexp )/;
 
@@ -38,10 +40,11 @@ export class GoOutput {
     if (complaint.test(line)) this.complaint ??= line;
     this.hasBuildError ||= /^FAIL\t.* \[(?:build|setup) failed\]$/.test(line);
     this.matchesNoTest ||= line === "testing: warning: no tests to run";
-    if (/^(?:panic|fatal error): /.test(line)) this.#crash = { lines: [], linesAfter: 0 };
+    const reason = crashHeading.exec(line)?.[1];
+    if (reason !== undefined) this.#crash = { lines: [], linesAfter: 0 };
     const crash = this.#crash;
     if (crash === undefined) return;
-    if (crash.lines.length < crashLinesMax) crash.lines.push(line);
+    if (crash.lines.length < crashLinesMax) crash.lines.push(reason ?? line);
     crash.linesAfter = line.startsWith("\t") ? 0 : crash.linesAfter + 1;
     if (crash.linesAfter > linesAfterCrashMax) this.#crash = undefined;
   }

@@ -3,6 +3,7 @@
  */
 
 import { expect, test } from "vitest";
+import { GoOutput } from "../../../scenarios/program/go/go-output.ts";
 import { GoTests } from "../../../scenarios/program/go/go-tests.ts";
 import { goFlagsOf } from "../../../sim/guest/compile/go/go-flags.ts";
 import type { Listed } from "../../../sim/guest/compile/go/listed-packages.ts";
@@ -44,6 +45,17 @@ test.each([
   for (const line of output.split("\n")) tests.read(line);
   expect(tests.results).toEqual([{ name, outcome: "failed", output: "a_test.go:3: wrong" }]);
   expect(tests.hasPrintedFailure).toBe(hasFailed);
+});
+
+test("a panic is found behind the name of a benchmark", () => {
+  const stack =
+    "goroutine 2 [running]:\na.test/a.BenchmarkA(0x1)\n\t/a_test.go:3 +0x2\ntesting.(*B).runN(0x1)\n\t/benchmark.go:9";
+  const output = new GoOutput();
+  for (const line of `BenchmarkA-2   \tpanic: wrong\n\n${stack}`.split("\n")) output.read(line);
+  expect(output.explainExit()).toMatchObject({
+    tests: ["BenchmarkA"],
+    message: expect.stringMatching(/^panic: wrong, in /),
+  });
 });
 
 test.each([
