@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"errors"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/dgraph-io/badger/v4"
@@ -34,7 +35,13 @@ var engines = map[string]func(directory string, syncs bool) engine{
 	"badger": func(directory string, syncs bool) engine {
 		// Each crash may leave a further memtable and value log. With the default sizes, a few exceed the memory of a guest.
 		options := badger.DefaultOptions(directory).WithMemTableSize(8 << 20).WithValueLogFileSize(8 << 20)
-		db := must(badger.Open(options.WithSyncWrites(syncs)))
+		db, err := badger.Open(options.WithSyncWrites(syncs))
+		// A crash can leave an empty memtable or value log. Open then fails, but gives that file its size:
+		// https://github.com/dgraph-io/badger/issues/2207
+		for err != nil && strings.HasSuffix(err.Error(), "Create a new file") {
+			db, err = badger.Open(options.WithSyncWrites(syncs))
+		}
+		db = must(db, err)
 		get := func(key []byte) ([]byte, error) {
 			txn := db.NewTransaction(false)
 			defer txn.Discard()
