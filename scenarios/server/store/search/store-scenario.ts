@@ -19,7 +19,7 @@ import { oneOf, someOf, withProbability } from "../../../random-values.ts";
 import type { StoreFacts } from "../facts.ts";
 import { type AimedLoad, contention, floods, nearFaults, nearOperations, onEachSide, opening } from "./aimed-load.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
-import { classRowsOf, handoversTopic, storeFeatures, storeTopics } from "./store-topics.ts";
+import { classRowsOf, type StoreTopic, storeFeatures, storeTopics } from "./store-topics.ts";
 
 /** What lists and commands know of the scenario without a store file. */
 export const storeFaults = {
@@ -74,7 +74,7 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
   };
 }
 
-function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Menu<MainTopic> {
+function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Menu<Omit<StoreTopic, "share">> {
   const failoverMs = failoverMsOf(store);
   const shapeOf = (random: Random): LoadShape => ({ ...oneOf(random, loadShapes), valueBytesMax: store.valueBytesMax });
   const loadOf = (name: keyof typeof loads): MainTopic => ({
@@ -93,7 +93,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       if (percent < 16) return { load: loadOf("steady"), faults: anyFaults, turn: turns.broad };
       // In real time, calls cost little, and faults come too late for calls that are aimed at them.
       if (profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
-      return { load: loadOf(faults.name === handoversTopic ? "sides" : "light"), faults, turn: faults, isTuned: true };
+      return { load: loadOf(faults.load ?? "light"), faults, turn: faults, isTuned: true };
     },
     combine(random, profile, recipe) {
       const { pace } = profile;
@@ -105,7 +105,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       const { added, names: features } = featuresFor(main, recipe, random, pace);
       const { settings = {}, ...topic } = joinTopics([...added, main]);
       const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
-      const elections = recipe.faults.name === handoversTopic ? 7 : 4;
+      const { elections = 4 } = recipe.faults;
       const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + elections * failoverMs;
       const ms = waitsMs + Math.round(lengthMs * oneOf(random.fork("length"), pace.lengthFactors));
       return {

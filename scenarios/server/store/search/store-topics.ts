@@ -63,11 +63,17 @@ const relatives: { readonly [name: string]: readonly (StoreFault | Ability)[] } 
   operations: ["operations"],
 };
 
-/** Its runs need time for several elections, and writes at each node in each turn. */
-export const handoversTopic = "handovers";
+export interface StoreTopic extends MainTopic {
+  /** Its runs in each round of a search. */
+  readonly share: number;
+  /** Absent: a light load. "sides": writes at each node at each fault. */
+  readonly load?: "sides";
+  /** Its runs have time for so many elections. Absent: the usual number. */
+  readonly elections?: number;
+}
 
-/** The topics of faults, with their runs in each round of a search. The first has all classes. Empty if none applies. */
-export function storeTopics(store: StoreFacts, profile: WorldProfile): (MainTopic & { share: number })[] {
+/** The topics of faults. The first has all classes. Empty if none applies. */
+export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopic[] {
   const rows = Object.values(classRowsOf(store)).filter(({ needs }) => profile.abilities.has(needs));
   const topic = (name: string, share: number, choose: (random: Random) => readonly FaultClass[]) => ({
     name,
@@ -90,9 +96,12 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): (MainTopi
     ...(outage && store.nodes > 1
       ? [
           topic("lagging-node", 2, () => [laggingMembers([outage, ...outages])]),
-          topic(handoversTopic, 6, () => [
-            handovers([outage, ...outages], ownClasses, profile.abilities.has("fileCalls")),
-          ]),
+          {
+            ...topic("handovers", 6, () => [
+              handovers([outage, ...outages], ownClasses, profile.abilities.has("fileCalls")),
+            ]),
+            ...({ load: "sides", elections: 7 } as const),
+          },
         ]
       : []),
     ...Object.entries(relatives).flatMap(([name, kinds]) => {
