@@ -16,9 +16,11 @@ import { PlannedSessions } from "./clients/sessions.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
 import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
 
-export interface PlanWorld extends FaultWorld, FinalReads, WriterWorld, Pick<LinkOptions, "clientsOf"> {
+export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "clientsOf"> {
   /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */
   readonly members: readonly string[];
+  /** Absent: as for etcd. */
+  readonly finalReads?: FinalReads | undefined;
   /** Whether the final reads include the member at that position. */
   readonly servesClients: (member: number) => boolean;
   /** Whether a fault has damaged the member's files. It may then refuse the final reads, but not lack a write. */
@@ -198,8 +200,8 @@ export class PlanRunner {
     const mustAgree = world.plan.audits?.includes("agreement");
     // Any member may forward its calls to a node that serves no clients, so all are read after such a restart.
     const positions = restarted?.map((name) => world.members.indexOf(name));
-    const how = { ...world, mustAgree, restarted: positions?.includes(-1) ? undefined : positions };
-    this.#sessions.beginFinal(how, world.keyByKey && world.plan.phases.progressBoundMs);
+    const how = { ...world.finalReads, mustAgree, restarted: positions?.includes(-1) ? undefined : positions };
+    this.#sessions.beginFinal(how, how.keyByKey && world.plan.phases.progressBoundMs);
   }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {

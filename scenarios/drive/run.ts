@@ -240,7 +240,7 @@ export class Run {
     const restarts = this.#phase === "plan" ? this.#restarts : undefined;
     return waitFor((ended) => {
       const runner = new PlanRunner({
-        ...{ ...load, ...server.finalReads, members, later, ended, broken },
+        ...{ ...load, finalReads: server.finalReads, members, later, ended, broken },
         clientsOf: ({ user }) => server.clientsOf(user),
         servesClients: (position) => this.isAsked(server.names.indexOf(members[position] ?? "")),
         isDamaged: (name) => table?.isDamaged(name) === true,

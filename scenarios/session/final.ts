@@ -36,8 +36,11 @@ export interface FinalReads {
   readonly withoutHashes?: boolean | undefined;
   /** It is a store, whose workloads say what to read. */
   readonly keyByKey?: Offer | undefined;
-  /** With `keyByKey`: only its leader answers, so each key is read once. After an error the next member is asked. */
-  readonly atLeader?: boolean | undefined;
+  /**
+   * With `keyByKey`, as in a store file. "leader": each key is read once, and after an error the next member is asked.
+   * "forwarded": the same, but the last key is read through each member.
+   */
+  readonly readsAt?: "each" | "leader" | "forwarded" | undefined;
   /** How long a call to it may take. */
   readonly callMs?: number | undefined;
   /** With `keyByKey`: the members that have restarted since all were read. Only they get the reads that must be fresh. */
@@ -163,7 +166,7 @@ export class FinalSession {
     const members = [...options.members.keys()];
     const reads = members.map((member): Step => ({ kind: "read", member }));
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
-    const { keyByKey, withoutHashes, recorder, restarted } = options;
+    const { keyByKey, withoutHashes, recorder, restarted, readsAt = "each" } = options;
     this.#attemptMs = Math.max(attemptMs, callMsOf(options));
     this.#mustAgree = options.mustAgree === true;
     this.#boundMs = options.boundMs ?? stepBoundMs;
@@ -171,12 +174,12 @@ export class FinalSession {
     const ofStore =
       history &&
       workloadsOf(keyByKey).flatMap((it): readonly Read[] => it.finalReadsOf(callsOf(history, it), keyByKey));
+    const isOfEach = (read: Read): boolean =>
+      readsAt === "each" || read.isOfEachNode === true || (readsAt === "forwarded" && read === ofStore?.at(-1));
     const stepsOf = (read: Read): Step[] =>
-      options.atLeader && !read.isOfEachNode
-        ? [{ kind: "read", member: 0, read, at: "leader" }]
-        : reads.flatMap((step) =>
-            read.isFresh && restarted?.includes(step.member) === false ? [] : { ...step, read },
-          );
+      isOfEach(read)
+        ? reads.flatMap((step) => (read.isFresh && restarted?.includes(step.member) === false ? [] : { ...step, read }))
+        : [{ kind: "read", member: 0, read, at: "leader" }];
     this.#unclosed = keyByKey;
     this.#steps = ofStore?.flatMap(stepsOf) ?? (withoutHashes === true ? reads : [...reads, ...hashes]);
   }

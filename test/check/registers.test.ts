@@ -111,7 +111,7 @@ function finalReads(
     recorder,
     keyByKey: { has: ["read", "write"], promises: ["durable"] },
     boundMs: 5_000,
-    atLeader: leader !== undefined,
+    readsAt: leader === undefined ? "each" : "leader",
     ...how,
   });
   const asked: number[] = [];
@@ -142,6 +142,14 @@ function finalReads(
     outputs = session.step({ type: "reply", nowMs, callId: sent.callId, reply: reply as unknown as Reply });
   }
 }
+
+test.for([
+  ["each", [0, 1, 0, 1]],
+  ["forwarded", [0, 0, 1]],
+] as const)("with readsAt %s, the final reads of two keys go to the members %j", ([readsAt, asked]) => {
+  const other = call({ op: "put", key: "other", value: "a" }, "unknown");
+  expect(finalReads(() => "a", undefined, { readsAt }, other).asked).toEqual(asked);
+});
 
 test("after a stale final read, all members are read again until it has caught up", () => {
   const result = finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? undefined : "a"));

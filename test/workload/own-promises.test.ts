@@ -134,7 +134,7 @@ test("a result of the wrong form is a mistake of the file", () => {
 });
 
 function finalReads(recorder: Recorder, keyByKey: StoreFacts, valueAt: (member: number, nowMs: number) => unknown) {
-  const session = new FinalSession({ members: ["n1", "n2"], recorder, keyByKey, atLeader: true, boundMs: 5_000 });
+  const session = new FinalSession({ members: ["n1", "n2"], recorder, keyByKey, readsAt: "leader", boundMs: 5_000 });
   let outputs = session.step({ type: "wake", nowMs: 0 });
   for (let nowMs = 100; outputs[0]?.type !== "finished"; nowMs += 100) {
     const sent = outputs.find((output) => output.type === "call");

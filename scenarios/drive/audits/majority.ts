@@ -89,11 +89,15 @@ function violationOf(
   world: AuditWorld & { readonly sinceMs: number },
 ): Violation {
   const others = world.machines.names.filter((name) => !nodes.includes(name));
-  const remedy =
-    others.length === 0
-      ? ""
-      : `; if the store cannot work without ${others.join(" and ")}, add needsAllNodes to its file`;
+  const remedy = others.length === 0 ? undefined : world.server.remedyWithout?.(others);
   const period = `from ${Math.round(world.sinceMs)} ms on, but took no write for ${world.boundMs} ms`;
-  const text = `${nodes.join(", ")} were connected and free of faults ${period}; the last error: ${error}${remedy}`;
-  return { rule: "majority-stuck", text, calls: [], watches: [], atMs: world.nowMs(), isLate: true };
+  const text = `${nodes.join(", ")} were connected and free of faults ${period}; the last error: ${error}`;
+  return {
+    rule: "majority-stuck",
+    text: remedy === undefined ? text : `${text}; ${remedy}`,
+    calls: [],
+    watches: [],
+    atMs: world.nowMs(),
+    isLate: true,
+  };
 }

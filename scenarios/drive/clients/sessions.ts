@@ -70,22 +70,10 @@ export class PlannedSessions {
     this.#world.wakeAt(this.#addClient(client), this.#world.nowMs());
   }
 
-  beginFinal(
-    { withoutHashes, keyByKey, atLeader, callMs, restarted, mustAgree }: FinalReads = {},
-    boundMs?: number,
-  ): void {
+  beginFinal(how: FinalReads = {}, boundMs?: number): void {
     const isAsked = (member: number): boolean => this.#world.servesClients(member);
     const options = { members: this.#members, recorder: this.#recorder, isAsked, user: this.#finalUser };
-    const session = new FinalSession({
-      ...options,
-      withoutHashes,
-      keyByKey,
-      atLeader,
-      callMs,
-      restarted,
-      mustAgree,
-      boundMs,
-    });
+    const session = new FinalSession({ ...how, ...options, boundMs });
     this.#world.wakeAt(this.#add({ client: 0 }, { kind: "final", requireLeader: false, session }), this.#world.nowMs());
   }
 

@@ -103,7 +103,7 @@ const storeShape = objectOf(
     valueBytesMax: wholeNumber({ min: 1_024, max: Number.MAX_SAFE_INTEGER }),
     needsRestartAfterDiskError: trueOrFalse,
     fileSystem: oneOfTexts(fileSystemKinds),
-    readsAt: oneOfTexts(["each", "leader"]),
+    readsAt: oneOfTexts(["each", "leader", "forwarded"]),
     exceptFaults: listOf(oneOfTexts(promisedFaults)),
     survivesDamage: listOf(oneOfTexts(damageKinds)),
     operations: namedOf(aFunction),

@@ -52,13 +52,14 @@ export class StoreServer implements Server {
     this.store = store;
     this.names = names;
     this.calledNames = names.filter((_, node) => takesCalls(store, node));
-    this.finalReads = { keyByKey: store, atLeader: store.readsAt === "leader", callMs: store.callMs };
+    this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.callMs };
     this.operations = storeOperations(store, world);
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
     this.audited = {
       failoverMs: failoverMsOf(store),
       needsOnlyMajority: store.has.includes("isLeader") && names.length >= 3 && store.needsAllNodes !== true,
       writersAmong: (calm) => this.#writersAmong(calm),
+      remedyWithout: (away) => `if the store cannot work without ${away.join(" and ")}, add needsAllNodes to its file`,
       survivesKills: survives(store, "kill"),
       writeAt: (node) => this.#writeAt(node),
       whyNotReady: (node) => this.#whyNotReady(node),

@@ -46,8 +46,11 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   readonly ports: readonly [Port, ...Port[]];
   /** The guarantees that the drill checks. It always checks progress after healing, and that nodes stay up. */
   readonly promises: readonly (WorkloadPromise | "durable")[];
-  /** "leader": only one node at a time answers reads. Default: each node must answer them. */
-  readonly readsAt?: "each" | "leader";
+  /**
+   * "leader": only one node at a time answers reads. "forwarded": each node answers them, but always with the leader's
+   * data. Default: each node must answer them, and each key is read at each node in the end.
+   */
+  readonly readsAt?: "each" | "leader" | "forwarded";
   /** True: it may refuse writes while any node is away. Default: with `isLeader`, a majority of each group must suffice. */
   readonly needsAllNodes?: boolean;
   /** True: without clients, a node may stay far busier than it was on an empty store. That switches the check `idle` off. */

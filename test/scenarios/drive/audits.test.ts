@@ -23,6 +23,7 @@ function clusterOf(changes: Partial<AuditedServer> = {}) {
   const server: AuditedServer = {
     ...{ failoverMs: 1_000, needsOnlyMajority: true, survivesKills: true },
     writersAmong: (calm) => (calm.length >= 2 ? calm : []),
+    remedyWithout: (away) => `without ${away.join()}, add needsAllNodes`,
     writeAt: () => ready(undefined),
     whyNotReady: () => ready(undefined),
     leader: () => ready(leader),

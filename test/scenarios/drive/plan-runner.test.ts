@@ -48,7 +48,7 @@ function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromM
   const faultsEndedAtMs: number[] = [];
   const ends: (PlanOutcome & { readonly atMs: number })[] = [];
   const world: PlanWorld = {
-    ...{ plan, nowMs, later, members: ["n1"], recorder: new Recorder({ plan }), withoutHashes: true },
+    ...{ plan, nowMs, later, members: ["n1"], recorder: new Recorder({ plan }), finalReads: { withoutHashes: true } },
     clientsOf: () => [client],
     servesClients: () => true,
     isDamaged: () => isDamaged,

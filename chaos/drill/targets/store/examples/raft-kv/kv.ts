@@ -43,6 +43,7 @@ export default store({
   promises: ["linearizable-writes", "linearizable-reads", "durable", "total-order", "fresh-lists"],
   failoverMs: 1_000,
   valueBytesMax: 16_000,
+  readsAt: "forwarded",
 
   start: ({ host, ports, directory }, nodes) => [
     ...["kv", "-http", `${host}:${ports.http}`, "-raft", `${host}:${ports.raft}`, "-dir", directory],
