@@ -21,6 +21,8 @@ const panicWords = new RegExp(
 /** The words around the value of a panic. They differ by library, and can contain the client's address. */
 const aroundValue =
   /^.*?(?:panic serving \S+|panic recovered|\[panic recover\]|(?:recovered from|caught) (?:a )?panic):? *| goroutine \d+ \[.*/gi;
+/** The words of Go's runtime around the value of a panic that ends the process. */
+const aroundCrash = /^panic: | \[recovered.*/g;
 /** Enough for the stack of one goroutine, and for its frames before that of `panic`. */
 const linesMax = { after: 100, before: 30 };
 
@@ -30,6 +32,8 @@ export class PanicReader<Context> {
   /** The last message, with the lines of a stack that have followed it. */
   #last: { readonly lines: string[]; readonly context: Context } | undefined;
   #open: { readonly lines: string[]; readonly context: Context } | undefined;
+  /** The last complete panic. A handler may have logged it only to raise it again. */
+  #held: { readonly panic: LogEntry; readonly context: Context } | undefined;
 
   /** @param onPanic gets the entry of a panic, whose message is its value */
   constructor(onPanic: (panic: LogEntry, context: Context) => void) {
@@ -46,7 +50,7 @@ export class PanicReader<Context> {
       this.#open !== undefined &&
       (hasWords || (hasFrame && (isMessage || !wasOpen)) || this.#open.lines.length === linesMax.after)
     )
-      this.close();
+      this.#complete();
     if (isMessage) this.#last = { lines: [], context };
     const last = this.#last;
     if (last !== undefined && last !== this.#open && last.lines.length < linesMax.before) last.lines.push(line);
@@ -56,13 +60,28 @@ export class PanicReader<Context> {
 
   /** Reports the last panic, whose stack could still have continued. */
   close(): void {
+    this.#complete();
+    this.#release();
+  }
+
+  #complete(): void {
     const open = this.#open;
     if (open === undefined) return;
     this.#open = undefined;
     if (this.#last === open) this.#last = undefined;
     const [entry] = entriesIn(open.lines);
-    // The check `members-stay-up` reports a panic that ends its process.
-    if (entry === undefined || entry.endsProcess) return;
-    this.#onPanic({ ...entry, message: entry.message.replace(aroundValue, "") || entry.message }, open.context);
+    if (entry === undefined) return;
+    // The check `members-stay-up` judges a panic that ends its process.
+    if (entry.endsProcess && this.#held?.panic.message.includes(entry.message.replace(aroundCrash, "")))
+      this.#held = undefined;
+    this.#release();
+    if (entry.endsProcess) return;
+    const message = entry.message.replace(aroundValue, "") || entry.message;
+    this.#held = { panic: { ...entry, message }, context: open.context };
+  }
+
+  #release(): void {
+    if (this.#held !== undefined) this.#onPanic(this.#held.panic, this.#held.context);
+    this.#held = undefined;
   }
 }

@@ -79,6 +79,17 @@ test("a panic that ends its process has only the cause of the crash", () => {
 });
 
 test.for([
+  ["failed to save [recovered]", 0],
+  ["failed to save [recovered, repanicked]", 0],
+  ["failed to save", 0],
+  ["something else", 1],
+] as const)("a logged panic before the crash with %j gives %i violations", ([crash, count]) => {
+  const logged = { level: "panic", msg: "job failed", panic: "failed to save", stacktrace: stackOf("put").join("\n") };
+  const dump = [`panic: ${crash}`, "", "goroutine 9 [running]:", "main.put(0x1)", "\t/a/main.go:20 +0x1"];
+  expect(causesOf(logsOf([JSON.stringify(logged), ...dump], true))).toHaveLength(count);
+});
+
+test.for([
   ["sync /data/log: input/output error", true, 0],
   ["sync /data/log: input/output error", false, 1],
   [nilMap, true, 1],
