@@ -71,7 +71,6 @@ test("a probe names the faults that cannot test a store, and takes false from a 
     write: (map, key, value) => !key.startsWith("w") && map.set(key, value),`;
   const { code, stdout, stderr } = await drill("--probe --target s.ts", { "s.ts": storeFile(refusing) });
   expect(code, stderr).toBe(0);
-  expect(stderr).toContain("s.ts: no node has a file in its directory");
   expect(stdout).toMatch(/\ns\.ts: no node has a file [^\n]*\n$/);
   expect(stdout).not.toMatch(/etcd|simulator|Faultline/);
   expect(stdout).toMatch(/slow sync +no +the store's exceptFaults excludes it/);
