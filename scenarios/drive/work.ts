@@ -56,6 +56,24 @@ export function* waitFor<Result = void>(begin: (done: Done<Result>, fail: Fail) 
   return outcome();
 }
 
+/** Waits for an answer. If none comes in time, it cancels the request and returns undefined. */
+export const within = <Result>(
+  later: Later,
+  limitMs: number,
+  ask: (answer: Done<Result>) => () => void,
+): Work<Result | undefined> =>
+  waitFor((done) => {
+    let cancel: (() => void) | undefined;
+    later(limitMs, () => {
+      cancel?.();
+      done(undefined);
+    });
+    cancel = ask((result) => {
+      cancel = undefined;
+      done(result);
+    });
+  });
+
 /** Work that waits for nothing. */
 export const atOnce = (step?: () => void): Work => waitFor((done) => done(step?.()));
 

@@ -107,10 +107,20 @@ export function combine(random: Random, profile: WorldProfile, recipe: Recipe): 
     ...variantOf(complete, random, pace, factor, waitsMs),
     checks: hasUnrecordedWrites(topic) ? checksWithoutOrder : checksOf(main, profile),
     ...(exercises === undefined ? undefined : { exercises }),
+    ...(profile.abilities.has("goroutines") && { audits: auditsOf(random.fork("audits"), exercises) }),
     awaitsFaults: true,
     features: names,
   };
 }
+
+/**
+ * Only a simulated etcd has audits. Most runs have none, because a fault that waits for an audit can miss the moment of
+ * its topic. Exercises expect that no member ends after the healing, and their procedures restart the members instead.
+ */
+const auditsOf = (random: Random, exercises: PlannedExercises | undefined): NonNullable<Variant["audits"]> =>
+  (["majority", "restarts", "idle"] as const).filter(
+    (name) => withProbability(random, 20) && (name !== "restarts" || exercises === undefined),
+  );
 
 function branchingOf(random: Random, profile: WorldProfile, recipe: Recipe): Branching | undefined {
   const { excludesFaults, load } = mainTopicOf(recipe, random, profile);

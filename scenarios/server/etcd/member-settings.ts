@@ -66,6 +66,11 @@ const spellings: { readonly [field: string]: Spell | undefined } = {
 /** Yields each flag that it needs to know about. The caller answers whether the program has it. */
 type Asking<Result> = Generator<string, Result, boolean>;
 
+/** With etcd's defaults where the plan has no value. */
+export const electionMsOfMember = ({
+  config: { tickMs = 100, electionTicks = 10 },
+}: Pick<PlannedMember, "config">): number => Number(tickMs) * Number(electionTicks);
+
 /**
  * The flags for the settings and the further flags of a planned member, and what its program lacks.
  *
@@ -76,8 +81,8 @@ export function* askForSettings(
   isOwn: boolean,
 ): Asking<MemberSettings> {
   // The limit for requests has no flag: etcd and Faultline derive it from the election timeout.
-  const { tickMs = 100, electionTicks = 10, requestTimeoutMs: _, ...config } = member.config;
-  const flags = [`--heartbeat-interval=${tickMs}`, `--election-timeout=${Number(tickMs) * Number(electionTicks)}`];
+  const { tickMs = 100, electionTicks: _ticks, requestTimeoutMs: _, ...config } = member.config;
+  const flags = [`--heartbeat-interval=${tickMs}`, `--election-timeout=${electionMsOfMember(member)}`];
   const lacking: string[] = [];
   // Pre-vote is off by default in etcd 3.4.
   for (const [field, value] of Object.entries({ preVote: true, ...config })) {

@@ -7,7 +7,7 @@ import type { GrpcClient } from "../../drive/clients/grpc-client.ts";
 import type { BytesResult, CallResult, Cancel } from "../../drive/clients/member-client.ts";
 import { type FaultResult, skipped } from "../../drive/fault-effect.ts";
 import type { Operator } from "../../drive/machines.ts";
-import { sleep, type Work, waitFor } from "../../drive/work.ts";
+import { sleep, type Work, within } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
 import type { RequestMoment } from "../../plan/moments.ts";
 import { AlarmDisarmer } from "../../session/alarm-disarmer.ts";
@@ -128,7 +128,7 @@ export class EtcdOperator implements Operator {
   /** One that a crash, a failing disk or the time limit interrupts has begun, so it counts as made. */
   *defragment(name: string): Work<FaultResult> {
     const [{ client }, members] = [this.#named(name), [name]];
-    const answer = yield* this.#within<BytesResult>(answerMs, (done) => {
+    const answer = yield* within<BytesResult>(this.#cluster.later, answerMs, (done) => {
       const cancel = client.callBytes("/etcdserverpb.Maintenance/Defragment", new Uint8Array(), {}, done);
       this.#cluster.notice(name, "defragmentStarted");
       return cancel;
@@ -168,7 +168,7 @@ export class EtcdOperator implements Operator {
   *#waitUntilAllowed(member: OperatedMember, version: string): Work<string | undefined> {
     const { nowMs, later } = this.#cluster;
     for (const untilMs = nowMs() + allowedWithinMs; ; yield* sleep(later, askAgainMs)) {
-      const versions = versionsIn(yield* this.#within(answerMs, member.askVersions));
+      const versions = versionsIn(yield* within(this.#cluster.later, answerMs, member.askVersions));
       if (!member.isRunning()) return "it is down or paused";
       const objection = versions ? objectionToRelease(version, versions) : "it does not tell the cluster version";
       if (objection === undefined || nowMs() > untilMs) return objection;
@@ -231,22 +231,7 @@ export class EtcdOperator implements Operator {
   }
 
   #call(name: string, request: Request, limitMs: number): Work<CallResult | undefined> {
-    return this.#within(limitMs, (done) => this.#named(name).client.call(request, {}, done));
-  }
-
-  /** Cancels the request and returns undefined if no answer comes in time. */
-  #within<Result>(limitMs: number, ask: (answer: (result: Result) => void) => Cancel): Work<Result | undefined> {
-    return waitFor((done) => {
-      let cancel: Cancel | undefined;
-      this.#cluster.later(limitMs, () => {
-        cancel?.();
-        done(undefined);
-      });
-      cancel = ask((result) => {
-        cancel = undefined;
-        done(result);
-      });
-    });
+    return within(this.#cluster.later, limitMs, (done) => this.#named(name).client.call(request, {}, done));
   }
 
   readonly #named = (name: string): OperatedMember => {

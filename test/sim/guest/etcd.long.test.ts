@@ -58,6 +58,14 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     expect([...received]).toEqual(expect.arrayContaining(["MsgApp", "MsgAppResp", "MsgPreVote", "MsgVoteResp"]));
   });
 
+  test("the audits write without a minority, restart each member, and leave the history valid", async () => {
+    const plan = putsPlan(builds, [at(100).isolate("leader")]);
+    const phases = { ...plan.phases, safetyMs: 8_000 };
+    const { verdict, checks } = await guestScope.run({ ...plan, phases, audits: ["majority", "restarts", "idle"] });
+    const held = checks.flatMap((check) => (check.verdict === "holds" ? check.name : []));
+    expect([verdict, held]).toEqual(["holds", expect.arrayContaining(["majority", "restarts", "idle"])]);
+  });
+
   test("a stall is named by its function, file and line", async () => {
     const { verdict, made } = await madeIn([at(100).stall("n1", { byMs: 4, restMs: 500 })]);
     expect(verdict).toBe("holds");

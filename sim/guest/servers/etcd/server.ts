@@ -2,6 +2,7 @@
  * Describes stock etcd to the world: its members, its clients, and the errors in its logs that a member survives.
  */
 
+import type { AuditedServer } from "../../../../scenarios/drive/audits/audited.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
@@ -13,6 +14,7 @@ import type { GuestServer, ServerKind } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
 import { clientPort, peerPort } from "./addresses.ts";
+import { auditedOf } from "./audited.ts";
 import { targetNameOf, testedOf } from "./builds.ts";
 import { dialOf } from "./dial.ts";
 import { beginExercises, untestedExercises } from "./exercises.ts";
@@ -31,6 +33,7 @@ export class EtcdServer implements GuestServer {
   readonly nodes: readonly EtcdMember[];
   readonly names: readonly string[];
   readonly operator: EtcdOperator;
+  readonly audited: AuditedServer;
   readonly #stage: Stage;
   /** By user, one for each member. */
   readonly #clients = new Map<string | undefined, readonly GrpcClient[]>();
@@ -43,6 +46,7 @@ export class EtcdServer implements GuestServer {
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
     this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
+    this.audited = auditedOf(stage, this.nodes, this.clientsOf());
   }
 
   get origin(): GuestServer["origin"] {
