@@ -44,7 +44,8 @@ export function runEventsOf(history: readonly ShownEvent[], trace: readonly Trac
   for (const event of trace) {
     describeUntil(event.historyLength ?? 0);
     position = event.position;
-    events.push(event);
+    // A long line covers several lanes.
+    events.push(event.isLog ? { ...event, label: `${event.lane}: ${event.label ?? event.text}` } : event);
   }
   describeUntil(history.length);
   return events;
@@ -91,9 +92,9 @@ class HistoryDescriber {
       }
       case "return": {
         const { client, member } = this.#calls.get(event.id) ?? { client: "", member: "" };
-        const { id: call, answer: text, revision } = event;
+        const { id: call, answer: text, revision, answeredBy: lane = member } = event;
         if (event.outcome === "unknown") return { kind: "note", lane: client, text, call };
-        return { kind: "reply", lane: member, to: client, text, call, revisions: revision ? [revision] : [] };
+        return { kind: "reply", lane, to: client, text, call, revisions: revision ? [revision] : [] };
       }
       case "watchOpen": {
         const client = watcherOf(event);

@@ -199,11 +199,11 @@ function stepsOf(explanation: Explanation | undefined): StoryStep[] {
   return groups.map(({ step, times }) => (times === 1 ? step : { ...step, text: `${step.text} (${times} times)` }));
 }
 
-/** The positions of the steps that do not fit. In a history, the evidence and the faults stay before all else. */
+/** The positions of the steps that do not fit. In a history, the evidence stays before all else, and other calls go first. */
 function foldedSteps(steps: readonly StoryStep[]): ReadonlySet<number> {
   const rankOf = (at: number): number => {
     const { atMs, isEvidence, kind } = steps[at] ?? {};
-    return atMs === undefined ? 0 : isEvidence || kind === "error" ? 2 : Number(kind === "fault" || kind === "log");
+    return atMs === undefined ? 0 : isEvidence || kind === "error" ? 2 : Number(kind !== "call");
   };
   const count = steps.length > stepsShownMax + 1 ? steps.length - stepsShownMax : 0;
   return new Set([...steps.keys()].sort((a, b) => rankOf(a) - rankOf(b)).slice(0, count));

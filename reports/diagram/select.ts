@@ -41,6 +41,8 @@ const kindWeights: { readonly [Kind in TraceKind]: number } = {
 const weights = {
   evidence: 1_000,
   step: 70,
+  /** A log line that is a step gets this too, so that the calls which only make a log longer are left out first. */
+  loggedStep: 60,
   leader: 90,
   role: 30,
   cause: 110,
@@ -82,6 +84,10 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   add(ordered, weights.step);
   add(stepNumbers.keys(), weights.step);
   add(
+    [...stepNumbers.keys()].filter((index) => events[index]?.isLog),
+    weights.loggedStep,
+  );
+  add(
     [...stepNumbers.keys()].filter((index) => events[index]?.isRoutine),
     -weights.routine,
   );
@@ -93,6 +99,10 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   add(marked, weights.evidence);
   const told = [...marked, ...ordered, ...stepNumbers.keys()];
   if (evidence.size > 0) add(unrelatedEvents(earlier, told, subject), weights.unrelated);
+  add(
+    logsOfOthers(earlier, evidence).filter((index) => !stepNumbers.has(index)),
+    weights.unrelated,
+  );
   return { shown: heaviest(events, weighed, rowsMax), evidence: marked, stepNumbers };
 }
 
@@ -105,6 +115,12 @@ function unrelatedEvents(events: readonly RunEvent[], told: readonly number[], {
     return event.call === undefined ? event.watch !== undefined && !watches.has(event.watch) : !calls.has(event.call);
   };
   return events.flatMap((event, index) => (isUnrelated(event) ? index : []));
+}
+
+/** The log lines of the members that have no part in the evidence. Without evidence, each member can have one. */
+function logsOfOthers(events: readonly RunEvent[], evidence: ReadonlySet<number>): number[] {
+  const lanes = new Set([...evidence].map((index) => placeOf(events[index])));
+  return evidence.size === 0 ? [] : events.flatMap(({ isLog, lane }, at) => (isLog && !lanes.has(lane) ? at : []));
 }
 
 /** A rule inside a member ends the run at once, so the last event of its member has broken it. */
@@ -161,6 +177,8 @@ function tellsOf(step: StoryStep, event: RunEvent): boolean {
     return event.kind === "fault" && (event.fault?.name !== "stall" || event.atMs === step.atMs);
   if (event.lane !== (step.actor ?? "")) return false;
   if (step.kind === "log") return event.isLog === true && step.text.endsWith(logLineOf(event.text).message);
+  // A sole voter campaigns and wins in the same moment.
+  if (!step.isEvidence && (event.belief?.role === "candidate" || event.belief?.role === "preCandidate")) return false;
   return event.kind === "state" || event.belief !== undefined || event.kind === "note";
 }
 

@@ -5,8 +5,9 @@
 
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
+import { listText } from "../../scenarios/history/operation-text.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
-import { machinesText } from "../../scenarios/plan/hazards.ts";
+import { machinesText, neededHazardsOf } from "../../scenarios/plan/hazards.ts";
 import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
@@ -14,6 +15,7 @@ import { countText, secondsText } from "../html.ts";
 import { adviceOf } from "./advice.ts";
 import { divergenceText } from "./divergence.ts";
 import type { DrillTrial } from "./drill-trial.ts";
+import { groupBy } from "./groups.ts";
 import { harmOf } from "./harm.ts";
 import { type Background, storyOfHistory } from "./history-story.ts";
 import { lossesText } from "./losses.ts";
@@ -31,7 +33,7 @@ export interface Explanation {
   readonly sentence: string;
   /**
    * If members disagree: the first revision at which they differ, and the calls that can have written it. For lost
-   * writes: when they were acknowledged, and the fault that they belong to.
+   * writes: when they were acknowledged, and the fault that they belong to. Also the nodes to which a client has turned.
    */
   readonly origin?: string;
   /** What the user can do. */
@@ -94,7 +96,10 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
       : "";
   const loss =
     losses && divergence === undefined ? new FaultEvidence(run.history ?? []).ofLosses(violation) : undefined;
-  const origin = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
+  const ofData = divergence ? divergenceText(divergence) : losses && loss && lossesText(losses, loss);
+  const origin = [ofData, answeringText(violation, run.history ?? [])].filter(Boolean).join(" ");
+  // Node's assertions give their values below the first line.
+  const words = violation.rule === "AssertionError" && /^.*:\n/.test(text) ? text.replace(/\s+/g, " ").trim() : text;
   const steps = lastSteps(
     run.story ?? storyOf(run, violation, { divergence, loss, trace: run.trace, isShrunk: run.shrinking !== undefined }),
   );
@@ -104,11 +109,21 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
     check: check.name,
     rule: check.violations[0]?.rule ?? "violated",
     name: test === undefined ? name : `${test.name} failed`,
-    sentence: `${shortened(losses?.isFirst && losses.total > 1 ? `the first: ${text}` : text)}${place}`,
-    ...(origin !== undefined && { origin: shortened(origin) }),
+    sentence: `${shortened(losses?.isFirst && losses.total > 1 ? `the first: ${words}` : words)}${place}`,
+    ...(origin !== "" && { origin: shortened(origin) }),
     ...(advice !== undefined && { advice }),
     steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),
   };
+}
+
+/** The checks name the node that a call was meant for. Empty if that node has answered each call of the violation. */
+function answeringText({ calls }: Violation, history: RunResult["history"]): string {
+  const turned = history.flatMap((event) =>
+    event.type === "return" && event.answeredBy !== undefined && calls.includes(event.id)
+      ? `${event.answeredBy} answered call ${event.id}`
+      : [],
+  );
+  return turned.length === 0 ? "" : `The client turned to another node: ${listText(turned)}.`;
 }
 
 function storyOf(
@@ -129,9 +144,23 @@ function storyOf(
   const unrecorded = violation.steps ?? ofExercise.filter(({ atMs }) => atMs <= endedAtMs);
   const steps = [...recorded, ...unrecorded].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
   const isSimulated = history[0]?.type === "meta" && history[0].world === "sim";
-  const machines = isSimulated && plan !== undefined && "builds" in plan ? machinesText(plan) : undefined;
-  if (machines !== undefined) steps.unshift({ kind: "step", text: machines });
+  const losesPower = history.some((event) => event.type === "fault" && event.powerLoss);
+  const machines =
+    isSimulated && plan !== undefined && "builds" in plan
+      ? machinesText({ hazards: neededHazardsOf(plan), fileSystem: losesPower ? plan.fileSystem : undefined })
+      : undefined;
+  const groups = groupsText(history);
+  if (groups !== undefined) steps.unshift({ kind: "step", text: groups });
+  if (machines !== undefined) steps.unshift({ kind: "step", text: `in this run, ${machines}` });
   return lastStep === undefined ? steps : [...steps, lastStep];
+}
+
+/** For example "the groups are storage (n1, n2) and proxy (n3)". Undefined if all nodes are alike. */
+function groupsText(history: RunResult["history"]): string | undefined {
+  const { members = [], groups } = history.find((event) => event.type === "meta") ?? {};
+  if (groups === undefined) return undefined;
+  const named = groupBy(members, (member) => groups[members.indexOf(member)]);
+  return `the groups are ${named.map(([group, own]) => `${group} (${own.join(", ")})`).join(" and ")}`;
 }
 
 /** The faults of a history always stay. */

@@ -17,6 +17,8 @@ import { printable } from "../../scenarios/log/identity.ts";
 import { amountText } from "../html.ts";
 import { type Divergence, divergenceOf } from "./divergence.ts";
 import { groupBy } from "./groups.ts";
+import { pairOperations } from "./history/pairs.ts";
+import { refusedWriteOf } from "./history/unknown-outcomes.ts";
 import { harmOfRule } from "./rule-names.ts";
 
 export interface Harm {
@@ -38,6 +40,7 @@ export function harmOf(violation: Violation, history: readonly HistoryEvent[], c
   const lost = violation.losses && lostWritesText(violation.losses.total);
   if (lost !== undefined && violation.revision === undefined) return { name: lost };
   if (!storeRules.includes(rule)) return { name: harmOfRule(rule) };
+  if (refusedWriteOf(pairOperations(history), violation)) return { name: "a refused write took effect" };
   const end = history.findLastIndex((event) => event.type === "return" && calls.includes(event.id));
   const loss = lossIn(history, end < 0 ? history.length : end);
   if (loss !== undefined) return { name: loss };

@@ -8,17 +8,18 @@ import { operationsIn } from "../../scenarios/findings/circumstances.ts";
 import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import type { HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
+import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
-import { durationText } from "../html.ts";
+import { durationText, secondsText } from "../html.ts";
 import { changeText, type Divergence } from "./divergence.ts";
 import { faultSteps, type TimedStep } from "./history/fault-steps.ts";
 import { logSteps } from "./history/log-steps.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
 import { withCredibleTerms } from "./history/polled-roles.ts";
 import { electionSteps, statesAt } from "./history/role-steps.ts";
-import { effectsOfUnknownCalls } from "./history/unknown-outcomes.ts";
+import { effectsOfUnknownCalls, refusedWriteOf } from "./history/unknown-outcomes.ts";
 
 const evidenceMax = 8;
 /** Of more calls than this, the story cannot tell which ones matter. */
@@ -44,9 +45,11 @@ export function storyOfHistory(
   const history = withCredibleTerms(recorded);
   const pairs = pairOperations(history);
   const effects = effectsOfUnknownCalls(history, pairs);
+  const refused = refusedWriteOf(pairs, violation);
+  if (refused !== undefined) effects.set(refused.write, `but it took effect: call ${refused.read} saw its value`);
   const stepOf = (pair: OperationPair): TimedStep => callStep(pair, effects.get(pair.call.id));
   const finalRead = finalReadOf(history, pairs, violation);
-  const calls = [...violation.calls, violation.losses?.lastCall, finalRead?.call.id];
+  const calls = [...violation.calls, violation.losses?.lastCall, finalRead?.call.id, refused?.write];
   const evidence = pairs.filter(({ call }) => calls.includes(call.id)).slice(-evidenceMax);
   const watches = violation.watches.slice(0, 2).flatMap((watch) => watchSteps(history, watch, violation));
   const origin = divergence === undefined ? [] : originSteps(divergence, stepOf);
@@ -60,14 +63,17 @@ export function storyOfHistory(
     ...[...watches, ...ofMember].map(({ atMs }) => atMs),
   ];
   const endMs = timesMs.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...timesMs);
-  const finalMs = history.find((event) => event.type === "phase" && event.phase === "final");
-  const othersEndMs = Math.min(endMs, finalMs?.type === "phase" ? finalMs.atMs - 1 : endMs);
+  const othersEndMs = Math.min(endMs, phaseMsOf(history, "final") - 1);
   const isTold = ({ call }: OperationPair): boolean => origin.some((step) => step.call === call.id);
-  const others = pairs.filter((pair) => pair.call.atMs <= othersEndMs && !evidence.includes(pair) && !isTold(pair));
+  const isProbe = unrelatedProbes(history, violation.calls.length > 0 ? evidence : []);
+  const others = pairs.filter(
+    (pair) => pair.call.atMs <= othersEndMs && !evidence.includes(pair) && !isTold(pair) && !isProbe(pair),
+  );
   const open = others.filter(({ call }) => violation.openCalls?.includes(call.id));
-  const span = (loss && spanOf(loss)) ?? { fromMs: 0, toMs: endMs };
+  const span = (loss && spanOf(loss, history)) ?? { fromMs: 0, toMs: endMs };
   const { member } = violation;
-  const members = member === undefined ? evidence.map(({ call }) => call.member) : [member];
+  const members =
+    member === undefined ? evidence.map(({ call, returned }) => returned?.answeredBy ?? call.member) : [member];
   const faults = faultSteps(history, { planned, isShrunk, member, ...span });
   const elections = electionSteps(history, { toMs: span.toMs, members, trace });
   const lastMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
@@ -77,7 +83,10 @@ export function storyOfHistory(
     ...elections,
     ...logs.filter((log) => !elections.some(({ atMs, actor }) => atMs === log.atMs && actor === log.actor)),
     ...(others.length <= otherCallsMax ? others : [...compactionBehind(violation, others), ...open]).map(stepOf),
-    ...evidence.map((pair) => ({ ...stepOf(pair), isEvidence: true as const })),
+    ...evidence.map((pair) => {
+      const step = pair === finalRead ? callStep(pair, attemptsText(history, pairs, pair)) : stepOf(pair);
+      return { ...step, isEvidence: true as const };
+    }),
     ...watches,
     ...ofMember,
     ...origin.filter((step) => !evidence.some(({ call }) => call.id === step.call)),
@@ -90,16 +99,35 @@ export function storyOfHistory(
     });
 }
 
+const keysOf = ({ call }: OperationPair): string[] =>
+  operationsIn(call.operation).flatMap((it) => ("key" in it ? it.key : "list" in it ? it.list : []));
+
+/** Shrinking keeps some writes after the healing, to prove progress. Without revisions, they explain no other key. */
+function unrelatedProbes(history: readonly HistoryEvent[], evidence: readonly OperationPair[]) {
+  const isOfStore = history.find((event) => event.type === "meta")?.startRevision === unreported;
+  const keys = evidence.flatMap(keysOf);
+  const fromMs = isOfStore && keys.length > 0 ? phaseMsOf(history, "liveness") : Infinity;
+  return (pair: OperationPair): boolean => pair.call.atMs >= fromMs && !keysOf(pair).some((key) => keys.includes(key));
+}
+
 interface Span {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 /** The time of an episode with its faults. The faults between it and the final read would only mislead. */
-function spanOf({ firstMs, lastMs, during, crashes, next }: LossEvidence): Span {
+function spanOf({ firstMs, lastMs, during, crashes, next }: LossEvidence, history: readonly HistoryEvent[]): Span {
   const periods = [...during, ...(next === undefined ? [] : [next])];
-  const ends = [...periods.map(({ toMs }) => toMs), ...crashes.map(({ event }) => event.atMs)];
-  return { fromMs: Math.min(firstMs, ...periods.map(({ fromMs }) => fromMs)), toMs: Math.max(lastMs, ...ends) };
+  const crashesMs = crashes.map(({ event }) => event.atMs);
+  // Without its restart, a member would seem to answer while it is down.
+  const restart = history
+    .filter((event) => event.type === "fault")
+    .find(({ atMs, fault }) => atMs >= (crashesMs.at(-1) ?? Infinity) && (fault === "restart" || fault === "healAll"));
+  const ends = [...periods.map(({ toMs }) => toMs), ...crashesMs, ...(restart === undefined ? [] : [restart.atMs])];
+  return {
+    fromMs: Math.min(firstMs, ...ends, ...periods.map(({ fromMs }) => fromMs)),
+    toMs: Math.max(lastMs, ...ends),
+  };
 }
 
 /** The step has the time of the event that shows the member as down, so that the diagram finds it. */
@@ -121,14 +149,26 @@ const alarmSteps = ({ member, atMs, text }: Violation): TimedStep[] =>
 function finalReadOf(history: readonly HistoryEvent[], pairs: readonly OperationPair[], violation: Violation) {
   const { rule, member, calls } = violation;
   if (rule !== "final-reads") return undefined;
-  const keysOf = ({ call }: OperationPair): string[] =>
-    operationsIn(call.operation).flatMap((it) => ("key" in it ? it.key : "list" in it ? it.list : []));
   const missed = pairs.filter(({ call }) => calls.includes(call.id)).flatMap(keysOf);
   const isOfKey = (pair: OperationPair): boolean =>
     missed.length === 0 || keysOf(pair).some((key) => missed.includes(key));
-  const final = history.filter((event) => event.type === "phase").find(({ phase }) => phase === "final");
-  return pairs.findLast((it) => it.call.member === member && it.call.atMs >= (final?.atMs ?? Infinity) && isOfKey(it));
+  const finalMs = phaseMsOf(history, "final");
+  return pairs.findLast((it) => it.call.member === member && it.call.atMs >= finalMs && isOfKey(it));
 }
+
+/** Says for how long the member has failed its final reads. Undefined if this is its only failure. */
+function attemptsText(history: readonly HistoryEvent[], pairs: readonly OperationPair[], last: OperationPair) {
+  const finalMs = phaseMsOf(history, "final");
+  const own = pairs.filter(({ call }) => call.member === last.call.member && call.atMs >= finalMs);
+  const until = own.slice(0, own.indexOf(last) + 1);
+  const [first, ...later] = until.slice(until.findLastIndex(({ returned }) => returned?.outcome === "ok") + 1);
+  if (first === undefined || later.length === 0) return undefined;
+  return `the last of ${later.length + 1} failed attempts since ${secondsText(first.call.atMs)}`;
+}
+
+/** Infinite if the run has not reached that phase. */
+const phaseMsOf = (history: readonly HistoryEvent[], name: "liveness" | "final"): number =>
+  history.filter((event) => event.type === "phase").find(({ phase }) => phase === name)?.atMs ?? Infinity;
 
 /** A history lacks the requests for hashes, and an answered read does not show what it missed. */
 function refusalSteps(
@@ -169,13 +209,14 @@ function compactionBehind(violation: Violation, pairs: readonly OperationPair[])
 /** The revision that a watch wrongly received or missed, or that it observed; infinite if the violation names none. */
 const revisionNamedBy = ({ revision }: Violation): number => revision ?? Number.POSITIVE_INFINITY;
 
-/** @param effect for an unknown outcome: what shows that the call took effect */
-function callStep({ call, returned }: OperationPair, effect: string | undefined): TimedStep {
+/** @param remark such as the proof that the call took effect in spite of its error */
+function callStep({ call, returned }: OperationPair, remark: string | undefined): TimedStep {
   const tookMs = (returned ?? call).atMs - call.atMs;
   const caller = `call ${call.id}${call.user === undefined ? "" : ` of ${call.user}`}`;
-  const place = call.member === "" ? "" : ` at ${call.member}`;
-  const after = tookMs >= slowMs && returned?.outcome === "ok" ? ` after ${durationText(tookMs)}` : "";
-  const text = `${caller}${place}: ${operationText(call.operation)} → ${returnText(returned)}${after}${effect ? `, ${effect}` : ""}`;
+  const answering = returned?.answeredBy === undefined ? "" : `, answered by ${returned.answeredBy}`;
+  const place = call.member === "" ? "" : ` at ${call.member}${answering}`;
+  const after = tookMs >= slowMs && returned?.outcome !== "unknown" ? ` after ${durationText(tookMs)}` : "";
+  const text = `${caller}${place}: ${operationText(call.operation)} → ${returnText(returned)}${after}${remark ? `, ${remark}` : ""}`;
   return { atMs: call.atMs, kind: "call", text, call: call.id };
 }
 

@@ -19,7 +19,9 @@ export function lossesText({ count, total }: Losses, { firstMs, lastMs, during, 
     crash &&
     `${crash.type === "fault" ? faultText(crash) : `${crash.member} ends by itself`} (${secondsText(crash.atMs)})`;
   const then = crashed ?? (next && periodText(next));
-  const end = then === undefined ? (within === "" ? " No single fault explains that." : "") : ` Then ${then}.`;
+  // The answer to a write can arrive after the fault that lost it.
+  const link = (crash?.atMs ?? next?.fromMs ?? lastMs) < lastMs ? "Before the answer," : "Then";
+  const end = then === undefined ? (within === "" ? " No single fault explains that." : "") : ` ${link} ${then}.`;
   return `${subject} acknowledged ${when}${within}.${end}`;
 }
 

@@ -20,7 +20,8 @@ const rulesByHarm: { readonly [harm: string]: string } = {
     log-end-misreported vote-for-outdated-log hint-below-commit impossible-message impossible-word`,
   "a member that lost data can spread the loss": `loss-unnoticed doubt-ignored check-ended-early counted-during-recovery
     recovered-early evidence-withheld incarnation-fell incarnation-repeated later-incarnation-ignored`,
-  "data appeared that no client wrote": "revision-without-author revision-beyond-writes set-unexpected unwritten-value",
+  "data appeared that no client wrote": "set-unexpected unwritten-value",
+  "the revision rose without a client's write": "revision-without-author revision-beyond-writes",
   "a write took effect twice": "set-duplicate committed-twice",
   "a counter misses or repeats adds": "counter-low counter-high",
   "money appeared or vanished": "bank-total",

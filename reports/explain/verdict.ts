@@ -131,14 +131,16 @@ export function headlineOf(run: Omit<RunResult, "plan" | "history">, word: strin
 }
 
 /** The explanation of the first violation, and one line for each other violated check and each reason of `unknown`. */
-function linesOfChecks(checks: readonly CheckResult[], explanation: Explanation | undefined): string[] {
+function linesOfChecks({ checks, shrinking }: ExplainableRun, explanation: Explanation | undefined): string[] {
   const [, ...also] = checks.filter(({ verdict }) => verdict === "violated");
   const undecided = checks.filter(({ verdict }) => verdict === "unknown");
   // A violation leaves other checks without the order of writes that they need.
   const reasonOf = ({ detail }: CheckResult): string => (explanation === undefined ? detail : "see the report");
   return [
     ...(explanation === undefined ? [] : linesOfExplanation(explanation)),
-    ...also.map(({ name, detail }) => `  violated ${name}: ${shortened(detail, 160)}`),
+    ...also.map(
+      ({ name, detail }) => `  violated ${name}: ${shortened(detail, 160)}${shrinking ? " (before shrinking)" : ""}`,
+    ),
     ...groupBy(undecided, reasonOf).map(
       ([reason, group]) => `  unknown ${group.map(({ name }) => name).join(", ")}: ${reasonText(reason)}`,
     ),
@@ -179,7 +181,7 @@ export function linesOfFinding(
   details: readonly string[] = [],
 ): string[] {
   const explanation = explanationOf(run);
-  const lines = [headlineOf(run), ...linesOfChecks(run.checks, explanation)];
+  const lines = [headlineOf(run), ...linesOfChecks(run, explanation)];
   for (const { name, meant, detail } of run.checks)
     if (meant !== undefined) lines.push(`  expected ${name}: ${detail}`);
   if (run.limit !== undefined) lines.push(`  limit    the run ended early: ${run.limit}`);

@@ -1,6 +1,7 @@
 /*
  * The last sections of a page: the figures and commands of the whole run, its plan, and the events of a small scope.
  */
+import { machinesText } from "../../scenarios/plan/hazards.ts";
 import type { Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { longestWriteGap } from "../explain/history/summary.ts";
@@ -35,6 +36,7 @@ function factsOf(run: PicturedRun): readonly (readonly [name: string, value: str
     ["events", events === undefined ? undefined : countText(events)],
     ["took", durationText(run.wallMs)],
     ["digest", run.digest],
+    ["machines", run.world === "sim" && run.plan && "builds" in run.plan ? machinesText(run.plan) : undefined],
     [
       "longest time without an acknowledged write",
       unavailableMs === undefined ? undefined : `${durationText(unavailableMs)}${since}`,

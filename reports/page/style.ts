@@ -128,8 +128,8 @@ const replay = `
 .card p, .card dl { margin: 0; } .card dl div { display: flex; gap: 5px; } .card dt { overflow-wrap: anywhere; flex: 0 0 auto; max-width: 65%; } .card .inline dt { max-width: none; } .card .inline { display: flex; flex-wrap: wrap; gap: 0 12px; }
 .role { font-size: 12px; font-weight: 600; padding: 1px 9px; border-radius: 999px; background: var(--follower); }
 .role.leader { background: var(--leader); color: #fff; } .role.candidate, .role.preCandidate { background: var(--candidate); color: #1c2430; } .role.down { background: var(--down); color: #fff; } .role.paused { background: var(--paused); color: #fff; }
-.log { display: flex; flex-wrap: wrap; gap: 2px; list-style: none; margin: 0 0 2px; padding: 0; font-size: 11px; } .log.key { margin-left: auto; }
-.log li { padding: 0 4px; border-radius: 3px; border: 1px dashed var(--quiet); } .log .committed { border: 1px solid var(--leader); } .log .applied { border: 1px solid var(--leader); background: var(--leader); color: #fff; }
+ol.log { display: flex; flex-wrap: wrap; gap: 2px; list-style: none; margin: 0 0 2px; padding: 0; font-size: 11px; } ol.log.key { margin-left: auto; }
+ol.log li { padding: 0 4px; border-radius: 3px; border: 1px dashed var(--quiet); } .log .committed { border: 1px solid var(--leader); } .log .applied { border: 1px solid var(--leader); background: var(--leader); color: #fff; }
 .beside { display: grid; grid-template-columns: minmax(0, 3fr) minmax(0, 2fr); gap: 0 24px; }
 #parts { position: relative; list-style: none; margin: 0; padding: 0; max-height: 280px; overflow-y: auto; font-size: 12.5px; }
 #parts li { display: flex; gap: 6px; align-items: center; padding: 2px 4px; border-left: 3px solid transparent; } #parts .text { flex: 1; overflow-wrap: anywhere; }

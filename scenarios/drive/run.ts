@@ -131,7 +131,8 @@ export class Run {
   begin(origin: Origin, running: readonly string[]): void {
     const { scenario, seed } = this.plan;
     this.#phase = "plan";
-    this.record({ type: "meta", format: 1, scenario, seed, ...origin, members: this.#server.names });
+    const { names: members, groups } = this.#server;
+    this.record({ type: "meta", format: 1, scenario, seed, ...origin, members, ...(groups && { groups }) });
     for (const name of running) this.started(name, "serves clients");
   }
 

@@ -20,6 +20,8 @@ export interface Server {
   readonly names: readonly string[];
   /** The nodes that the plan's clients and the final reads call. Absent: all. */
   readonly calledNames?: readonly string[];
+  /** The group of each node. Absent: all nodes are alike. */
+  readonly groups?: readonly string[] | undefined;
   /** Absent: as for etcd. */
   readonly finalReads?: FinalReads | undefined;
   /** What the server's build lacks, or what of the plan it leaves out. */

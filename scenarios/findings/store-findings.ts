@@ -5,6 +5,7 @@
  */
 
 import type { CheckResult, Violation } from "../check/verdict.ts";
+import { returnText } from "../history/operation-text.ts";
 import { unreported } from "../history/operations.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset } from "./circumstances.ts";
@@ -87,14 +88,14 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
   const circumstances = stale.map((violation) => ({ violation, ...ofLastCalls(ask, violation) }));
   // If reads are stale without a fault, then no fault is evidence for a mechanism.
   const needsFault = circumstances.every(({ circumstance }) => circumstance !== "");
-  return [
-    ...episodesOf(run).map((violation) =>
-      own(
-        "durable",
-        violation,
-        ask((faults) => faults.ofLosses(violation)?.circumstance ?? ""),
-      ),
+  const lost = episodesOf(run).map((violation) =>
+    own(
+      "durable",
+      violation,
+      ask((faults) => faults.ofLosses(violation)?.circumstance ?? ""),
     ),
+  );
+  const answers = [
     ...wrong
       .filter((violation) => !stale.includes(violation))
       .map((it) =>
@@ -113,11 +114,36 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
     ...circumstances
       .filter(({ circumstance }) => needsFault || circumstance === "")
       .map((evidence) => ({ check: "linearizable", ...evidence, recordedAs: staleAs })),
+  ];
+  return [
+    ...lost,
+    ...answers.map((finding) => {
+      const origin = lossShownBy(run, finding.violation, lost);
+      return origin === undefined ? finding : { ...finding, origin };
+    }),
     ...violationsOf(run, "replicas")
       .slice(0, 1)
       .map((violation) => own("replicas", violation, { circumstance: "" })),
     ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)),
   ];
+}
+
+/** The episode of a lost write, if the wrong read gets the same for its key as the final read of that write. */
+function lossShownBy(run: CheckedRun, { calls }: Violation, episodes: readonly StoreFinding[]) {
+  if (episodes.length === 0) return undefined;
+  const returnOf = (id: number | undefined): number =>
+    run.history.findIndex((event) => event.type === "return" && event.id === id);
+  const textOf = (id: number | undefined): string =>
+    run.history
+      .flatMap((event) => {
+        if (event.type === "call" && event.id === id) return "key" in event.operation ? event.operation.key : [];
+        return event.type === "return" && event.id === id ? returnText(event) : [];
+      })
+      .join(" ");
+  const read = textOf(calls.at(-1));
+  const [write] = violationsOf(run, "durable").find((lost) => textOf(lost.calls.at(-1)) === read)?.calls ?? [];
+  if (write === undefined) return undefined;
+  return episodes.findLast(({ violation }) => returnOf(violation.calls[0]) <= returnOf(write));
 }
 
 /**

@@ -25,6 +25,8 @@ export interface HistoryMeta {
   /** Absent in old histories, and for Faultline's simulated member. */
   readonly tested?: Tested;
   readonly members: readonly string[];
+  /** The group of each member, if a store file has several kinds of nodes. */
+  readonly groups?: readonly string[];
   /** Revision of the store before the first operation; normally 1. */
   readonly startRevision: number;
 }
@@ -139,6 +141,8 @@ export type ReturnEvent = {
   readonly id: number;
   readonly client: number;
   readonly atMs: number;
+  /** A store's client has turned to this other node. Only the simulated run that a page draws knows that. */
+  readonly answeredBy?: string;
 } & (
   | {
       readonly outcome: "ok";

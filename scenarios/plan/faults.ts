@@ -80,6 +80,9 @@ const percent = (ppm: number): string => `${ppm / 10_000} %`;
 const fileCallText = (member: string, call = "any", file = "any"): string =>
   `${call === "any" ? "change" : call} of the ${file === "any" ? "files" : file} of ${member}`;
 
+/** The detail of a defragmentation that a crash, a failing disk or a time limit has interrupted. */
+export const unfinishedDetail = "it did not report the end";
+
 const rows = {
   /** SIGKILL. With powerLoss, unsynced data may be lost, torn or replaced by zeros. */
   kill: row({
@@ -227,7 +230,10 @@ const rows = {
   defragment: row({
     meaning: "A member's backend file is defragmented.",
     fields: { target },
-    phrase: ({ members }) => `${members} is defragmented`,
+    phrase: ({ members, detail }) =>
+      detail === unfinishedDetail
+        ? `a defragmentation of ${members}, which began earlier, does not finish`
+        : `${members} is defragmented`,
     needs: "processes",
   }),
   /** Disarms all NOSPACE alarms, and those raised within the next seconds. Members with an alarm get free space. */
@@ -502,7 +508,10 @@ const rows = {
   healAll: row({
     meaning: "All members, links and disks are repaired.",
     fields: {},
-    phrase: () => "all faults end",
+    phrase: ({ detail }) => {
+      const [, started] = /\bstarted ([^;]+)/.exec(detail) ?? [];
+      return started === undefined ? "all faults end" : `all faults end, which starts ${started} again`;
+    },
     needs: "processes",
     isRepair: true,
   }),

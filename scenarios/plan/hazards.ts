@@ -39,12 +39,20 @@ const hazards: { readonly [Name in Hazard]: { readonly text: string; readonly pe
 export const someHazards = (random: Random): readonly Hazard[] =>
   hazardNames.filter((name) => random.fork(name).below(100) < hazards[name].percent);
 
+/**
+ * The hazards that a failure of the plan needs, as far as that is known. Shrinking tries to remove each at its end. A plan
+ * that still has those of all new plans has not got so far, so its hazards explain nothing.
+ */
+export function neededHazardsOf({ hazards: own = [] }: { readonly hazards?: readonly Hazard[] }): readonly Hazard[] {
+  return hazardNames.every((name) => hazards[name].percent < 100 || own.includes(name)) ? [] : own;
+}
+
 /** Describes the machines of a plan for a report. Undefined: they have no hazard, and the usual file system. */
 export function machinesText(plan: {
   readonly hazards?: readonly Hazard[];
-  readonly fileSystem?: FileSystemKind;
+  readonly fileSystem?: FileSystemKind | undefined;
 }): string | undefined {
   const texts = (plan.hazards ?? []).map((name) => hazards[name].text);
   if (plan.fileSystem === "posix") texts.push("only a sync of its directory makes a name durable");
-  return texts.length === 0 ? undefined : `in this run, ${texts.join("; ")}`;
+  return texts.length === 0 ? undefined : texts.join("; ");
 }

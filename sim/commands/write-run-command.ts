@@ -77,9 +77,11 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
   }
-  const { story, lastStep, trace, goroutines } = (await explanationRunOf(run.plan, how)) ?? run;
+  const { story, lastStep, trace, goroutines, history } = (await explanationRunOf(run.plan, how)) ?? run;
   const told = { ...(story && { story }), ...(lastStep && { lastStep }), ...(goroutines && { goroutines }) };
-  return writeRun(path, { ...run, ...told, ...(trace && { trace }) });
+  // Only the recorded run knows which node has answered a store's client.
+  const answers = history.some((event) => "answeredBy" in event) && { history };
+  return writeRun(path, { ...run, ...told, ...answers, ...(trace && { trace }) });
 }
 
 /**

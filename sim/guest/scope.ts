@@ -48,12 +48,18 @@ export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = def
 }
 
 async function explain(plan: Plan): Promise<RunResult> {
-  const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, ({ ending, calm }, { checks }) => {
+  const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, (world, { checks, history }) => {
+    const { ending, calm } = world;
     const silent = silentMembersOf(checks, plan);
     const stuck = ending.processes.filter(({ name }) => silent.includes(name));
     const texts = stuck.map((process) => blockedText(process, [...calm.values()].flat()));
     const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
-    return { trace, ...(texts.length > 0 && { goroutines: texts.join("\n\n") }) };
+    const recorder = plan.store === undefined ? undefined : world.trace;
+    return {
+      trace,
+      history: recorder?.withAnsweringNodes(history) ?? history,
+      ...(texts.length > 0 && { goroutines: texts.join("\n\n") }),
+    };
   });
   return { ...result, ...seen };
 }
@@ -72,7 +78,7 @@ function silentMembersOf(checks: RunResult["checks"], plan: Plan): readonly stri
 async function checkedRunOf<Seen>(
   plan: Plan,
   options: WorldOptions,
-  look: (world: GuestWorld, result: Pick<RunResult, "checks">) => Seen,
+  look: (world: GuestWorld, result: Pick<RunResult, "checks" | "history">) => Seen,
 ) {
   const startedMs = performance.now();
   const findsLeaks = options.untilMs === undefined;

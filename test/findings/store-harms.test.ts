@@ -53,6 +53,12 @@ class Store {
   crashAll = (): this => this.#fault("killAll", members).#fault("restart", members);
   slowDisk = (): this => this.#fault("slowDisk", ["n1"]);
 
+  /** The value of "k" in the final reads. */
+  finds(value: string | undefined): this {
+    this.#finalValues.set("k", value);
+    return this;
+  }
+
   /** The last fault had no effect. */
   withdraw(): this {
     const event = this.#events.findLast((each) => each.type === "fault");
@@ -275,4 +281,22 @@ test("a known stale read does not excuse calls that could not be decided beside 
     "holds",
     "unknown",
   ]);
+});
+
+test.each([
+  ["the lost key", store().put("a").killAll().get(undefined).finds(undefined), [undefined, "durable"]],
+  ["a value that no call wrote", store().put("a").killAll().get("").finds(""), [undefined, "durable"]],
+  ["another key", store().put("a").put("b").get("a").loses().killAll(), [undefined, undefined]],
+])("a wrong read of %s follows from a lost write only if it shows that loss", (_case, history, origins) => {
+  const findings = history.end().findings.filter(({ check }) => check === "durable" || check === "linearizable");
+  expect(findings.map(({ origin }) => origin?.check)).toEqual(origins);
+});
+
+test("a final read calls no value earlier that no call wrote", () => {
+  expect(store().put("a").killAll().finds("").end().told?.sentence).toMatch(/value "", which no accepted call wrote$/);
+});
+
+test("a stale read after a crash is no loss if a later read shows the newer value", () => {
+  const { told } = store().put("a").put("b").killAll().get("a").get("b").end();
+  expect(told?.sentence).toMatch(/a later read shows the newer value, so it is not lost$/);
 });

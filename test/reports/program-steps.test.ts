@@ -86,3 +86,16 @@ test("a call with an unknown outcome says that it took effect", () => {
   ]);
   expect(textsOf(history)[0]).toBe('a: put "k" = "9" → unknown: connection lost, but it took effect at revision 2');
 });
+
+test("the next write that takes effect after such a call is a step too", () => {
+  const lost = { id: 9, client: 9, atMs: 0 };
+  const history = ofProgram([
+    { type: "call", ...lost, member: "n1", operation: { op: "put", key: "k", value: "9" } },
+    { type: "return", ...lost, outcome: "unknown", error: "connection lost" },
+    ...new Recorder()
+      .get(2, "k", 2, kv("k", "9", 2))
+      .put(3, "k", "8", 3)
+      .put(4, "k", "7", 4).events,
+  ]);
+  expect(textsOf(history).join("\n")).toContain('put "k" = "8"');
+});

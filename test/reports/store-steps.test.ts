@@ -62,9 +62,14 @@ function call(id: number, member: string, operation: Operation, found?: string):
 }
 const get = (id: number, member: string, key: string, found: string) => call(id, member, { op: "range", key }, found);
 
-function explain(events: readonly HistoryEvent[], given: Partial<Violation>, trace: readonly TraceEvent[] = []) {
+function explain(
+  events: readonly HistoryEvent[],
+  given: Partial<Violation>,
+  trace: readonly TraceEvent[] = [],
+  first = meta,
+) {
   const checks = [resultOf("check", [{ rule: "stale-read", text: "", calls: [], watches: [], ...given }], 1, "")];
-  const told = violationOf({ checks, history: [meta, ...events], trace }) ?? expect.unreachable();
+  const told = violationOf({ checks, history: [first, ...events], trace }) ?? expect.unreachable();
   return { ...told, texts: told.steps.map(({ text }) => text) };
 }
 
@@ -152,4 +157,79 @@ test("a broken assertion is the title and a step", () => {
     "broken assertion: terms grow",
     [{ atMs: 7, text: "n1 broke it", isEvidence: true }],
   ]);
+});
+
+const put = (id: number, key: string) => call(id, "n1", { op: "put", key, value: "new" }, "");
+const phase = (atMs: number, name: "liveness" | "final"): HistoryEvent => ({ type: "phase", atMs, phase: name });
+
+test("an answer of another node is drawn there, with the snapshot and the election that its log shows", () => {
+  const read = get(5_000, "n1", "k", "old").map((it) => (it.type === "return" ? { ...it, answeredBy: "n2" } : it));
+  const events = [role(0, "n2", "follower"), ...put(10, "k"), ...read, role(7_500, "n2", "leader")];
+  const trace = [
+    { ...log(0, "n2", "error: no config file"), isRoutine: true } as const,
+    log(2_000, "n2", "Installed remote snapshot"),
+    ...[log(3_000, "n2", "entering follower state"), log(4_000, "n2", "entering leader state")],
+    log(4_500, "n1", "restored from snapshot"),
+  ];
+  const { texts, origin } = explain(events, { calls: [10, 5_000] }, trace);
+  expect([origin, ...texts]).toEqual([
+    "The client turned to another node: n2 answered call 5000.",
+    'call 10 at n1: put "k" = "new" → done',
+    "n2 logs: Installed remote snapshot",
+    "n2 logs: entering follower state",
+    "n2 becomes the leader, and logs: entering leader state",
+    'call 5000 at n1, answered by n2: get "k" → "k" = "old"',
+  ]);
+  const drawn = runEventsOf(shownHistoryOf([meta, ...events]), trace);
+  expect(drawn.findLast(({ kind }) => kind === "reply")?.lane).toBe("n2");
+  expect(drawn.find(({ isLog }) => isLog)?.label).toBe("n2: error: no config file");
+});
+
+test("a refused write whose value a read shows is the title and the evidence", () => {
+  const refused = put(10, "k").map(
+    (it): HistoryEvent =>
+      it.type === "return" ? { type: "return", id: 10, client: 10, atMs: 610, outcome: "failed", error: "no" } : it,
+  );
+  const wrong = { rule: "no-order", calls: [700] };
+  const { name, steps } = explain([...refused, ...get(700, "n1", "k", "new")], wrong);
+  expect([name, steps[0]]).toMatchObject([
+    "a refused write took effect",
+    { text: expect.stringMatching(/refused: no after 600 ms, but it took effect: call 700/), isEvidence: true },
+  ]);
+  const retried = explain([...refused, ...put(650, "k"), ...get(700, "n1", "k", "new")], wrong);
+  expect(retried.name).toBe("a client got a wrong answer");
+});
+
+test("a loss has its crash in the right order, and the restart, but no write that only proves progress", () => {
+  const [request, answer] = put(10, "k");
+  const events = [
+    ...[request ?? [], fault(20, "kill", "n1", { powerLoss: true, detail: "power lost: n1: no file changes" })],
+    ...[answer?.type === "return" ? { ...answer, atMs: 30 } : [], phase(40, "liveness")],
+    fault(40, "healAll", "n1", { detail: "links healed; started n1" }),
+    ...[put(50, "other"), phase(2_000, "final"), get(2_010, "n1", "k", "old")],
+  ].flat();
+  const losses = { total: 1, isFirst: true, count: 1, lastCall: 10 };
+  const { texts, origin } = explain(events, { rule: "lost-write", calls: [10, 2_010], losses });
+  expect(origin).toBe("It was acknowledged at 0.030 s. Before the answer, n1 loses power (0.020 s).");
+  expect(texts.slice(1, -1)).toEqual(["n1 loses power (no file changes)", "all faults end, which starts n1 again"]);
+});
+
+test("a failed final read says since when its node has failed", () => {
+  const attempts = [20, 30, 40].flatMap((id) => call(id, "n3", { op: "range", key: "k" }));
+  const { texts } = explain([phase(10, "final"), ...attempts], { rule: "final-reads", member: "n3" });
+  expect(texts).toEqual(['call 40 at n3: get "k" → unknown: timeout, the last of 3 failed attempts since 0.020 s']);
+});
+
+test.each([
+  [{ groups: ["storage", "storage", "proxy"] }, /^the groups are storage \(n1, n2\) and proxy \(n3\)$/],
+  [{ members: ["n1"] }, /^call 10 /],
+])("with the nodes %o, the first step is %s", (nodes, first) => {
+  const events = [role(0, "n1", "leader"), ...get(10, "n1", "k", "old")];
+  expect(explain(events, { calls: [10] }, [], { ...meta, ...nodes }).texts[0]).toMatch(first);
+});
+
+test("the assertion of a program keeps the values below its first line", () => {
+  const text = "Expected values to be strictly equal:\n\n'4' !== '5'\n";
+  const checks = [resultOf("program", [{ rule: "AssertionError", text, calls: [], watches: [] }], 1, "")];
+  expect(violationOf({ checks })?.sentence).toBe("Expected values to be strictly equal: '4' !== '5'");
 });

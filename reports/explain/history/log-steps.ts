@@ -1,5 +1,6 @@
 /*
- * The lines of the members' logs that most likely explain a violation: their errors, and else their last lines.
+ * The lines of the members' logs that most likely explain a violation: their errors, a snapshot that replaced their
+ * data, and their last lines.
  */
 import type { Violation } from "../../../scenarios/check/verdict.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
@@ -13,7 +14,7 @@ import type { TimedStep } from "./fault-steps.ts";
 export interface LogChoice {
   /** Only a recorded simulation has the logs. */
   readonly trace: readonly TraceEvent[];
-  /** The members that the evidence names. Empty: all. */
+  /** The members that the evidence names. The last one has shown the violation. Empty: all. */
   readonly members: readonly string[];
   /** The first fault among the steps, and the last evidence. */
   readonly fromMs: number;
@@ -22,6 +23,8 @@ export interface LogChoice {
 
 const errorsMax = 3;
 const lastLinesMax = 2;
+const takesSnapshot =
+  /\b(?:installed|restored|applied|loaded|recovered)\b[\w ]* snapshot|snapshot (?:installed|restored|applied|loaded)/i;
 
 export function logSteps(violation: Violation, choice: LogChoice): TimedStep[] {
   const { members, fromMs, toMs } = choice;
@@ -31,7 +34,8 @@ export function logSteps(violation: Violation, choice: LogChoice): TimedStep[] {
   // The steps of a crash and of a recovered panic have these words already.
   const toldMs = violation.endedAtMs ?? violation.atMs;
   const lines = logLinesOf(choice.trace, toMs)
-    .filter(({ atMs }) => atMs >= fromMs)
+    // The routine lines at time 0 are those of the cluster's start.
+    .filter(({ atMs, isRoutine }) => atMs >= fromMs && !(atMs === 0 && isRoutine))
     .map((line) => ({ ...line, ...logLineOf(line.text) }))
     .filter(({ atMs, message }) => message !== "" && !(atMs === toldMs && violation.text.includes(message.slice(-40))));
   if (lines.length === 0) {
@@ -46,10 +50,12 @@ export function logSteps(violation: Violation, choice: LogChoice): TimedStep[] {
   const [first, ...later] = groupBy(errors.some(isOwn) ? errors.filter(isOwn) : errors, ({ message }) =>
     identityOf(message),
   ).map(([, [one]]) => one);
-  const own = lines.filter(isOwn);
+  const ofLast = lines.filter(({ member }) => member === members.at(-1));
+  const own = ofLast.length > 0 ? ofLast : lines.filter(isOwn);
   const notable = own.filter((line) => !line.isRoutine && !isOfNetwork(line));
   const last = (notable.length > 0 && violation.member === undefined ? notable : own).slice(-lastLinesMax);
-  const chosen = new Set([...(first === undefined ? [] : [first]), ...later.slice(1 - errorsMax), ...last]);
+  const snapshot = own.findLast(({ message }) => takesSnapshot.test(message));
+  const chosen = new Set([first, ...later.slice(1 - errorsMax), snapshot, ...last]);
   return lines.filter((line) => chosen.has(line)).map(({ member, atMs, message }) => stepOf(member, atMs, message));
 }
 

@@ -25,11 +25,16 @@ interface Elections {
 /** The last elections up to that time. */
 export function electionSteps(history: readonly HistoryEvent[], { toMs, members, trace }: Elections): TimedStep[] {
   const meta = history.find((event) => event.type === "meta");
+  // A sole node has no rival.
+  if (meta?.members?.length === 1 && meta.startRevision === unreported) return [];
   const steps = new Map<string, TimedStep>();
   const leads = new Set<string>();
+  const seenMs = new Map<string, number>();
   for (const event of history) {
     if (event.type !== "role" || event.role === "paused" || event.role === "unreachable") continue;
     const { atMs, member, term, role } = event;
+    const sinceMs = Math.min(seenMs.get(member) ?? atMs, atMs - pollLagMsMax);
+    seenMs.set(member, atMs);
     const isNew = role === "leader" && (term > 0 || !leads.has(member));
     if (role === "leader") leads.add(member);
     else leads.delete(member);
@@ -37,17 +42,19 @@ export function electionSteps(history: readonly HistoryEvent[], { toMs, members,
     const key = term > 0 ? `${term}` : `${member} ${atMs}`;
     // Only a store has no terms. Of etcd, the term 0 marks a doubtful answer.
     if (!isNew || steps.has(key) || (term === 0 && meta?.startRevision !== unreported)) continue;
-    const step = isOfPoll ? polledStep(event, trace) : { atMs, text: `${member} becomes the leader of term ${term}` };
+    const step = isOfPoll
+      ? polledStep(event, sinceMs, trace)
+      : { atMs, text: `${member} becomes the leader of term ${term}` };
     const mayBeEarlier = isOfPoll && step.atMs === atMs && members.includes(member) && atMs <= toMs + pollLagMsMax;
     if (step.atMs <= toMs || mayBeEarlier) steps.set(key, { ...step, kind: "member", actor: member });
   }
   return [...steps.values()].slice(-electionsMax);
 }
 
-/** The member's log can give the moment that the poll has missed. */
-function polledStep({ atMs, member, term }: RoleEvent, trace: readonly TraceEvent[]) {
+/** The member's log can give the moment that the poll has missed. @param sinceMs it had another role until then */
+function polledStep({ atMs, member, term }: RoleEvent, sinceMs: number, trace: readonly TraceEvent[]) {
   const line = logLinesOf(trace, atMs).findLast(
-    (it) => it.member === member && it.atMs > Math.max(0, atMs - pollLagMsMax) && winsElection.test(it.text),
+    (it) => it.member === member && it.atMs > Math.max(0, sinceMs) && winsElection.test(it.text),
   );
   if (line !== undefined)
     return { atMs: line.atMs, text: `${member} becomes the leader, and logs: ${logLineOf(line.text).message}` };

@@ -21,7 +21,7 @@ export interface ShownCall extends Pick<CallEvent, "type" | "id" | "client" | "a
   /** What the history's tool calls a client. Default: "client". */
   readonly noun?: string;
 }
-export interface ShownReturn extends Pick<ReturnEvent, "type" | "id" | "atMs" | "outcome"> {
+export interface ShownReturn extends Pick<ReturnEvent, "type" | "id" | "atMs" | "outcome" | "answeredBy"> {
   readonly answer: string;
   readonly revision?: number;
 }

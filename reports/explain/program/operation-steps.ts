@@ -34,13 +34,20 @@ export function operationSteps(run: RunResult, endedMs: number): StoryStep[] {
   );
   const stepOf = (pair: OperationPair): StoryStep => callStep(pair, revisions.get(pair.call.id));
   const unknown = own.filter(({ call, returned }) => returned?.outcome === "unknown" && revisions.has(call.id));
+  // The client may repeat the last such call, which then takes effect twice.
+  const nextWrites = unknown.slice(-1).flatMap(({ call }) => {
+    const later = own.filter((it) => it.call.caller === call.caller && it.call.atMs > call.atMs);
+    return later.find((it) => it.call.operation.op === call.operation.op && revisions.has(it.call.id)) ?? [];
+  });
   const steps = [
     ...all.filter(({ call }) => evidence.includes(call.id)).map(stepOf),
     ...compacted.slice(-2),
     ...lateWatchSteps(run, own, entries),
     ...expirySteps(run, own, entries, endedMs),
     ...broken,
-    ...[...troubledCalls(own, unknown), ...firstOfEach(own.toReversed(), ({ call }) => call.caller)].map(stepOf),
+    ...[...troubledCalls(own, unknown), ...nextWrites, ...firstOfEach(own.toReversed(), ({ call }) => call.caller)].map(
+      stepOf,
+    ),
   ];
   return firstOfEach(steps, ({ atMs, text }) => `${atMs} ${text}`);
 }

@@ -69,7 +69,13 @@ function besideOldValues(context: CheckContext, first: Violation): Findings {
 function remarkOnCrashes(history: CompactHistory, { newest, read }: ReplacedRead): string {
   const crashed = crashesIn(history).flatMap(({ at, members }) => (newest.op.ret < at && at < read.ret ? members : []));
   const haveAllCrashed = crashed.length > 0 && history.meta?.members?.every((member) => crashed.includes(member));
-  return haveAllCrashed ? "; every member crashed in between, so the newer value may be lost" : "";
+  if (!haveAllCrashed) return "";
+  const returnsLater = history.ops.some(
+    ({ call, step, answer }) =>
+      call > read.ret && step.low === read.step.low && answer?.op === "range" && answer.kvs[0]?.value === newest.value,
+  );
+  if (returnsLater) return "; a later read shows the newer value, so it is not lost";
+  return "; every member crashed in between, so the newer value may be lost";
 }
 
 function decideWithout({ events, budget }: CheckContext, reads: readonly Op[]): Decision {

@@ -37,6 +37,7 @@ export const answerMs = 300;
 export class StoreServer implements Server {
   readonly names: readonly string[];
   readonly calledNames: readonly string[];
+  readonly groups: readonly string[] | undefined;
   readonly finalReads: FinalReads;
   readonly operations: Operations | undefined;
   readonly progressWrite: (callId: number) => PlannedOperation;
@@ -51,6 +52,7 @@ export class StoreServer implements Server {
     const { names, call, keyOf = (key) => key } = world;
     this.store = store;
     this.names = names;
+    this.groups = store.groups;
     this.calledNames = names.filter((_, node) => takesCalls(store, node));
     this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.callMs };
     this.operations = storeOperations(store, world);

@@ -71,6 +71,12 @@ export class RegisterWrites {
   }
 }
 
+function valueText(writes: RegisterWrites, key: string, value: string | undefined): string {
+  if (value === undefined) return "no such key";
+  const text = `value ${quoteBytes(value)}`;
+  return writes.writerOf(key, value) ? `the earlier ${text}` : `the ${text}, which no accepted call wrote`;
+}
+
 /** A write is lost if the last read of its key through each member shows an earlier value. One such member may only lag. */
 export function finalValuesOf(history: RegisterHistory): FinalWrites {
   const writes = new RegisterWrites(history);
@@ -101,7 +107,7 @@ export function finalValuesOf(history: RegisterHistory): FinalWrites {
       if (writer?.outcome === "ok") kept.push(writer);
       return [];
     }
-    const shown = read.value === undefined ? "no such key" : `the earlier value ${quoteBytes(read.value)}`;
+    const shown = valueText(writes, key, read.value);
     const text = `${lost.text()} was acknowledged by ${lost.member} and is lost: the final ${read.op.text()} shows ${shown}`;
     return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id] } }];
   });

@@ -139,7 +139,8 @@ export const transactions = {
 
   writes: (item) => ("steps" in item ? item.steps.some(({ op }) => op === "append") : item.results.includes(null)),
   requestText: ({ steps }) => steps.map(stepText).join("; "),
-  answerText: ({ results }) => results.flatMap((items) => (items ? listText(items) : [])).join("; ") || "committed",
+  answerText: ({ results }) =>
+    ["committed", ...results.flatMap((items) => (items ? `read ${listText(items)}` : []))].join("; "),
   texts: {
     meaning: "Transactions show no anomaly that the promised level of isolation forbids.",
     lack: "no transaction read a write of another one",

@@ -2,6 +2,7 @@
  * Records what the history of a run lacks: the messages between the nodes, and their logs. It only
  * listens, so the run stays the same.
  */
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Tap } from "../machine/network.ts";
 
@@ -77,6 +78,22 @@ export class TraceRecorder {
 
   note(event: Pick<TraceEvent, "lane" | "text" | "label" | "isRoutine" | "isLog">): void {
     this.#notes.push({ ...this.#placeNow(), kind: "note", ...event });
+  }
+
+  /** Adds `answeredBy`. A client takes no simulated time, so a call ends at the moment at which its answer arrives. */
+  withAnsweringNodes(history: readonly HistoryEvent[]): HistoryEvent[] {
+    const called = new Map(history.flatMap((it) => (it.type === "call" ? [[it.id, it.member] as const] : [])));
+    const nodes = history.find((event) => event.type === "meta")?.members ?? [];
+    const senders = new Map<number, Set<string>>();
+    for (const { server, response } of this.#connections.filter(({ client }) => !nodes.includes(client)))
+      for (const { place } of response.arrivedMarks)
+        senders.set(place.atMs, (senders.get(place.atMs) ?? new Set<string>()).add(server));
+    return history.map((event) => {
+      if (event.type !== "return" || event.outcome !== "ok") return event;
+      const [answeredBy, other] = senders.get(event.atMs) ?? [];
+      const hasTurned = answeredBy !== undefined && other === undefined && answeredBy !== called.get(event.id);
+      return hasTurned ? { ...event, answeredBy } : event;
+    });
   }
 
   /** In the order in which they happened. A message that never arrived has only its `send`. */

@@ -236,7 +236,7 @@ test("only the hazard that a failure needs stays, and only the steps of a simula
   const bug: Bug = ({ hazards }) => (hazards?.includes("tornAppends") ? {} : undefined);
   const { plan, run } = await shrink({ ...putsPlan(builds, []), hazards: hazardNames }, bug, 200);
   expect(plan).toMatchObject({ hazards: ["tornAppends"] });
-  const firstStepIn = (world: "sim" | "real") => {
+  const firstStepIn = (world: "sim" | "real", hazards = plan.hazards ?? []) => {
     const meta = {
       type: "meta",
       format: 1,
@@ -247,8 +247,11 @@ test("only the hazard that a failure needs stays, and only the steps of a simula
       members: [],
       startRevision: 1,
     } as const;
-    return violationOf({ plan, checks: run?.checks ?? [], history: [meta] })?.steps[0]?.text ?? "";
+    return (
+      violationOf({ plan: { ...plan, hazards }, checks: run?.checks ?? [], history: [meta] })?.steps[0]?.text ?? ""
+    );
   };
   expect(firstStepIn("sim")).toBe("in this run, a full disk stores the part of a write that fits");
   expect(firstStepIn("real")).not.toContain("full disk");
+  expect(firstStepIn("sim", hazardNames)).not.toContain("full disk");
 });
