@@ -177,12 +177,13 @@ function missingRunsText(total: number, planned: number, wasInterrupted: boolean
   return total === 0 ? "no run took place" : undefined;
 }
 
-const shardsShownMax = 100;
-
 function shardsText({ numbers, count }: NonNullable<Work["missingShards"]>): string {
   if (numbers.length === 1) return `shard ${numbers[0]} of ${count} is missing`;
-  const more = numbers.length > shardsShownMax ? ` and ${numbers.length - shardsShownMax} more` : "";
-  return `shards ${numbers.slice(0, shardsShownMax).join(", ")}${more} of ${count} are missing`;
+  const missing = new Set(numbers);
+  const firsts = numbers.filter((number) => !missing.has(number - 1));
+  const lasts = numbers.filter((number) => !missing.has(number + 1));
+  const ranges = firsts.map((first, at) => (lasts[at] === first ? first : `${first} to ${lasts[at]}`));
+  return `shards ${ranges.join(", ")} of ${count} are missing`;
 }
 
 /** The most frequent first. A command that holds has replaced or excused all that its runs required. */

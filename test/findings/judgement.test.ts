@@ -148,3 +148,8 @@ test("reports list excused runs and skipped faults with their reasons", () => {
   for (const report of [junit, overviewOf(campaign), markdownOf(campaign)])
     expect(report).toContain("powerLoss: no FUSE (2 times)");
 });
+
+test("missing shards are named as ranges", () => {
+  const judged = campaignOf([holds], { missingShards: { numbers: [1, 3, 4, 5, 8, 9], count: 9 } });
+  expect(JSON.stringify(judged)).toContain("shards 1, 3 to 5, 8 to 9 of 9 are missing");
+});

@@ -80,7 +80,7 @@ test.each(manifests)(
     }
     const merged = await job(merging, manifest.mergeCommand, variables);
     expect(merged.output).toMatch(
-      /^unknown \d+ runs of 1 shard, 0 failed.*known\/mine\S+ \(new\).*shards 2, 3, .* are missing/s,
+      /known\/mine\S+ \(new\).*^unknown +\d+ runs of 1 shard, 0 failed.*shards 2 to \d+ of \d+ are missing/ms,
     );
     expect(merged.code).toBe(2);
 
@@ -108,6 +108,6 @@ test.skipIf(whyNoGo()).each(goManifests)(
     expect(shard).toMatchObject({ code: 0, output: expect.not.stringContaining("compiling") });
 
     const merged = await job(checkout, manifest.mergeCommand, variables);
-    expect(merged.output).toMatch(/^unknown +\d+ runs? of 1 shard, 0 failed.*shards 2, 3, .* are missing/ms);
+    expect(merged.output).toMatch(/^unknown +\d+ runs? of 1 shard, 0 failed.*shards 2 to \d+ of \d+ are missing/ms);
   },
 );
