@@ -91,17 +91,19 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
     : earlier.violation.identity === heldBy;
 
 /**
- * Returns the cause with which another run shows the same halt. Some signs of a halt come from faults and calls that it does
- * not need, so a smaller plan has fewer. Undefined if the cause is no halt, or if most signs of the other run are new.
+ * Returns the cause with which a smaller plan shows the same bug. A cause can name faults and signs of a halt that the bug
+ * does not need, so the other run may lack some. Undefined if it names another fault, or if most of its signs are new.
  */
-export function sameHaltIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
-  const { check = "", violation, haltSigns } = findingsOf(run).find((it) => it.cause === cause) ?? {};
-  if (violation === undefined || haltSigns === undefined) return undefined;
-  return findingsOf(other).find((it) => {
-    const shared = it.haltSigns?.filter((sign) => haltSigns.includes(sign)).length ?? 0;
-    const isAlike = shared > 0 && 2 * shared >= (it.haltSigns?.length ?? 0);
-    return isAlike && symptomOf(it.check, it.violation) === symptomOf(check, violation);
-  })?.cause;
+export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
+  const wanted = findingsOf(run).find((it) => it.cause === cause);
+  if (wanted === undefined) return undefined;
+  const isAlike = ({ haltSigns = [], circumstance }: Finding): boolean => {
+    const shared = haltSigns.filter((sign) => wanted.haltSigns?.includes(sign)).length;
+    if (wanted.haltSigns !== undefined) return shared > 0 && 2 * shared >= haltSigns.length;
+    return circumstance.split(" and ").every((fault) => wanted.circumstance.split(" and ").includes(fault));
+  };
+  const symptom = symptomOf(wanted.check, wanted.violation);
+  return findingsOf(other).find((it) => symptomOf(it.check, it.violation) === symptom && isAlike(it))?.cause;
 }
 
 /** Equal for the causes that a campaign tells as one bug. */

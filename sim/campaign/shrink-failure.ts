@@ -4,8 +4,7 @@
 
 import { effortOf } from "../../reports/campaign/budget.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
-import { haltChecks } from "../../scenarios/check/further-checks.ts";
-import { causeOf, sameHaltIn } from "../../scenarios/findings/causes.ts";
+import { causeOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
@@ -90,9 +89,8 @@ export function showingCauseOf(failed: RunResult<AnyPlan>, other: RunResult<AnyP
   const wanted = (failed.causes ?? focus(failed, () => 0)?.causes)?.[0]?.cause;
   const showing = (shown: string | undefined) =>
     focus(other, (cause) => (cause === shown ? 0 : Number.POSITIVE_INFINITY));
-  const isHalt =
-    wanted !== undefined && other.checks.some((it) => it.verdict === "violated" && haltChecks.includes(it.name));
-  return showing(wanted) ?? (isHalt ? showing(sameHaltIn(other, failed, wanted)) : undefined);
+  if (wanted === undefined || !other.checks.some(({ verdict }) => verdict === "violated")) return undefined;
+  return showing(wanted) ?? showing(sameBugIn(other, failed, wanted));
 }
 
 /**

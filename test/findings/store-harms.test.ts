@@ -10,7 +10,7 @@ import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { compareAndSet, compareAndSetAnswer, foundAnswer } from "../../scenarios/check/formats/foreign.ts";
-import { findingsOf } from "../../scenarios/findings/causes.ts";
+import { findingsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -167,6 +167,18 @@ test.each([
   ],
 ])("writes that are lost %s have the fault of their time in their cause", (_case, history, circumstances) => {
   expect(history.end().causes).toEqual(circumstances.map((words) => `durable: lost-write ${words}`.trim()));
+});
+
+test("a smaller plan shows the same bug if its cause names some of the faults, and no other", () => {
+  const large = store().keeps().cut().loses().killOne().heal().keeps().end();
+  const [cause = ""] = large.causes;
+  const smaller = [store().keeps().loses().killOne(), store().keeps().loses().killAll(), store().keeps().loses()];
+  expect(cause).toBe("durable: lost-write during a cut and after a power loss of one of several members");
+  expect(smaller.map((it) => sameBugIn(it.keeps().end(), large, cause))).toEqual([
+    "durable: lost-write after a power loss of one of several members",
+    undefined,
+    undefined,
+  ]);
 });
 
 test("the report of lost writes counts them, names the first, and shows only the cut into which they fall", () => {

@@ -7,7 +7,7 @@ import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
 import { News } from "../../../scenarios/drive/logs/news.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
-import { findingsOf, sameHaltIn, toldCausesOf } from "../../../scenarios/findings/causes.ts";
+import { findingsOf, sameBugIn, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { Recorder } from "../../check/history-kit.ts";
 
@@ -140,8 +140,7 @@ test("a halt is one cause, although the final reads fail too, and whichever call
 
 test("a smaller run shows the same halt if it has a part of its signs, and few others", () => {
   const large = haltedRun({ blocked: ["main.compact", "main.put", "main.send"] });
-  const causeIn = (...blocked: string[]) =>
-    sameHaltIn(haltedRun({ blocked }), large, findingsOf(large)[0]?.cause ?? "");
+  const causeIn = (...blocked: string[]) => sameBugIn(haltedRun({ blocked }), large, findingsOf(large)[0]?.cause ?? "");
   expect([causeIn("main.compact"), causeIn("main.put", "main.a", "main.b"), causeIn()]).toEqual([
     "progress: no-progress (blocked in main.compact)",
     undefined,
