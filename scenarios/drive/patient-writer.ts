@@ -10,12 +10,16 @@ import { isStoreWrite } from "../workload/index.ts";
 
 const writeEveryMs = 250;
 
-export interface WriterWorld extends Pick<FinalReads, "callMs"> {
+export interface WriterWorld {
   readonly plan: Plan;
+  /** Absent: as for etcd. Its `callMs` also limits each write. */
+  readonly finalReads?: FinalReads | undefined;
   readonly recorder: Recorder;
   /** Returns a write that proves progress if it succeeds. Absent: a put of etcd. */
   readonly progressWrite?: ((callId: number) => PlannedOperation) | undefined;
 }
+
+const timeoutMsOf = ({ finalReads = {} }: WriterWorld): number => callMsOf(finalReads);
 
 /** The time after the healing at which it begins. Infinite if the plan has such a client itself. */
 export function patientWriterAfterMs(world: WriterWorld): number {
@@ -23,7 +27,7 @@ export function patientWriterAfterMs(world: WriterWorld): number {
   const isLateWrite = ({ atMs, operation }: PlannedCall): boolean =>
     atMs >= safetyMs + 0.75 * progressBoundMs && (["put", "txn"].includes(operation.op) || isStoreWrite(operation));
   const isPatient = ({ failover, timeoutMs, calls }: PlannedClient): boolean =>
-    failover && timeoutMs >= callMsOf(world) && calls.some(isLateWrite);
+    failover && timeoutMs >= timeoutMsOf(world) && calls.some(isLateWrite);
   return world.plan.clients.some(isPatient) ? Number.POSITIVE_INFINITY : Math.min(5_000, progressBoundMs / 4);
 }
 
@@ -39,5 +43,5 @@ export function patientWriter(world: WriterWorld): PlannedClient {
     return { id, atMs: safetyMs + firstMs + turn * writeEveryMs, operation: progressWrite(id) };
   });
   const asRoot = plan.clients.some(({ user }) => user !== undefined) && { user: "root" };
-  return { client: recorder.freshClient(), home: 0, timeoutMs: callMsOf(world), failover: true, ...asRoot, calls };
+  return { client: recorder.freshClient(), home: 0, timeoutMs: timeoutMsOf(world), failover: true, ...asRoot, calls };
 }

@@ -9,7 +9,6 @@ import type { Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { Later } from "../later.ts";
 import type { PlannedClient } from "../plan/plan.ts";
-import type { FinalReads } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
 import { ClientLinks, type LinkOptions } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/sessions.ts";
@@ -19,8 +18,6 @@ import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient
 export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "clientsOf"> {
   /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */
   readonly members: readonly string[];
-  /** Absent: as for etcd. */
-  readonly finalReads?: FinalReads | undefined;
   /** Whether the final reads include the member at that position. */
   readonly servesClients: (member: number) => boolean;
   /** Whether a fault has damaged the member's files. It may then refuse the final reads, but not lack a write. */
