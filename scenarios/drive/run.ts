@@ -335,7 +335,7 @@ export class Run {
 
   readonly #withRemedies = (check: CheckResult): CheckResult => {
     const violations = check.violations.map((violation) => {
-      const remedy = this.#server.remedyFor?.(violation);
+      const remedy = this.#server.remedyFor?.(violation, this.recorder.history);
       return remedy === undefined ? violation : { ...violation, text: `${violation.text}; ${remedy}` };
     });
     const [before, after] = [check.violations[0]?.text, violations[0]?.text];

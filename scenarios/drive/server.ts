@@ -4,6 +4,7 @@
 
 import type { CheckResult, Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
+import type { HistoryEvent } from "../history/history.ts";
 import type { Fault } from "../plan/faults.ts";
 import type { PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
@@ -39,7 +40,7 @@ export interface Server {
   /** The load begins. `repetition` is 0 for the plan itself. A later one stops no node, and is not checked. */
   besideLoad?(makeFault: MakeFault, repetition: number): BesideLoad | undefined;
   /** Returns the remedy for a violation that depends on a time limit, if the user can raise that limit. */
-  remedyFor?(violation: Violation): string | undefined;
+  remedyFor?(violation: Violation, history: readonly HistoryEvent[]): string | undefined;
 }
 
 /** Calls that the history does not record, and their checks. */

@@ -12,6 +12,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { fitPlan } from "../../scenarios/server/fit-plan.ts";
 import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { remedyFor } from "../../scenarios/server/store/limits.ts";
 import { storeFitting } from "../../scenarios/server/store/store-fitting.ts";
 import { factsOfSubject } from "./store-facts.ts";
 import { type Circumstances, drillInVirtualTime } from "./virtual-drill.ts";
@@ -124,11 +125,18 @@ describe("a slow server", () => {
     },
   );
 
-  test.each([{ answerMs: 6_000 }, { startMs: 50_000 }])(
-    "with %j is told which limit it can raise",
-    async (circumstances) => {
-      const detail = expect.stringMatching(/raise startMs \(now 8000\) or callMs \(now 2000\) in flawed.ts/);
-      expect(await progressOf(circumstances, {})).toMatchObject([0, 1].map(() => ({ verdict: "violated", detail })));
-    },
-  );
+  test.each([
+    [{ answerMs: 6_000 }, "callMs (now 2000) in flawed.ts"],
+    [{ startMs: 50_000 }, "raise startMs (now 8000) in flawed.ts"],
+  ])("with %j is told which limit it can raise", async (circumstances, advice) => {
+    const detail = expect.stringContaining(advice);
+    expect(await progressOf(circumstances, {})).toMatchObject([0, 1].map(() => ({ verdict: "violated", detail })));
+  });
+
+  test("gets no such advice if it has worked since its restart, and refuses calls at once", async () => {
+    const { history } = await run(fitted({}));
+    const refusal = { rule: "final-reads", text: "", calls: [], watches: [], member: "n1", isLate: true } as const;
+    expect(history).toContainEqual(expect.objectContaining({ fault: "restart", result: "done" }));
+    expect(remedyFor(refusal, history, { store: facts, file: "kv.ts" })).toBeUndefined();
+  });
 });

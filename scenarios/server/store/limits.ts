@@ -3,7 +3,9 @@
  */
 import type { Violation } from "../../check/verdict.ts";
 import { exitTakesMsMax, stopsWithinMs } from "../../drive/process-exit.ts";
+import type { HistoryEvent } from "../../history/history.ts";
 import { callMsOf } from "../../session/final.ts";
+import { isStoreWrite } from "../../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
 import { recoveryMsOf } from "./search/store-scenario.ts";
 
@@ -17,7 +19,11 @@ export const slownessMsOf = ({ stopMs = 0, startMs = 0, callMs = 0, nodes }: Sto
 export const progressMsOf = (store: StoreFacts): number => recoveryMsOf(store) + slownessMsOf(store);
 
 /** Returns undefined if the violation depends on no limit of the file. */
-export function remedyFor(violation: Violation, store: StoreFacts, file: string): string | undefined {
+export function remedyFor(
+  violation: Violation,
+  history: readonly HistoryEvent[],
+  { store, file }: { readonly store: StoreFacts; readonly file: string },
+): string | undefined {
   const { rule, followsDiskError, isLate } = violation;
   if (rule === "shutdown-late") return `if the server needs longer for an orderly stop, raise stopMs in ${file}`;
   if (rule === "busy-loop") return `if that is periodic work, add worksWhenIdle: true to ${file}`;
@@ -27,5 +33,39 @@ export function remedyFor(violation: Violation, store: StoreFacts, file: string)
     return `a node may end after an error of its disk, but only within ${limit}; if it needs longer, raise stopMs in ${file}`;
   }
   if (rule !== "no-progress" && !isLate) return undefined;
-  return `if the server is only slow, raise startMs (now ${startMsOf(store)}) or callMs (now ${callMsOf(store)}) in ${file}`;
+  // The calls of an audit are not in the history.
+  const isRecorded = rule === "no-progress" || rule === "final-reads";
+  const { isStarting, hasSlowCall } = slownessIn(history, violation.member, callMsOf(store));
+  const limits = [
+    ...(isStarting || !isRecorded ? [`startMs (now ${startMsOf(store)})`] : []),
+    ...(hasSlowCall || !isRecorded ? [`callMs (now ${callMsOf(store)})`] : []),
+  ];
+  return limits.length === 0 ? undefined : `if the server is only slow, raise ${limits.join(" or ")} in ${file}`;
+}
+
+/**
+ * A node may still be starting if it has acknowledged no write since its restart. A call counts as slow after the healing,
+ * if it has taken half of its limit.
+ *
+ * @param member undefined: any node
+ */
+function slownessIn(history: readonly HistoryEvent[], member: string | undefined, callMs: number) {
+  const isMeant = (name: string): boolean => member === undefined || name === member;
+  const calls = new Map(
+    history.flatMap((it) => (it.type === "call" && isMeant(it.member) ? [[it.id, it] as const] : [])),
+  );
+  const healing = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "liveness");
+  const starting = new Set<string>();
+  let hasSlowCall = false;
+  for (const event of history) {
+    if (event.type === "life" && event.event === "ended") starting.add(event.member);
+    if (event.type === "fault" && event.fault === "restart") for (const name of event.members) starting.add(name);
+    if (event.type !== "return") continue;
+    const call = calls.get(event.id);
+    if (call === undefined) continue;
+    const isWrite = ["put", "txn"].includes(call.operation.op) || isStoreWrite(call.operation);
+    if (isWrite && event.outcome === "ok") starting.delete(call.member);
+    hasSlowCall ||= call.atMs >= (healing?.atMs ?? 0) && 2 * (event.atMs - call.atMs) >= callMs;
+  }
+  return { isStarting: [...starting].some(isMeant), hasSlowCall };
 }

@@ -9,6 +9,7 @@ import type { MemberClient } from "../../drive/clients/member-client.ts";
 import type { Operations } from "../../drive/machines.ts";
 import type { Server } from "../../drive/server.ts";
 import { all, type Work } from "../../drive/work.ts";
+import type { HistoryEvent } from "../../history/history.ts";
 import type { PlannedOperation } from "../../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../../session/final.ts";
 import { positionsByGroup, probeKey, probeReadOf, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
@@ -110,8 +111,8 @@ export class StoreServer implements Server {
     return findStuckCall({ ...this.#world, store: this.store, nodes: this.#called, key: this.#probeKey, fresh });
   }
 
-  remedyFor(violation: Violation): string | undefined {
-    return remedyFor(violation, this.store, this.#world.file.name);
+  remedyFor(violation: Violation, history: readonly HistoryEvent[]): string | undefined {
+    return remedyFor(violation, history, { store: this.store, file: this.#world.file.name });
   }
 
   #writersAmong(calm: readonly string[]): readonly string[] {
