@@ -33,6 +33,8 @@ const gdbSettings = [
   "handle SIGSTOP nostop noprint nopass",
 ]
   .map((setting) => `-iex '${setting}'`)
+  // A call or a step would also resume the other threads, which may abort when their system calls fail.
+  .concat("-ex 'set scheduler-locking on'")
   .join(" ");
 
 /** Leaves each running process stopped until this thread ends. Returns the commands that attach to them. */
