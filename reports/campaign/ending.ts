@@ -85,7 +85,10 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
     `${countText(failures)} failed`,
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
     ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little`]),
-    ...(runsMs === undefined ? [] : [`in ${durationText(runsMs)}${total > 1 ? ` (${paceText(runsMs / total)})` : ""}`]),
+    // Without a run, the time has gone into a build or a trial, which it does not count.
+    ...(runsMs === undefined || total === 0
+      ? []
+      : [`in ${durationText(runsMs)}${total > 1 ? ` (${paceText(runsMs / total)})` : ""}`]),
   ].join(", ");
 }
 

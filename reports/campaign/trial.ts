@@ -9,6 +9,7 @@ import type { Trial, TrialFinding } from "../../scenarios/server/store/trial.ts"
 import { Progress } from "../cli/command.ts";
 import { UsageError } from "../exit-code.ts";
 import { shortened } from "../explain/explanation.ts";
+import { amountText, durationText } from "../html.ts";
 import type { FinishedRun, Stage, World } from "./world.ts";
 
 /** A run of a trial, and what it shows. */
@@ -33,14 +34,26 @@ export interface TrialWorld {
 export type WarnedTrial = TriedRun & { readonly warning: string };
 
 const printedLinesMax = 10;
+const slowMs = 15_000;
+
+function slowText({ clients }: Plan): string {
+  const calls = amountText(clients.flatMap((client) => client.calls).length, "call");
+  return `the trial of ${calls} has taken ${slowMs / 1_000} s so far; the usual reasons are a slow start of the server, and a function of the file that sends many requests`;
+}
 
 /** @throws UsageError if the store file is to blame */
 export async function runTrial({ plans: [short, long] }: Trial, world: TrialWorld): Promise<WarnedTrial | undefined> {
   const progress = new Progress();
   const attempt = (plan: Plan, text: string): Promise<TriedRun | undefined> => {
     progress.print([text]);
-    progress.show(`still trying ${world.title}`);
-    return world.run(plan).finally(() => progress.clear());
+    const beganMs = performance.now();
+    const showTime = (): void =>
+      progress.show(`still trying ${world.title}, after ${durationText(performance.now() - beganMs)}`);
+    const timers = [setInterval(showTime, 1_000), setTimeout(() => progress.print([slowText(plan)]), slowMs)];
+    return world.run(plan).finally(() => {
+      for (const timer of timers) clearTimeout(timer);
+      progress.clear();
+    });
   };
   let tried = await attempt(short, `trying ${world.title}`);
   if (tried?.found !== undefined && ("undecided" in tried.found || "needsTime" in tried.found)) {

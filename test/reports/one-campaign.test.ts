@@ -7,6 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { type CampaignOrder, runCampaign } from "../../reports/campaign/campaign.ts";
+import { runTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage, World } from "../../reports/campaign/world.ts";
 import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
@@ -139,6 +140,25 @@ test("a stage shows its progress every 30 s, and never promises 0 s", async () =
     ...Array(3).fill("1 run, 0 failed, about T left"),
     "1 run, 0 failed, after T",
   ]);
+});
+
+test("a slow trial names the usual reasons after 15 s, and shows its time every 30 s", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { plan = expect.unreachable() } = passed;
+  const run = async () => void vi.advanceTimersByTime(31_000);
+  const { stderr } = await printedBy(async () => {
+    await runTrial({ plans: [plan, plan], judge: () => undefined }, { title: "kv", run, Undecided: Error });
+    return 0;
+  });
+  expect(stderr).toMatch(
+    /^trying kv\nthe trial of \d+ calls has taken 15 s so far; .*\nstill trying kv, after [\d.]+ s\n$/,
+  );
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test("a campaign without a run names no time, because that would leave out its trial", async () => {
+  expect((await search([])).stdout).toMatch(/^unknown {2}0 runs, 0 failed$/m);
 });
 
 test("the reason of an undecided run keeps its further lines", async () => {
