@@ -15,6 +15,8 @@ export interface End {
   readonly reason: ExitReason;
   /** It had got SIGTERM. */
   readonly wasAsked: boolean;
+  /** It has died of a signal such as SIGSEGV, or of a panic. Only the simulator tells. */
+  readonly showsBug?: boolean;
   /** Its last lines. A killed process needs none. */
   readonly log: readonly string[];
 }

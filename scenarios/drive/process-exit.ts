@@ -78,6 +78,11 @@ export const exitTakesMsMax = 1_000;
 const orderlyEnds: readonly EndedProcess["status"][] = [0, 143, "SIGTERM"];
 /** The kernel sends these for a wrong address or instruction. A shell adds 128 to their numbers. */
 const fatalSignals: readonly EndedProcess["status"][] = ["SIGSEGV", 139, "SIGBUS", 135, "SIGILL", 132, "SIGFPE", 136];
+const abortSignals: readonly EndedProcess["status"][] = ["SIGABRT", 134];
+
+/** Whether a process has ended as after a bug, and not as after a wrong flag or a missing file. */
+export const showsBug = (status: EndedProcess["status"], log: readonly string[]): boolean =>
+  fatalSignals.includes(status) || abortSignals.includes(status) || isRuntimeError(log) || hasPanic(log);
 
 export function reasonOfExit(ended: EndedProcess): ExitReason {
   const { status, log, wasAsked = false, stopMs } = ended;
@@ -93,7 +98,7 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
   if (ended.isDamaged === true && status !== 0) return "damage";
   if (ended.hasSkippedTime === true) return "skippedTime";
   if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(log) ?? "")) return "prematureJoin";
-  if (wasAsked) return ended.reportsBug === true || status === "SIGABRT" || hasPanic(log) ? "crash" : "errorAtStop";
+  if (wasAsked) return ended.reportsBug === true || showsBug(status, log) ? "crash" : "errorAtStop";
   if (ranMs === Number.POSITIVE_INFINITY) return "crash";
   return ranMs <= (stopMs ?? 0) + stopsWithinMs ? "slowExit" : "lateExit";
 }

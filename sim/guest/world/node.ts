@@ -5,7 +5,7 @@
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
-import { type ExitReason, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
+import { type ExitReason, ProcessTimes, reasonOfExit, showsBug } from "../../../scenarios/drive/process-exit.ts";
 import { type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
@@ -180,6 +180,7 @@ export abstract class GuestNode {
           how: `exit code ${code}`,
           reason: this.#reasonOfExit(code, wasAsked),
           wasAsked,
+          showsBug: showsBug(code, this.#lines),
           log: this.#lines,
         });
       },

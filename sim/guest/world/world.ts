@@ -13,6 +13,7 @@ import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { isTrial } from "../../../scenarios/server/store/trial.ts";
 import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/network.ts";
 import type { Address } from "../machine/socket.ts";
@@ -238,6 +239,9 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     else if (!this.run.hasBegun) {
       const remedy = end.how === "exit code 0" ? "; if it has become a daemon, keep it in the foreground" : "";
       this.obstacle = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${end.how})${remedy}`;
+      // The trial has shown that the file's commands work, so this crash is the server's own, and gets a history.
+      if (end.showsBug && this.server.store !== undefined && !isTrial(this.plan))
+        this.run.begin({ world: "sim", ...this.server.origin }, []);
     }
     this.run.ended(name, limit === undefined && this.run.hasBegun ? end : { ...end, reason: "ownFailure" });
   };

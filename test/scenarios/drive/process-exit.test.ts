@@ -52,6 +52,7 @@ test.each<[string, Partial<EndedProcess>, ExitReason]>([
   ["with a wrong address after a failed call", { failedAtMs: 9_990, status: 139, log: [] }, "crash"],
   ["in order after SIGTERM", { wasAsked: true, status: 143, log: [] }, "stopped"],
   ["with an error after SIGTERM", { wasAsked: true, status: 1, log: ["http: Server closed"] }, "errorAtStop"],
+  ["with SIGABRT after SIGTERM, as a shell reports it", { wasAsked: true, status: 134, log: [] }, "crash"],
   ["with a panic after SIGTERM", { wasAsked: true }, "crash"],
   ["with a nil pointer after SIGTERM", { wasAsked: true, log: nilPointer }, "crash"],
   ["with a nil pointer just before a kill", { wasKilled: true, log: nilPointer }, "crash"],

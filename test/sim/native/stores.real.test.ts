@@ -63,6 +63,17 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     expect(again).toEqual(first);
   });
 
+  test("a crash before readiness is a violation, except in the trial; an exit with an error gives no verdict", async () => {
+    const trial = await shortPlan(redisWith(`start: () => ["sh", "-c", "kill -ABRT $$"]`));
+    const refusing = await shortPlan(redisWith(`start: () => ["false"]`));
+    const crashed = await guestScope.run({ ...trial, scenario: "store-faults" });
+    expect(crashed.checks.filter(({ verdict }) => verdict === "violated")).toMatchObject([
+      { name: "members-stay-up", violations: [{ member: "n1", text: expect.stringContaining("SIGABRT") }] },
+    ]);
+    expect((await guestScope.run(trial)).verdict).toBe("unknown");
+    expect((await guestScope.run({ ...refusing, scenario: "store-faults" })).verdict).toBe("unknown");
+  });
+
   test.for([
     ['start: () => ["no-such-server"]', [], /the program no-such-server is not installed; run: apt-get install redis/],
     [
