@@ -9,9 +9,10 @@ import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
-import { guestScope } from "../../sim/guest/scope.ts";
 import { subjectOf } from "../../sim/guest/subject-of.ts";
+import { isGuestPlan } from "../../sim/guest/world/target.ts";
 import { SimRandom } from "../../sim/random.ts";
+import { defaultMode } from "../../sim/scope.ts";
 import { cpuS } from "./cost/cpu-time.ts";
 
 /** Without stalls, of which a history has hundreds, and without the moments that only lead to a fault. */
@@ -33,8 +34,16 @@ export async function subjectNamed(text: string) {
   return subjectOf(guest);
 }
 
-/** Runs plans of the search for so many CPU seconds, which include those of native guests. */
-export async function simulatedFaultsPerMinute(target: string, seconds: number): Promise<number> {
+/**
+ * Runs plans of the search on one thread of the built product, until one of the limits is reached. The CPU time includes
+ * that of native guests and of V8's compilers.
+ */
+export async function simulatedFaultsPerMinute(
+  target: string,
+  { runs = Infinity, seconds = Infinity }: { readonly runs?: number; readonly seconds?: number },
+): Promise<number> {
+  const built = new URL("../../dist/sim/campaign/pool.js", import.meta.url).href;
+  const { Pool }: typeof import("../../sim/campaign/pool.ts") = await import(built);
   const { searched: scenario, profile, complete } = await subjectNamed(target);
   // Successive seeds would have steady and heavy loads four times as often as a search takes them.
   const search = new PlanSearch({
@@ -44,10 +53,21 @@ export async function simulatedFaultsPerMinute(target: string, seconds: number):
     seedStep: 1,
     randomOf: (seed) => new SimRandom(seed),
   });
+  const { signal } = new AbortController();
+  const pool = new Pool({ jobs: 1, mode: defaultMode, signal, plannedRuns: 0, areRunsLong: true });
   const beganS = cpuS();
   let faults = 0;
-  while (cpuS() - beganS < seconds) faults += faultsOf((await guestScope.run(complete(search.next()))).history);
-  return (faults * 60) / (cpuS() - beganS);
+  try {
+    for (let done = 0; done < runs && cpuS() - beganS < seconds; done++) {
+      const plan = complete(search.next());
+      const result = isGuestPlan(plan) ? await pool.runOnGuests(plan, { keep: true }) : undefined;
+      if (result === undefined) throw new Error(`seed ${plan.seed} did not run on ${target}`);
+      faults += faultsOf(result.history);
+    }
+    return (faults * 60) / (cpuS() - beganS);
+  } finally {
+    await pool.close();
+  }
 }
 
 /** For each minute of real time. */

@@ -29,7 +29,7 @@ async function cpuSAfterEdit(): Promise<number> {
 }
 
 try {
-  const simulated = await simulatedFaultsPerMinute(target, searchS / 2);
+  const simulated = await simulatedFaultsPerMinute(target, { seconds: searchS / 2 });
   const peakMb = process.resourceUsage().maxRSS / 1_000;
   const drilled = drilledFaultsPerMinute(target, searchS, out);
   printFigure({ what: "drills on NATS", unit: "faults a minute", value: drilled });

@@ -1,6 +1,7 @@
 /*
  * Measures native guests: the faults of a CPU minute in the simulator beside those of a minute of drills, and the memory
- * of the simulating thread. It needs Debian's redis-server and zookeeper.
+ * of the simulating thread. It needs Debian's redis-server and zookeeper. One simulated run can cost ten times as much as
+ * another, so the simulator always runs the same plans. `--search-s` is the time of the drills on each server.
  *
  *     npm run build && node --import tsx test/bench/native-servers.ts [--search-s 90]
  */
@@ -15,13 +16,13 @@ const { values } = parseArgs({ options: { "search-s": { type: "string", default:
 const searchS = Number(values["search-s"]);
 const out = mkdtempSync(join(tmpdir(), "faultline-bench-native-"));
 const goals = [
-  { target: "redis", factor: 10 },
-  { target: "zookeeper", factor: 3 },
+  { target: "redis", factor: 10, runs: 400 },
+  { target: "zookeeper", factor: 3, runs: 16 },
 ];
 
 try {
-  for (const { target, factor } of goals) {
-    const simulated = await simulatedFaultsPerMinute(target, searchS / 2);
+  for (const { target, factor, runs } of goals) {
+    const simulated = await simulatedFaultsPerMinute(target, { runs });
     const drilled = drilledFaultsPerMinute(target, searchS, out);
     printFigure({ what: `drills on ${target}`, unit: "faults a minute", value: drilled });
     const what = `the simulator on ${target}; the goal is ${factor} times the drills`;
