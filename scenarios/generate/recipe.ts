@@ -50,12 +50,14 @@ export interface FeatureKinds {
 export interface Recipe<Main = MainTopic> {
   readonly load: Main;
   readonly faults: Main;
+  /** The run is so many times as long as usual. Absent: 1. */
+  readonly stretch?: number;
   /** By `kind/name`. */
   readonly features: ReadonlyMap<string, Feature>;
 }
 
 /** What a search needs to know of a seed. It is far cheaper than the plan. */
-export interface Outline {
+export interface Outline extends Pick<Recipe, "stretch"> {
   /** True: its topic aims at a situation that further calls and faults often prevent. */
   readonly isTuned?: boolean;
   /** The topic of the load, that of the faults, and then the features. The plan has those that fit in `features`. */
@@ -108,7 +110,12 @@ export const fromMenu = <Main extends MainTopic>(menu: Menu<Main>) => ({
     menu.branchingOf(variant, profile, recipeOf(menu, variant, profile)),
   outlineOf(variant: Random, profile: WorldProfile): Outline {
     const recipe = recipeOf(menu, variant, profile);
-    return { names: namesOf(recipe), turn: recipe.turn, isTuned: recipe.isTuned === true };
+    return {
+      names: namesOf(recipe),
+      turn: recipe.turn,
+      isTuned: recipe.isTuned === true,
+      stretch: recipe.stretch ?? 1,
+    };
   },
 });
 

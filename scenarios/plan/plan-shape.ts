@@ -242,7 +242,10 @@ export const planShape = objectOf(
       { target: name, hash: name },
       {
         fetch: oneOfTexts(["node"]),
-        native: objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }, { version: name }),
+        native: objectOf(
+          { files: listOf(objectOf({ name, hash: name })), processor: name },
+          { version: name, classArchives: listOf(objectOf({ members: listOf(name), hash: name })) },
+        ),
       },
     ),
     hazards: listOf(oneOfTexts(hazardNames)),

@@ -175,6 +175,8 @@ export interface NativePrograms {
   readonly processor: string;
   /** As the command `version` of the file prints it. */
   readonly version?: string;
+  /** The files in the cache with which the JVMs of these members start faster. */
+  readonly classArchives?: readonly { readonly members: readonly string[]; readonly hash: string }[];
 }
 
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */

@@ -33,6 +33,8 @@ export interface Pace {
   readonly waitsMsMax: number;
   /** A combined run multiplies its length by one of these. Large factors suit a world in which idle time is cheap. */
   readonly lengthFactors: readonly [number, ...number[]];
+  /** A light run of a store multiplies its length and its calls by one of these. Absent: by 1. */
+  readonly stretches?: readonly [number, ...number[]];
   /** Time for watchers and followers to catch up before the final reads. */
   readonly settleMs: number;
   /** True: the plan decides how long messages and syncs take. False: the machine does. */

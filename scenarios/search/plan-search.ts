@@ -4,7 +4,7 @@
  *
  * It first chooses the main topic that is most behind its share of the runs. Among the outlines of that topic, it prefers
  * pairs of features that have not met yet. That favours crowded runs, so every second run of a tuned topic has the fewest
- * features instead.
+ * features instead. The first run of a topic is a short one, so that an easy bug shows soon. The others are long.
  */
 import type { Random } from "../../core/index.ts";
 import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
@@ -48,12 +48,15 @@ export class PlanSearch {
     });
     const best = bestOf(candidates, ({ score }) => score);
     const ofTopic = candidates.filter(({ outline }) => outline.turn.name === best.outline.turn.name);
-    const isPlain = best.outline.isTuned === true && (this.#ofTopic.get(best.outline.turn.name) ?? 0) % 2 === 0;
-    const { seed, outline } = bestOf(ofTopic, (each) =>
+    const runs = this.#ofTopic.get(best.outline.turn.name) ?? 0;
+    const isPlain = best.outline.isTuned === true && runs % 2 === 0;
+    const { stretch } = bestOf(ofTopic, ({ outline: { stretch = 1 } }) => (runs === 0 ? -stretch : stretch)).outline;
+    const ofLength = ofTopic.filter(({ outline }) => outline.stretch === stretch);
+    const { seed, outline } = bestOf(ofLength, (each) =>
       isPlain ? -each.outline.names.length : this.#newPairsOf(each.outline),
     );
     const plan = generatePlan(scenario, { seed, random: randomOf(seed), world: profile });
-    this.#ofTopic.set(outline.turn.name, 1 + (this.#ofTopic.get(outline.turn.name) ?? 0));
+    this.#ofTopic.set(outline.turn.name, 1 + runs);
     for (const pair of pairsOf(outline.names)) this.#pairs.add(pair);
     return plan;
   }

@@ -7,7 +7,7 @@ import { isAbsolute } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
+import type { NativePrograms, Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/server/store/store-name.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
@@ -43,14 +43,16 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
   }
   const { builds: _builds, store: _store, ...bare } = plan;
   const guest = await guestOfTarget(target, plan.store?.native && namesStore(target) ? "native" : undefined);
-  return guest === undefined ? bare : withFetchOf(plan, subjectOf(guest).adopt(bare));
+  return guest === undefined ? bare : asItRan(plan, subjectOf(guest).adopt(bare));
 }
 
-/** A plan keeps the `fetch` with which it has run, also with a repaired server or file. */
-function withFetchOf<Changed extends Plan>(original: Plan, changed: Changed): Changed {
-  if (original.store === undefined || original.store.fetch !== undefined || changed.store === undefined) return changed;
-  const { fetch: _fetch, ...store } = changed.store;
-  return { ...changed, store };
+/** A plan that has run without Node's `fetch` or without class archives gets neither, also with a repaired server or file. */
+function asItRan<Changed extends Plan>({ store: original }: Plan, changed: Changed): Changed {
+  if (original === undefined || changed.store === undefined) return changed;
+  const { fetch, native: present, ...store } = changed.store;
+  const withoutArchives = ({ classArchives: _archives, ...programs }: NativePrograms): NativePrograms => programs;
+  const native = present && (original.native?.classArchives ? present : withoutArchives(present));
+  return { ...changed, store: { ...store, ...(original.fetch && fetch && { fetch }), ...(native && { native }) } };
 }
 
 /** Returns the plan as it is, if the cache still has its builds and its store file. @throws UsageError */
@@ -69,7 +71,7 @@ export function withRecordedBuilds(plan: AnyPlan): AnyPlan {
 
 /** Tells if a build differs, because the run then differs too. @throws UsageError */
 async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
-  if (plan.store !== undefined) return withFetchOf(plan, await withOwnStore(plan, plan.store));
+  if (plan.store !== undefined) return asItRan(plan, await withOwnStore(plan, plan.store));
   const sources = plan.builds.map(({ source }) => source);
   const missing = sources.find((source) => isAbsolute(source) && !existsSync(source));
   if (missing !== undefined) {

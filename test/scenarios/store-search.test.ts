@@ -2,7 +2,7 @@
  * The plans that the search generates for a store.
  */
 import { describe, expect, test } from "vitest";
-import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { generatePlan, variantStreamOf } from "../../scenarios/generate/generate-plan.ts";
 import { isRepair } from "../../scenarios/plan/faults.ts";
 import { allAbilitiesOf, withMadeFault } from "../../scenarios/plan/interrupt-faults.ts";
 import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
@@ -65,6 +65,18 @@ describe("the plans of a store", () => {
       expect(checkPlan(plan)).toMatchObject({ ok: true });
       expect(fitted(plan, { ...facts, nodes, failoverMs: 100 * nodes })).toEqual(plan);
     }
+  });
+
+  test("have more faults with a stretch, and nearly as many calls for each", () => {
+    const { pace, ...world } = withFewCalls(guestProfile);
+    const light = (plans: readonly Plan[]) => plans.filter(({ features }) => features?.includes("load-of/light"));
+    const [usual, long] = [
+      light(simulated.slice(0, 30)),
+      light(plansOf(30, {}, { ...world, pace: { ...pace, stretches: [3] } })),
+    ];
+    const callsForEachFault = (plans: readonly Plan[]) => plans.flatMap(callsOf).length / faultsOf(plans).length;
+    expect(faultsOf(long).length).toBeGreaterThan(2 * faultsOf(usual).length);
+    expect(callsForEachFault(long)).toBeGreaterThan(0.8 * callsForEachFault(usual));
   });
 
   test("use each row of the tables", () => {
@@ -219,4 +231,18 @@ test("a plan keeps its hazards and its file system, and otherwise gets that of t
   expect([plan.fileSystem, plansOf(1)[0]?.fileSystem]).toEqual(["posix", undefined]);
   const refitted = fitted({ ...plan, ...own }, { ...facts, fileSystem: "posix" });
   expect(checkPlan(refitted)).toMatchObject({ ok: true, plan: own });
+});
+
+test("a search begins each topic with a short run, and goes on with long ones", () => {
+  const profile: WorldProfile = { ...guestProfile, pace: { ...withFewCalls(guestProfile).pace, stretches: [1, 3] } };
+  const scenario = storeScenario({
+    ...facts,
+    nodes: 1,
+    exceptFaults: ["kill", "slowDisk", "failingDisk", "clockJump"],
+  });
+  const search = new PlanSearch({ scenario, profile, firstSeed: 1, seedStep: 1, randomOf });
+  const stretches = Array.from({ length: 12 }, () => search.next())
+    .map(({ seed }) => scenario.outlineOf(variantStreamOf(scenario, randomOf(seed)), profile))
+    .flatMap(({ turn, stretch }) => (turn.name === "pairs" ? stretch : []));
+  expect(stretches.slice(0, 3)).toEqual([1, 3, 3]);
 });

@@ -18,6 +18,8 @@ export interface NativeCommand {
   readonly variables?: ReadonlyMap<string, string>;
   /** The real paths of programs that Faultline has compiled, by their names. */
   readonly builds?: ReadonlyMap<string, string>;
+  /** Further real files, by the paths at which the guest sees them. */
+  readonly shown?: ReadonlyMap<string, string>;
   /** The working directory. Default: the data directory, or the real one if an argument is a relative path in it. */
   readonly directory?: string;
 }
@@ -44,6 +46,16 @@ const findIn = (folders: readonly string[], name: string): string | undefined =>
 /** Returns the real path of the program that the user's shell would run, if there is one. */
 export const findProgram = (word: string): string | undefined =>
   findIn(word.includes("/") ? ["."] : [...(process.env["PATH"]?.split(":") ?? []), ...standardFolders], word);
+
+/** By the user's PATH and the command. A search starts the same commands thousands of times. */
+const searchPaths = new Map<string, string>();
+
+function knownSearchPathOf(command: NativeCommand): string {
+  const key = JSON.stringify([process.env["PATH"], command.words, [...(command.builds?.keys() ?? [])]]);
+  const path = searchPaths.get(key) ?? searchPathOf(command).join(":");
+  searchPaths.set(key, path);
+  return path;
+}
 
 /** A script or `env` must find the programs that the command names, so their folders come before the usual ones. */
 function searchPathOf({ words, builds }: NativeCommand): readonly string[] {
@@ -77,7 +89,7 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
       HOME: homePath,
       HOSTNAME: machine.name,
       USER: guestName,
-      PATH: searchPathOf(command).join(":"),
+      PATH: knownSearchPathOf(command),
     }),
     ...Object.entries({ TZ: "UTC", ...processorVariables }),
     ...(command.variables ?? []),
@@ -88,6 +100,7 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
     if (!path.startsWith(homePath) || real?.startsWith(path)) files.show(path, path);
   }
   for (const [name, path] of builds) files.show(`${buildFolder}/${name}`, path);
+  for (const [path, realPath] of command.shown ?? []) files.show(path, realPath);
   const path = builds.has(word) ? `${buildFolder}/${word}` : (real ?? word);
   const start = files.entryAt(files.root, directory);
   const image = imageFor(

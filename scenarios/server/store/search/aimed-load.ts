@@ -112,6 +112,8 @@ const flood: Aim = ({ atMs }, { random }, { valueBytesMax = 1_024 }) => {
 
 /** Further moments of a run would cost too many calls. */
 const momentsMax = 16;
+/** A longer run gets more calls, so that its faults meet as many. */
+const stretched = (limit: number, { stretch = 1 }: LoadShape): number => limit * stretch;
 /** A light run takes one of these as the limit of its small volleys. */
 const aimedCallsMax = [12, 16, 24, 32] as const;
 /** Of each of two clients, after the healing. They end with the first one that succeeds. */
@@ -131,7 +133,12 @@ const aimed =
   ): AimedLoad =>
   (others, given, shape) => {
     const context = { ...given, random: given.random.fork("aimed") };
-    return clientsOf(volleysOf(momentsOf(context).slice(0, momentsMax), context, shape), others, shape, context);
+    return clientsOf(
+      volleysOf(momentsOf(context).slice(0, stretched(momentsMax, shape)), context, shape),
+      others,
+      shape,
+      context,
+    );
   };
 
 /** All calls of a light run from its first fault on. */
@@ -149,7 +156,7 @@ export const nearFaults = aimed((moments, context, shape) => {
   const offers = moments.flatMap((moment) =>
     aims.flatMap(({ aim, percent }) => (withProbability(random, percent) ? [aim(moment, context, shape)] : [])),
   );
-  let left = oneOf(random, aimedCallsMax);
+  let left = stretched(oneOf(random, aimedCallsMax), shape);
   const volleys = someOf(random, offers, offers.length).flatMap((offer) => {
     const calls = offer.reduce((sum, volley) => sum + volley.calls, 0);
     if (calls > left) return [];
@@ -161,7 +168,7 @@ export const nearFaults = aimed((moments, context, shape) => {
 
 /** All calls of a run in which the majority changes again and again. */
 export const onEachSide = aimed((moments, context, shape) => [
-  ...moments.slice(0, 10).flatMap((moment) => eachSide(moment, context, shape)),
+  ...moments.slice(0, stretched(10, shape)).flatMap((moment) => eachSide(moment, context, shape)),
   ...backlogsOf(moments, context, shape),
   ...probesOf(context),
 ]);
@@ -228,13 +235,15 @@ const encounters =
       .map((calls) => ({ client: ++lastClient, home: random.below(members.length), timeoutMs, failover: true, calls }));
   };
 
+/** The workloads of a store for which each run gets hundreds of calls that overlap. */
+export const contendedOf = (store: Offer) => storeWorkloads.filter((it) => it.needsContention && isOffered(it, store));
+
 /** The calls that overlap, for the workloads that need them. A crowd would disturb encounters, so a run has only one of them. */
 export const contention =
   (store: Offer): AimedLoad =>
   (others, context, shape) => {
     const random = context.random.fork("contention");
-    const needy = storeWorkloads.filter((it) => it.needsContention && isOffered(it, store));
-    return someOf(random, needy, 1).flatMap(({ encounterOf }) =>
+    return someOf(random, contendedOf(store), 1).flatMap(({ encounterOf }) =>
       encounterOf !== undefined && withProbability(random, 75)
         ? encounters((...args) => encounterOf(store, ...args))(others, context, shape)
         : crowds(others, context, shape),

@@ -59,6 +59,8 @@ const updates = (weight: number): OperationSource => ({
 });
 
 export interface LoadShape {
+  /** The run is so many times as long as usual. Absent: 1. */
+  readonly stretch?: number;
   /** The number of keys that all clients share. */
   readonly keys: number;
   readonly sources: readonly OperationSource[];

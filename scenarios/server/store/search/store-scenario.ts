@@ -77,13 +77,13 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
 function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Menu<Omit<StoreTopic, "share">> {
   const failoverMs = failoverMsOf(store);
   const shapeOf = (random: Random): LoadShape => ({ ...oneOf(random, loadShapes), valueBytesMax: store.valueBytesMax });
-  const loadOf = (name: keyof typeof loads): MainTopic => ({
+  const loadOf = (name: keyof typeof loads, stretch = 1): MainTopic => ({
     name,
-    generate: (random) => ({ workload: workloadOf(loads[name], shapeOf(random), store) }),
+    generate: (random) => ({ workload: workloadOf(loads[name], { ...shapeOf(random), stretch }, store) }),
   });
   return {
     kinds: storeFeatures(store),
-    choose({ recipe: random }, profile) {
+    choose({ recipe: random, variant }, profile) {
       const percent = random.below(100);
       const topics = storeTopics(store, profile).flatMap((topic) => Array.from({ length: topic.share }, () => topic));
       const [[anyFaults], [faults]] = [topics, someOf(random, topics, 1)];
@@ -93,7 +93,8 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       if (percent < 16) return { load: loadOf("steady"), faults: anyFaults, turn: turns.broad };
       // In real time, calls cost little, and faults come too late for calls that are aimed at them.
       if (profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
-      return { load: loadOf(faults.load ?? "light"), faults, turn: faults, isTuned: true };
+      const stretch = oneOf(variant.fork("stretch"), profile.pace.stretches ?? [1]);
+      return { load: loadOf(faults.load ?? "light", stretch), faults, turn: faults, isTuned: true, stretch };
     },
     combine(random, profile, recipe) {
       const { pace } = profile;
@@ -106,7 +107,8 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       const { settings = {}, ...topic } = joinTopics([...added, main]);
       const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
       const { elections = 4 } = recipe.faults;
-      const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : 1_000 + elections * failoverMs;
+      const aimedMs = (recipe.stretch ?? 1) * (1_000 + elections * failoverMs);
+      const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : aimedMs;
       const ms = waitsMs + Math.round(lengthMs * oneOf(random.fork("length"), pace.lengthFactors));
       return {
         ...(Object.keys(settings).length > 0 && { settings }),

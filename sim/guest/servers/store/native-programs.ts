@@ -5,17 +5,17 @@ import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { basename } from "node:path";
 import type { NativePrograms } from "../../../../scenarios/plan/plan.ts";
-import { programOf } from "../../../../scenarios/server/store/command.ts";
 import { cacheFolder, hashOf } from "../../compile/cache.ts";
+import { archiveClasses } from "./class-archives.ts";
 import { initialized, runOnNode, wallMsFor } from "./first-start.ts";
 import type { PreparedNode } from "./preparation.ts";
-import type { Programs } from "./programs.ts";
+import { nativeCommandsOf, type Programs } from "./programs.ts";
 
 /** A server has loaded its libraries after this virtual time. */
 const loadingMs = 500;
 
 /**
- * Starts one node of each program alone, and hashes the code that it loads. A script may start anything, so the commands
+ * Starts one node of each kind alone, and hashes the code that it loads. A script may start anything, so the commands
  * alone would not tell.
  *
  * @throws BuildError if a command of `initialize` fails
@@ -27,18 +27,25 @@ export function nativeProgramsOf(
 ): NativePrograms {
   const programs = { builds, isNative: true };
   const nodes = initialized(prepared, programs, fileName);
-  const kinds = nodes.map(({ commands }) => commands.map(programOf).join());
-  const paths = nodes.flatMap(({ files, commands }, position) => {
+  // Nodes of one kind differ only by their numbers and addresses.
+  const kinds = nodes.map(({ commands }) => commands.join().replace(/\d+/g, ""));
+  const tried = nodes.flatMap(({ files, commands }, position) => {
     if (kinds.indexOf(kinds[position] ?? "") < position) return [];
-    return [...runOnNode(programs, position, files, wallMsFor(prepared)).run(commands, loadingMs).hostFiles];
+    const alone = () => runOnNode(programs, position, files, wallMsFor(prepared));
+    const paths = [...alone().run(commands, loadingMs).hostFiles];
+    const isJava = paths.some((path) => basename(path) === "libjvm.so");
+    const hash = isJava ? archiveClasses(alone().machine, nativeCommandsOf(builds, commands)) : undefined;
+    const members = kinds.flatMap((kind, other) => (kind === kinds[position] ? `n${other + 1}` : []));
+    return { paths, archives: hash === undefined ? [] : [{ members, hash }] };
   });
+  const classArchives = tried.flatMap(({ archives }) => archives);
   const named = new Set(nodes.flatMap(({ commands }) => commands.flat().map((word) => basename(word))));
-  const files = [...new Set(paths)].flatMap((path) => {
+  const files = [...new Set(tried.flatMap(({ paths }) => paths))].flatMap((path) => {
     const bytes = path.startsWith(cacheFolder()) ? Buffer.alloc(0) : readFileSync(path);
     const isCode = ["\x7fELF", "PK\x03\x04"].includes(bytes.toString("latin1", 0, 4)) || named.has(basename(path));
     return isCode && bytes.length > 0 ? { name: basename(path), hash: hashOf(bytes) } : [];
   });
-  return { files, processor: cpus()[0]?.model.trim() || "unknown" };
+  return { files, processor: cpus()[0]?.model.trim() || "unknown", ...(classArchives.length > 0 && { classArchives }) };
 }
 
 /** Equal for the same programs and libraries, on any processor. */

@@ -2,19 +2,22 @@
  * Starts the commands of a store's node on a machine: as WebAssembly, or as native programs.
  */
 import { readFileSync } from "node:fs";
-import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../../scenarios/server/store/command.ts";
 import { cachedPathOf } from "../../compile/cache.ts";
 import { describeMissing } from "../../machine/missing-call.ts";
 import type { GuestProcess } from "../../machine/process.ts";
+import type { NativeCommand } from "../../native/command.ts";
 import { NativeGuest, type Start } from "../../native/guest.ts";
 import { optimizeLate, Program } from "../../wasm/program.ts";
+import { withArchive } from "./class-archives.ts";
 import { type Commands, dataDirectory, type PreparedNode } from "./preparation.ts";
 
 /** The compiled programs of a run, and the kind of its guests. */
 export interface Programs {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
+  readonly classArchives?: NativePrograms["classArchives"] | undefined;
 }
 
 /** Returns undefined if all commands can run as WebAssembly. @param names those in the file's `go` */
@@ -30,14 +33,21 @@ export function whyNotWebAssembly(
   return nodes.some(({ commands }) => commands.length > 1) ? "a node has several processes" : undefined;
 }
 
+/** @throws BuildError if a build was removed */
+export function nativeCommandsOf(builds: Programs["builds"], commands: Commands): readonly NativeCommand[] {
+  const paths = new Map(builds.map(({ command = "", hash }) => [command, cachedPathOf(hash)]));
+  return commands.map((command) => ({ ...splitCommand(command), builds: paths }));
+}
+
 /** For WebAssembly, `whyNotWebAssembly` must have accepted the commands. @throws BuildError if a build was removed */
-export function startCommands({ builds, isNative }: Programs, commands: Commands, start: Start): GuestProcess {
-  const split = commands.map(splitCommand);
+export function startCommands(programs: Programs, commands: Commands, start: Start): GuestProcess {
+  const [{ builds, isNative, classArchives }, { name }] = [programs, start.machine];
   if (isNative) {
-    const paths = new Map(builds.map(({ command = "", hash }) => [command, cachedPathOf(hash)]));
-    return new NativeGuest({ ...start, commands: split.map((each) => ({ ...each, builds: paths })) });
+    const archive = classArchives?.find(({ members }) => members.includes(name));
+    const native = nativeCommandsOf(builds, commands).map((each) => (archive ? withArchive(each, archive.hash) : each));
+    return new NativeGuest({ ...start, commands: native });
   }
-  const [{ words = [], variables: own = [] } = {}, { name }] = [split[0], start.machine];
+  const [{ words = [], variables: own = [] } = {}] = commands.map(splitCommand);
   const variables = new Map([["HOSTNAME", name], ["HOME", dataDirectory], ["PWD", "/"], ...own]);
   return programOf(builds.find(({ command }) => command === words[0])?.hash ?? "").start(
     {

@@ -143,7 +143,8 @@ export class StoreRun {
         );
     if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
     const wallMs = wallMsFor(prepared);
-    return initialized(prepared, programs, script.name).map((node) => ({ ...node, programs, wallMs }));
+    const started = { ...programs, classArchives: this.#plan.store?.native?.classArchives };
+    return initialized(prepared, programs, script.name).map((node) => ({ ...node, programs: started, wallMs }));
   }
 
   async #runUntil(world: GuestWorld, isOver: () => boolean): Promise<void> {

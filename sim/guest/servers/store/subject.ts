@@ -3,7 +3,10 @@
  */
 
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
+import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
+import type { StoreFacts } from "../../../../scenarios/server/store/facts.ts";
+import { contendedOf } from "../../../../scenarios/server/store/search/aimed-load.ts";
 import { storeScenario } from "../../../../scenarios/server/store/search/store-scenario.ts";
 import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
 import { trialOf } from "../../../../scenarios/server/store/trial.ts";
@@ -15,13 +18,23 @@ import type { GuestSubject } from "../subject.ts";
 import { StoreRun } from "./store-run.ts";
 import { keptScript } from "./store-script.ts";
 
-const profile = profileWith("diskDamage", "operations");
+const usualProfile = profileWith("diskDamage", "operations");
 const randomOf = (name: string) => new SimRandom(hashName(name));
+
+/**
+ * The start of a native cluster costs as much as several faults, so its runs are longer. With JVMs, a short run would save
+ * little. Overlapping calls lie mostly at the start of a run, so a longer run would have no more of them.
+ */
+function profileOf({ native }: PlannedStore, facts: StoreFacts): WorldProfile {
+  if (native === undefined || contendedOf(facts).length > 0) return usualProfile;
+  return { ...usualProfile, pace: { ...usualProfile.pace, stretches: native.classArchives ? [3] : [1, 3] } };
+}
 
 /** @throws BuildError */
 export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omit<GuestSubject, "planOf"> {
   const { stored, script } = keptScript(store);
   const { facts, name } = stored;
+  const profile = profileOf(store, facts);
   const scenario = storeScenario(facts, BuildError);
   const withTarget = (plan: Plan): Plan => {
     const members = plan.members.map((member) => member.name);
