@@ -59,8 +59,10 @@ async function evaluated(bundled: StoreCode): Promise<Evaluated> {
   const ignore = (): void => undefined;
   const sandbox = new ClientSandbox({ seed: 0 }, { onUncaught: ignore, onUnsupported: ignore, onLine: ignore });
   let result: Evaluated | { readonly error: StoreError };
+  let install: string | undefined;
   try {
     const store = script.evaluate();
+    install = store.install;
     const nodes = await prepareNodes(store);
     result = "error" in nodes ? nodes : { facts: factsOf(store), nodes };
   } catch (thrown) {
@@ -68,6 +70,9 @@ async function evaluated(bundled: StoreCode): Promise<Evaluated> {
   } finally {
     await sandbox.close();
   }
-  if ("error" in result) throw new UsageError(errorText(result.error, script));
-  return result;
+  if (!("error" in result)) return result;
+  // `prepare` may run the server's program, for example to learn its version.
+  const lacksProgram = install !== undefined && /^spawn(?:Sync)? \S+ ENOENT$/.test(result.error.message);
+  const remedy = lacksProgram ? `\nto install the server, run: ${install}` : "";
+  throw new UsageError(`${errorText(result.error, script)}${remedy}`);
 }

@@ -83,6 +83,7 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     ],
     ["", ["--guest", "wasm"], /cannot run as WebAssembly: the file names no Go package for redis-server; give --guest/],
     ['start: () => ["sh", "-c", "sleep 9 &"]', [], /its log is empty \(exit code 0\); .* keep it in the foreground/],
+    ['prepare: () => execFileSync("no-such-server")', [], /ENOENT\nto install the server, run: apt-get install redis/],
     ['version: ["false"]', [], /the command of version failed; to install the server, run: apt-get install redis/],
     ['start: after("ipcmk -Q")', [], /ipcmk on n1 needs msgget, which the simulator lacks/],
   ] as const)("{ %s } %j ends the command", async ([fields, flags, message]) => {
