@@ -16,7 +16,7 @@ const { values } = parseArgs({ options: { "search-s": { type: "string", default:
 const searchS = Number(values["search-s"]);
 const out = mkdtempSync(join(tmpdir(), "faultline-bench-native-"));
 const goals = [
-  { target: "redis", factor: 10, runs: 400 },
+  { target: "redis", factor: 10, runs: 150 },
   { target: "zookeeper", factor: 3, runs: 16 },
 ];
 
