@@ -10,8 +10,8 @@
  * 4. It removes faults and calls in large groups. Reads go first, and the parts that are furthest from the violation in
  *    time and key. If a large removal loses the failure, it is tried again with other random numbers.
  *
- * Of the faults that the cause names, as in "after a crash", one always stays. An attempt looks for leaks only if the failure is
- * a leak. A whole run confirms the result.
+ * Of the faults that the cause names, as in "after a crash", one always stays. An attempt looks for leaks only if the
+ * failure is a leak. A whole run confirms the result.
  */
 
 import {
