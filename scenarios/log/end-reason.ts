@@ -84,8 +84,11 @@ const emptyWords = new Set(
 /** Such as "server stopped", "releasing the lock", "exiting due to an error" or "listening on 10.0.0.1:80". */
 export const saysNothing = (entry: Pick<LogEntry, "level" | "message" | "function">): boolean =>
   hasOnlyEmptyWords(entry) ||
+  usage.test(entry.message) ||
   (stepOfShutdown.test(entry.message) && !reportsError(entry) && !entry.message.includes(":"));
 
+/** A program prints this after its complaint about an argument. */
+const usage = /^usage(?: of \S+)?:/i;
 const stepOfShutdown = /^(?:stopp|clos|flush|releas|remov|sav|drain)(?:ing|ed) /i;
 
 const hasOnlyEmptyWords = ({ message, function: name }: Pick<LogEntry, "message" | "function">): boolean =>

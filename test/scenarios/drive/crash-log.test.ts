@@ -83,6 +83,11 @@ test("the reason of a crash is the first panic, not that of a deferred function"
   expect(crashReasonIn(log)).toBe(log[0]);
 });
 
+test.for(["Usage:", "Usage of /bin/kv:"])("the complaint about an argument is the reason, and not %j", (usage) => {
+  expect(crashReasonIn(["flag needs an argument: -dir", usage, "  -dir string"])).toBe("flag needs an argument: -dir");
+  expect(crashReasonIn([usage])).toBe(usage);
+});
+
 test.for([
   ["read tcp 10.0.0.1:80->10.0.0.2:4711: i/o timeout after 1.5s", "read tcp N->N: i/o timeout after N"],
   ["member 8e9e05c52164694d of 123e4567-e89b-abcd-a456-426614174000 at 2026-01-01T00:00:01.5Z", "member N of N at N"],
