@@ -80,5 +80,5 @@ test("a known cause excuses its own bug, and neither another one of the same rul
     1,
     "new linearizable: wrong-answer to a range (expected count N)",
   ]);
-  expect(await search(deleteCountsTwice, watchIgnoresFilter)).toEqual([1, `known ${first}`, "new watch: watch-filter"]);
+  expect(await search(deleteCountsTwice, watchIgnoresFilter)).toEqual([1, "new watch: watch-filter", `known ${first}`]);
 });

@@ -69,7 +69,9 @@ describe.skipIf(noGo !== undefined)(`exercises in virtual time${noGo === undefin
     onTestFinished(() => spy.mockRestore());
     const plan = await planOn("3.7.5", { after: ["records"], procedures: ["crash"] });
     const { checks } = await guestScope.run({ ...plan, faults: [] });
-    expect(checks.flatMap(({ violations }) => violations)).toMatchObject([{ rule: "gauge-leak", place: "planted" }]);
+    expect(checks.flatMap(({ violations }) => violations)).toMatchObject(
+      plan.members.map(({ name }) => ({ rule: "gauge-leak", place: "planted", member: name })),
+    );
     expect(gauges.size).toBe(4);
   });
 

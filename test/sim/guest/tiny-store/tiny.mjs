@@ -18,7 +18,7 @@ const stopMs = Number(setting("stopMs", ["0", "15000"])) || undefined;
 const client = setting("client", ["correct", "mute", "typo", "real-file", "global-counter"]);
 
 async function ask(socket, line) {
-  if (socket.closed) throw new Error("the connection is closed");
+  if (!socket.writable) throw new Error("the connection is closed");
   if (client === "real-file") await readFile(process.execPath);
   if (client === "global-counter") globalThis.tinyCalls = (globalThis.tinyCalls ?? 0) + 1;
   socket.write(`${line} ${globalThis.tinyCalls ?? Math.random()}\n`);
