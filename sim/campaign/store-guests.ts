@@ -16,7 +16,7 @@ import { nativeProgramsOf } from "../guest/servers/store/native-programs.ts";
 import type { PreparedNode } from "../guest/servers/store/preparation.ts";
 import { whyNotWebAssembly } from "../guest/servers/store/programs.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
-import { leaksCheck } from "../guest/world/leaks.ts";
+import { leaksCheck } from "../guest/world/inspection/leaks.ts";
 import type { Build } from "../guest/world/target.ts";
 import { buildEach, nativeBuildsOf } from "./store-builds.ts";
 

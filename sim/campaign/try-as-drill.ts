@@ -19,7 +19,7 @@ import { isCommandOf } from "../guest/compile/build-command.ts";
 import { isSourceOf } from "../guest/compile/build-etcd.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
 import { type EtcdSource, etcdSourceOf } from "../guest/compile/sources/etcd-source.ts";
-import { leaksCheck } from "../guest/world/leaks.ts";
+import { leaksCheck } from "../guest/world/inspection/leaks.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { buildObservers } from "./compiling.ts";
 import { buildNativeEtcds } from "./etcd-builds.ts";

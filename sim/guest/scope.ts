@@ -14,7 +14,7 @@ import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedText } from "./world/goroutines.ts";
-import { leaksCheck } from "./world/leaks.ts";
+import { leaksCheck } from "./world/inspection/leaks.ts";
 import { checkRepetition, Effects } from "./world/repetition.ts";
 import { resultOfWorld } from "./world/result.ts";
 import { shrinkOnGuests } from "./world/shrink.ts";

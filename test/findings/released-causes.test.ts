@@ -11,8 +11,8 @@ import { Assertions } from "../../scenarios/drive/assertions.ts";
 import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
 import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
-import type { Holding } from "../../sim/guest/world/holdings.ts";
-import { violationsOf } from "../../sim/guest/world/leak-violations.ts";
+import type { Holding } from "../../sim/guest/world/inspection/holdings.ts";
+import { violationsOf } from "../../sim/guest/world/inspection/leak-violations.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { quietPlan } from "../sim/quiet-plan.ts";
 

@@ -2,7 +2,7 @@
  * The open files and sockets of one process.
  */
 import type { TreeNode } from "../../../scenarios/disk/file-tree.ts";
-import type { Channel, Listener } from "./socket.ts";
+import type { Channel, Listener } from "./net/socket.ts";
 
 export interface OpenFile {
   readonly type: "file";

@@ -3,7 +3,7 @@
  */
 import type { Clock } from "./clock.ts";
 import type { Disk } from "./disk.ts";
-import type { Network } from "./network.ts";
+import type { Network } from "./net/network.ts";
 import type { Stalls } from "./stalls.ts";
 import type { Timeline } from "./timeline.ts";
 

@@ -11,10 +11,10 @@ import {
   refusedStatus,
   type Transport,
 } from "../../../scenarios/program/calls/transport.ts";
-import { byteSocketOf } from "../machine/byte-socket.ts";
 import type { Machine } from "../machine/machine.ts";
-import type { Listener } from "../machine/socket.ts";
-import { readable, type Socket } from "../machine/socket.ts";
+import { byteSocketOf } from "../machine/net/byte-socket.ts";
+import type { Listener } from "../machine/net/socket.ts";
+import { readable, type Socket } from "../machine/net/socket.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 
 /** n1 has etcd's usual port, and the others follow the habit of local clusters. */

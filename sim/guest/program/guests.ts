@@ -13,7 +13,7 @@ import { SimRandom } from "../../random.ts";
 import type { BuiltPackage } from "../compile/build-package.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
-import { Network } from "../machine/network.ts";
+import { Network } from "../machine/net/network.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { nsPerUs, Timeline } from "../machine/timeline.ts";
 import { isTrap } from "../wasm/host-errors.ts";

@@ -2,12 +2,13 @@
  * The calls with which Go's package net works as it does on Linux. See `package-overlay/std/syscall/net_wasip1.go`.
  * Each returns a negative error number if it fails. No call blocks.
  */
-import type { Address } from "../machine/addresses.ts";
-import { DatagramSocket } from "../machine/datagram-socket.ts";
+
 import { errno } from "../machine/errno.ts";
-import { families, GuestSocket, options } from "../machine/guest-socket.ts";
-import { Socket } from "../machine/socket.ts";
-import { StreamSocket } from "../machine/stream-socket.ts";
+import type { Address } from "../machine/net/addresses.ts";
+import { DatagramSocket } from "../machine/net/datagram-socket.ts";
+import { families, GuestSocket, options } from "../machine/net/guest-socket.ts";
+import { Socket } from "../machine/net/socket.ts";
+import { StreamSocket } from "../machine/net/stream-socket.ts";
 import type { Guest } from "./guest.ts";
 import type { HostCalls } from "./wasm.ts";
 

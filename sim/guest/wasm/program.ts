@@ -9,7 +9,7 @@ import { SimRandom } from "../../random.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
 import type { Machine } from "../machine/machine.ts";
-import { Network } from "../machine/network.ts";
+import { Network } from "../machine/net/network.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { Timeline } from "../machine/timeline.ts";
 import { type HeapVariables, heapVariablesOf } from "./heap.ts";

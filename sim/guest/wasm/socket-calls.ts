@@ -3,8 +3,8 @@
  * See `overlay/std/net` and `overlay/std/runtime/netpoll_wasip1.go`.
  */
 import { errno } from "../machine/errno.ts";
-import { GuestSocket } from "../machine/guest-socket.ts";
-import { Socket, writable } from "../machine/socket.ts";
+import { GuestSocket } from "../machine/net/guest-socket.ts";
+import { Socket, writable } from "../machine/net/socket.ts";
 import type { Guest } from "./guest.ts";
 import type { HostCalls } from "./wasm.ts";
 

@@ -2,7 +2,7 @@
  * The faults of the links between members. Only datagrams are repeated and reordered.
  */
 import type { LinkParameters } from "../../../scenarios/plan/faults.ts";
-import type { Blockage, Link, LinkSettings } from "../machine/network.ts";
+import type { Blockage, Link, LinkSettings } from "../machine/net/network.ts";
 import { nsPerMs, nsPerUs } from "../machine/timeline.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";

@@ -48,8 +48,8 @@ import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { isStoreWrite } from "../../../scenarios/workload/index.ts";
-import { idleCheck } from "./idle.ts";
-import { leaksCheck } from "./leaks.ts";
+import { idleCheck } from "./inspection/idle.ts";
+import { leaksCheck } from "./inspection/leaks.ts";
 
 /** The expected gain of the last cut of each kind, in calls. */
 const gainMin = { large: 4, medium: 1, small: 0.2 };

@@ -10,7 +10,7 @@ import type { End } from "../../../scenarios/drive/process-ends.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { Network } from "../machine/network.ts";
+import type { Network } from "../machine/net/network.ts";
 import type { Timeline } from "../machine/timeline.ts";
 
 export interface Stage {

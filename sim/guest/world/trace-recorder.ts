@@ -4,7 +4,7 @@
  */
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
-import type { Tap } from "../machine/network.ts";
+import type { Tap } from "../machine/net/network.ts";
 
 /** Finds the messages in the writes of one connection. `end` counts the bytes of its direction up to the last one. */
 export type Decoder = (writes: { readonly [Name in "request" | "response"]: readonly Uint8Array[] }) => Iterable<{

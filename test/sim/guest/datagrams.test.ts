@@ -2,10 +2,10 @@
  * UDP between simulated machines.
  */
 import { expect, test } from "vitest";
-import { DatagramSocket } from "../../../sim/guest/machine/datagram-socket.ts";
 import { errno } from "../../../sim/guest/machine/errno.ts";
-import { families } from "../../../sim/guest/machine/guest-socket.ts";
-import { type LinkSettings, Network } from "../../../sim/guest/machine/network.ts";
+import { DatagramSocket } from "../../../sim/guest/machine/net/datagram-socket.ts";
+import { families } from "../../../sim/guest/machine/net/guest-socket.ts";
+import { type LinkSettings, Network } from "../../../sim/guest/machine/net/network.ts";
 import { loneMachine } from "../../../sim/guest/wasm/program.ts";
 import { settingsOf } from "../../../sim/guest/world/links.ts";
 import { SimRandom } from "../../../sim/random.ts";

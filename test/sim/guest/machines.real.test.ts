@@ -8,7 +8,7 @@ import type { BuiltPackage } from "../../../sim/guest/compile/build-package.ts";
 import { Clock } from "../../../sim/guest/machine/clock.ts";
 import type { Machine } from "../../../sim/guest/machine/machine.ts";
 import { describeMissing } from "../../../sim/guest/machine/missing-call.ts";
-import { Network } from "../../../sim/guest/machine/network.ts";
+import { Network } from "../../../sim/guest/machine/net/network.ts";
 import { sigterm } from "../../../sim/guest/machine/process.ts";
 import { loneMachine } from "../../../sim/guest/wasm/program.ts";
 import { SimRandom } from "../../../sim/random.ts";

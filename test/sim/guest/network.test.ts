@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import type { Hazard } from "../../../scenarios/plan/hazards.ts";
 import { errno } from "../../../sim/guest/machine/errno.ts";
-import { Network } from "../../../sim/guest/machine/network.ts";
-import { keepAliveMs, type Socket } from "../../../sim/guest/machine/socket.ts";
+import { Network } from "../../../sim/guest/machine/net/network.ts";
+import { keepAliveMs, type Socket } from "../../../sim/guest/machine/net/socket.ts";
 import { nsPerMs, Timeline } from "../../../sim/guest/machine/timeline.ts";
 import { SimRandom } from "../../../sim/random.ts";
 

@@ -2,7 +2,7 @@
  * The calls that move bytes through any descriptor. Source: read(2), write(2), send(2) and recv(2).
  */
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
-import { loopbackNs } from "../../machine/flow.ts";
+import { loopbackNs } from "../../machine/net/flow.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { O, type OpenFile } from "../files/open-file.ts";

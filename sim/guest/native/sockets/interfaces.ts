@@ -1,7 +1,7 @@
 /*
  * The network interfaces of a machine, as netlink and ioctl report them. Source: rtnetlink(7) and netdevice(7).
  */
-import { loopback } from "../../machine/addresses.ts";
+import { loopback } from "../../machine/net/addresses.ts";
 import { ready } from "../files/open-file.ts";
 import { cText, ints, padded, roundUp, shorts, textIn } from "../linux/bytes.ts";
 import { E, lack } from "../linux/errors.ts";

@@ -1,11 +1,12 @@
 /*
  * TCP and UDP of a native guest, on the sockets of its machine. Source: ip(7), ipv6(7), tcp(7) and udp(7).
  */
-import { type Address, anyIp, isLoopback, loopback6 } from "../../machine/addresses.ts";
-import { DatagramSocket } from "../../machine/datagram-socket.ts";
-import { families, type GuestSocket, options } from "../../machine/guest-socket.ts";
+
 import type { Machine } from "../../machine/machine.ts";
-import { StreamSocket } from "../../machine/stream-socket.ts";
+import { type Address, anyIp, isLoopback, loopback6 } from "../../machine/net/addresses.ts";
+import { DatagramSocket } from "../../machine/net/datagram-socket.ts";
+import { families, type GuestSocket, options } from "../../machine/net/guest-socket.ts";
+import { StreamSocket } from "../../machine/net/stream-socket.ts";
 import { ready } from "../files/open-file.ts";
 import { noBytes, padded, shorts } from "../linux/bytes.ts";
 import { countOf, E, lack, Refusal, resultOf } from "../linux/errors.ts";

@@ -2,7 +2,7 @@
  * Connects a client to the client port of a member. Faults of the network never affect these connections.
  */
 import type { Dial } from "../../../../scenarios/drive/clients/connection.ts";
-import { byteSocketOf } from "../../machine/byte-socket.ts";
+import { byteSocketOf } from "../../machine/net/byte-socket.ts";
 import type { Stage } from "../../world/stage.ts";
 import { clientPort, clientsIp } from "./addresses.ts";
 

@@ -13,7 +13,7 @@ import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { ExerciseRun } from "../../../../scenarios/server/etcd/exercise/exercise-run.ts";
 import type { ExercisedCluster } from "../../../../scenarios/server/etcd/exercise/story/exercised-cluster.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
-import { ipText } from "../../machine/network.ts";
+import { ipText } from "../../machine/net/network.ts";
 import type { Stage } from "../../world/stage.ts";
 import { peerPort } from "./addresses.ts";
 import { linkOf } from "./exercise-link.ts";

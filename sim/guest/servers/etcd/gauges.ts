@@ -1,8 +1,9 @@
 /*
  * Reads the gauges of a member that are at most 1 without clients. They reveal leaks that are too small to show in its heap.
  */
-import { byteSocketOf } from "../../machine/byte-socket.ts";
+
 import type { Machine } from "../../machine/machine.ts";
+import { byteSocketOf } from "../../machine/net/byte-socket.ts";
 import { clientPort } from "./addresses.ts";
 
 const gauges = [

@@ -6,7 +6,7 @@ import { logMessageOf } from "../../../../scenarios/drive/logs/crash-log.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import { logMomentNames, momentFinder, rolesIn, showsServing } from "../../../../scenarios/server/etcd/member-log.ts";
 import type { MemberSettings } from "../../../../scenarios/server/etcd/member-settings.ts";
-import { ipText } from "../../machine/network.ts";
+import { ipText } from "../../machine/net/network.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import { GuestNode } from "../../world/node.ts";
 import type { LogLine, Stage } from "../../world/stage.ts";

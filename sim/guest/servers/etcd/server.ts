@@ -9,7 +9,7 @@ import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { alarmIn, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
-import { ipText } from "../../machine/network.ts";
+import { ipText } from "../../machine/net/network.ts";
 import type { GuestServer, ServerKind } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";

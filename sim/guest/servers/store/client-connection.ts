@@ -6,8 +6,8 @@ import type { Socket as NodeSocket } from "node:net";
 import { constants } from "node:os";
 import { replace } from "../../../sandbox/replace.ts";
 import { errno } from "../../machine/errno.ts";
-import { ipText } from "../../machine/network.ts";
-import type { Address, Socket } from "../../machine/socket.ts";
+import { ipText } from "../../machine/net/network.ts";
+import type { Address, Socket } from "../../machine/net/socket.ts";
 
 type Callback = (error?: Error | null) => void;
 

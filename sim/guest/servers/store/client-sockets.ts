@@ -4,7 +4,7 @@
  */
 import { isIPv4, Socket as NodeSocket } from "node:net";
 import { replace } from "../../../sandbox/replace.ts";
-import type { Network } from "../../machine/network.ts";
+import type { Network } from "../../machine/net/network.ts";
 import { ClientConnection, type ConnectionObserver, refusalOf } from "./client-connection.ts";
 
 export interface ClientMachine extends Pick<ConnectionObserver, "onActivity" | "onUncaught"> {

@@ -9,7 +9,7 @@ import { factsOf, identityAt } from "../../../../scenarios/server/store/facts.ts
 import type { Store, StoreNode, StoreNodes } from "../../../../scenarios/server/store/store.ts";
 import { errorOf, type StoreError } from "../../../../scenarios/server/store/store-error.ts";
 import { storeFunctions } from "../../../../scenarios/server/store/store-functions.ts";
-import { ipText } from "../../machine/network.ts";
+import { ipText } from "../../machine/net/network.ts";
 
 export const dataDirectory = "/data";
 /** The clients run on 10.0.1.1, and the nodes from 10.0.0.1 on. */

@@ -1,10 +1,10 @@
 /*
  * One end of a TCP connection: an ordered stream with a window, a half-close and resets.
  */
-import type { Random } from "../../../core/index.ts";
-import type { Later } from "../../../scenarios/later.ts";
+import type { Random } from "../../../../core/index.ts";
+import type { Later } from "../../../../scenarios/later.ts";
+import { errno } from "../errno.ts";
 import type { Address } from "./addresses.ts";
-import { errno } from "./errno.ts";
 
 export const readable = 1;
 export const writable = 2;

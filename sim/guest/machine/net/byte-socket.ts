@@ -1,8 +1,8 @@
 /*
  * Lets the host's own code use a simulated socket, without regard to its window.
  */
-import type { ByteSocket, SocketListener } from "../../../scenarios/drive/clients/connection.ts";
-import { errno } from "./errno.ts";
+import type { ByteSocket, SocketListener } from "../../../../scenarios/drive/clients/connection.ts";
+import { errno } from "../errno.ts";
 import type { Socket } from "./socket.ts";
 
 export function byteSocketOf(socket: Socket, listener: SocketListener): ByteSocket {

@@ -3,8 +3,8 @@
  * packets, as if TCP sent them again. A cut link loses them, so each connection that has sent on it is reset when it heals.
  * With the hazard `lateBytes`, TCP sends those again too.
  */
-import type { Random } from "../../../core/index.ts";
-import { nsPerUs, type Timeline } from "./timeline.ts";
+import type { Random } from "../../../../core/index.ts";
+import { nsPerUs, type Timeline } from "../timeline.ts";
 
 export interface LinkSettings {
   readonly minDelayNs: number;

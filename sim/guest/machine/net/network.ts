@@ -1,15 +1,15 @@
 /*
  * TCP and UDP between simulated machines, the Unix sockets of each, and their names.
  */
-import type { Random } from "../../../core/index.ts";
-import type { Hazard } from "../../../scenarios/plan/hazards.ts";
+import type { Random } from "../../../../core/index.ts";
+import type { Hazard } from "../../../../scenarios/plan/hazards.ts";
+import { errno } from "../errno.ts";
+import type { Timeline } from "../timeline.ts";
 import { type Address, anyIp, type Binding, ipText, isLoopback, loopback, loopback6, Ports } from "./addresses.ts";
-import { errno } from "./errno.ts";
 import { Flow, loopbackNs, type Tap } from "./flow.ts";
 import { Link, type LinkSettings } from "./link.ts";
 import { LocalNames } from "./local-names.ts";
 import { type End, type Listener, readable, Socket } from "./socket.ts";
-import type { Timeline } from "./timeline.ts";
 
 export type { Blockage, Link, LinkSettings } from "./link.ts";
 export { ipText, type Tap };

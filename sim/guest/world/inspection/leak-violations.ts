@@ -1,12 +1,12 @@
 /*
  * Describes the leaks of a run. Each has an identity of its own, so that an accepted leak hides no other.
  */
-import type { Violation } from "../../../scenarios/check/verdict.ts";
-import { type Goroutine, stableNameOf } from "../../../scenarios/log/go-stacks.ts";
-import { printable } from "../../../scenarios/log/identity.ts";
-import { leakedText } from "./goroutines.ts";
+import type { Violation } from "../../../../scenarios/check/verdict.ts";
+import { type Goroutine, stableNameOf } from "../../../../scenarios/log/go-stacks.ts";
+import { printable } from "../../../../scenarios/log/identity.ts";
+import { leakedText } from "../goroutines.ts";
+import type { GuestNode } from "../node.ts";
 import { copiesMax, type Holding, textOf } from "./holdings.ts";
-import type { GuestNode } from "./node.ts";
 
 /** Something that a process has gathered in each repetition of the plan. */
 export interface Leak {

@@ -2,9 +2,9 @@
  * The names of Unix sockets. A path leads to a socket only through its file, so a socket follows that file through a
  * rename or a link, and a new file frees the name. Source: unix(7).
  */
-import type { FileNode } from "../../../scenarios/disk/file-tree.ts";
-import type { Disk } from "./disk.ts";
-import { lookUp } from "./lookup.ts";
+import type { FileNode } from "../../../../scenarios/disk/file-tree.ts";
+import type { Disk } from "../disk.ts";
+import { lookUp } from "../lookup.ts";
 
 /** Above all ports of UDP, whose table Unix sockets share. */
 const firstPort = 65_536;

@@ -2,13 +2,13 @@
  * Counts what a process holds, by the place to which it belongs: goroutines by their creator, open files by their name,
  * and sockets by their port. Its memory and its gauges have no such place.
  */
-import { pathOf } from "../../../scenarios/disk/file-tree.ts";
-import { type Goroutine, withoutPath } from "../../../scenarios/log/go-stacks.ts";
-import type { Descriptor } from "../machine/descriptors.ts";
-import { GuestSocket } from "../machine/guest-socket.ts";
-import type { GuestProcess } from "../machine/process.ts";
-import { Socket } from "../machine/socket.ts";
-import type { GuestNode } from "./node.ts";
+import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
+import { type Goroutine, withoutPath } from "../../../../scenarios/log/go-stacks.ts";
+import type { Descriptor } from "../../machine/descriptors.ts";
+import { GuestSocket } from "../../machine/net/guest-socket.ts";
+import { Socket } from "../../machine/net/socket.ts";
+import type { GuestProcess } from "../../machine/process.ts";
+import type { GuestNode } from "../node.ts";
 
 export interface Holding {
   readonly kind: "goroutine" | "file" | "socket" | "gauge" | "memory";

@@ -2,8 +2,9 @@
  * A socket for TCP, a Unix socket, or one end of a pipe, from its creation to its listener or its connection.
  * Source: tcp(7) and unix(7).
  */
+
+import { errno } from "../errno.ts";
 import type { Address, Binding } from "./addresses.ts";
-import { errno } from "./errno.ts";
 import { families, GuestSocket, options } from "./guest-socket.ts";
 import { type Listener, readable, type Socket, writable } from "./socket.ts";
 

@@ -2,9 +2,9 @@
  * What all sockets of a user's program have: a family, options and addresses. Source: socket(7), ip(7) and ipv6(7).
  */
 
+import { errno } from "../errno.ts";
+import type { Machine } from "../machine.ts";
 import { type Address, anyIp, type Binding, isLoopback, loopback6, type Ports } from "./addresses.ts";
-import { errno } from "./errno.ts";
-import type { Machine } from "./machine.ts";
 import type { Channel } from "./socket.ts";
 
 /** The numbers of Go's package syscall for WebAssembly. */

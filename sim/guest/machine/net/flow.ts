@@ -1,9 +1,10 @@
 /*
  * One direction of a TCP connection, on its way over a link. Its packets arrive in order.
  */
+
+import { nsPerUs, type Timeline } from "../timeline.ts";
 import type { HeldPackets, Link } from "./link.ts";
 import type { Arrival, Carrier } from "./socket.ts";
-import { nsPerUs, type Timeline } from "./timeline.ts";
 
 /** The time of a packet within one machine. */
 export const loopbackNs = 20 * nsPerUs;

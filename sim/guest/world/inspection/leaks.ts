@@ -9,19 +9,19 @@
  * procedures that restart its members. If it has procedures and a surplus, a second run without them takes the other
  * steps.
  */
-import { type CheckResult, resultOf, untestedResult } from "../../../scenarios/check/verdict.ts";
-import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
-import { sleep, type Work } from "../../../scenarios/drive/work.ts";
-import type { Untested } from "../../../scenarios/findings/untested.ts";
-import { type Goroutine, stableNameOf } from "../../../scenarios/log/go-stacks.ts";
-import { type Fault, mayStopMember } from "../../../scenarios/plan/faults.ts";
-import type { Plan } from "../../../scenarios/plan/plan.ts";
-import type { GuestProcess } from "../machine/process.ts";
+import { type CheckResult, resultOf, untestedResult } from "../../../../scenarios/check/verdict.ts";
+import { crashReasonIn } from "../../../../scenarios/drive/logs/crash-log.ts";
+import { sleep, type Work } from "../../../../scenarios/drive/work.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { type Goroutine, stableNameOf } from "../../../../scenarios/log/go-stacks.ts";
+import { type Fault, mayStopMember } from "../../../../scenarios/plan/faults.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import type { GuestProcess } from "../../machine/process.ts";
+import type { GuestNode } from "../node.ts";
+import type { Stage } from "../stage.ts";
 import { limitOf, type MayGrow } from "./growth-limits.ts";
 import { type Holding, type Holdings, holdingsOf, keyOf, memoryHolding, textOf } from "./holdings.ts";
 import { growthText, type Leak, violationsOf } from "./leak-violations.ts";
-import type { GuestNode } from "./node.ts";
-import type { Stage } from "./stage.ts";
 
 export const leaksCheck = "leaks";
 

@@ -1,8 +1,9 @@
 /*
  * A socket for UDP, or a Unix socket for datagrams. Source: udp(7) and unix(7).
  */
+
+import { errno } from "../errno.ts";
 import { type Address, anyIp, type Binding, loopback } from "./addresses.ts";
-import { errno } from "./errno.ts";
 import { families, GuestSocket } from "./guest-socket.ts";
 import type { Datagram } from "./network.ts";
 import { readable } from "./socket.ts";

@@ -3,13 +3,13 @@
  * plan. Otherwise it is in a loop, for example because it sends the same snapshot again and again. The check counts calls
  * and lines instead of bytes, because periodic work may grow with the data.
  */
-import { type CheckResult, resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
-import { shortened } from "../../../scenarios/drive/logs/crash-log.ts";
-import { sleep, type Work } from "../../../scenarios/drive/work.ts";
-import { identityOf } from "../../../scenarios/log/identity.ts";
-import { logLineOf } from "../../../scenarios/log/lines.ts";
-import type { Activity, GuestNode } from "./node.ts";
-import type { Stage } from "./stage.ts";
+import { type CheckResult, resultOf, type Violation } from "../../../../scenarios/check/verdict.ts";
+import { shortened } from "../../../../scenarios/drive/logs/crash-log.ts";
+import { sleep, type Work } from "../../../../scenarios/drive/work.ts";
+import { identityOf } from "../../../../scenarios/log/identity.ts";
+import { logLineOf } from "../../../../scenarios/log/lines.ts";
+import type { Activity, GuestNode } from "../node.ts";
+import type { Stage } from "../stage.ts";
 
 export const idleCheck = "idle";
 
