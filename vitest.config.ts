@@ -24,7 +24,7 @@ const isolated = [
   "test/planted/reproductions",
   "test/server/idle-load",
 ].map((name) => `${name}{,.real}.test.ts`);
-const shared = { isolate: false, setupFiles: "./test/kit/shared-worker.ts" };
+const shared = { isolate: false, setupFiles: ["./test/kit/shared-worker.ts"] };
 
 /** Files of `npm test` that repeat their checks more often in `npm run test:long`. */
 function filesWithRepetitions(): string[] {
@@ -39,7 +39,7 @@ export default defineConfig(({ mode }) => ({
   plugins: [compiledSources],
   test: {
     globalSetup: "./test/kit/build.ts",
-    setupFiles: "./test/kit/setup.ts",
+    setupFiles: ["./test/kit/setup.ts"],
     testTimeout: 300_000,
     hookTimeout: 300_000,
     expect: { poll: { timeout: waitMsMax } },

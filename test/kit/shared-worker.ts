@@ -5,4 +5,6 @@
  * one of the client's seeded random numbers, and change the run. So a file that seeds them fails here with "Cannot
  * redefine property: random". List it as `isolated` in vitest.config.ts.
  */
-Object.defineProperty(Math, "random", { writable: false, configurable: false });
+const { configurable, value: random } = Object.getOwnPropertyDescriptor(Math, "random") ?? {};
+// A constant would also forbid the proxy with which a scenario file sees `Math`.
+if (configurable) Object.defineProperty(Math, "random", { get: () => random, configurable: false });
