@@ -11,15 +11,36 @@ let caller: { readonly script: Script; readonly context: { work?: () => unknown 
 
 /** Returns the result of `work`, or undefined if SIGINT stopped it. The handlers of the signal have run by then. */
 export async function unlessInterrupted<Result>(work: () => Result): Promise<Result | undefined> {
-  // Node removes the handlers during the computation, and drops a signal that it has not handled by then. The first
-  // immediate may run in this turn of the event loop. Before the second one, Node has read the waiting signals.
-  await setImmediate();
-  await setImmediate();
+  // Node removes the handlers during the computation, and drops a signal that it has not handled by then.
+  await untilSignalsAreRead();
   // Without a handler, the signal ends the process.
   if (process.listenerCount("SIGINT") === 0) return work();
   const done = stoppable(work, { breakOnSigint: true }, "ERR_SCRIPT_EXECUTION_INTERRUPTED");
   if (done === undefined) process.emit("SIGINT");
   return done?.result;
+}
+
+/** Ctrl-C may wait this long for the end of a computation. */
+const shortMsMax = 2_000;
+
+/**
+ * Returns `unlessInterrupted` for a series of similar computations. Before and after a stoppable one, there is a moment in
+ * which a signal is lost or ends the process. So a computation that follows a short one simply runs to its end.
+ */
+export function interruptibleSeries() {
+  let wasShort = false;
+  return async <Result>(work: () => Result): Promise<Result | undefined> => {
+    const beganMs = performance.now();
+    const result = await (wasShort ? untilSignalsAreRead().then(work) : unlessInterrupted(work));
+    wasShort = performance.now() - beganMs < shortMsMax;
+    return result;
+  };
+}
+
+/** The first immediate may run in this turn of the event loop. Before the second one, Node has read the waiting signals. */
+async function untilSignalsAreRead(): Promise<void> {
+  await setImmediate();
+  await setImmediate();
 }
 
 /** Returns undefined if `work` takes longer than this real time. */

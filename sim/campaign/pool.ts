@@ -5,7 +5,7 @@
 
 import type { Piscina } from "piscina";
 import { UsageError } from "../../reports/exit-code.ts";
-import { unlessInterrupted } from "../../reports/interruptible.ts";
+import { interruptibleSeries } from "../../reports/interruptible.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { GuestPlan } from "../guest/world/target.ts";
@@ -45,6 +45,7 @@ const batchesAhead = (finished: number): number => Math.min(8 + (finished >> 2),
 /** The threads live until `close`, so that their code stays optimized. */
 export class Pool {
   readonly #options: PoolOptions;
+  readonly #unlessInterrupted = interruptibleSeries();
   #starting: Promise<Piscina<Batch, BatchOutcome>> | undefined;
   #threads: Piscina<Batch, BatchOutcome> | undefined;
 
@@ -104,7 +105,7 @@ export class Pool {
   #submit(batch: Batch): SubmittedBatch {
     const [{ signal }, { tasks }] = [this.#options, batch];
     if (this.#threads === undefined) {
-      const outcome = async () => (await unlessInterrupted(() => (signal.aborted ? [] : runBatch(batch)))) ?? [];
+      const outcome = async () => (await this.#unlessInterrupted(() => (signal.aborted ? [] : runBatch(batch)))) ?? [];
       return { tasks, outcome, isFinished: () => false };
     }
     let isFinished = false;

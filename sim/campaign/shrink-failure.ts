@@ -3,7 +3,7 @@
  */
 
 import { effortOf } from "../../reports/campaign/budget.ts";
-import { unlessInterrupted } from "../../reports/interruptible.ts";
+import { interruptibleSeries } from "../../reports/interruptible.ts";
 import { causeOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -44,6 +44,7 @@ export async function shrinkFailure(
   { mode = defaultMode, mayGoOn, onProgress, pool, signal }: FailureShrinking,
 ): Promise<Shrunk<AnyPlan>> {
   const scope = scopeOf(failed.plan);
+  const unlessInterrupted = interruptibleSeries();
   const run = (plan: AnyPlan, untilMs?: number) =>
     pool !== undefined && isGuestPlan(plan)
       ? pool.runOnGuests(plan, { untilMs })

@@ -8,7 +8,7 @@ import { waitMsMax } from "../kit/wait-until.ts";
 const module = pathToFileURL(join(dirname(builtProgram), "reports/interruptible.js")).href;
 
 function runScript(lines: string) {
-  const script = `import { unlessInterrupted } from ${JSON.stringify(module)};
+  const script = `import { interruptibleSeries, unlessInterrupted } from ${JSON.stringify(module)};
     const endless = () => { process.kill(process.pid, "SIGINT"); for (;;); };
     ${lines}`;
   const options = { encoding: "utf8", timeout: waitMsMax, killSignal: "SIGKILL" } as const;
@@ -19,6 +19,13 @@ test("SIGINT stops a computation that would never end, and reaches the handler o
   const { stdout } = runScript(`process.on("SIGINT", () => console.log("handled"));
     for (const work of [endless, () => 1, endless]) console.log(await unlessInterrupted(work));`);
   expect(stdout.split("\n")).toEqual(["handled", "undefined", "1", "handled", "undefined", ""]);
+});
+
+test("in a series, the handler stays during a computation that follows a short one", () => {
+  const { stdout } = runScript(`process.on("SIGINT", () => {});
+    const run = interruptibleSeries();
+    for (const _ of [1, 2]) console.log(await run(() => process.listenerCount("SIGINT")));`);
+  expect(stdout).toBe("0\n1\n");
 });
 
 test("without a handler, SIGINT still ends the process", () => {
