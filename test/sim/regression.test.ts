@@ -20,6 +20,9 @@ const rules: { readonly [plan: string]: string } = {
   // A leader learned in one step that a follower needed a snapshot and that another member led a newer term. It sent
   // the snapshot in that term. The follower saw two leaders in one term and stopped.
   "deposed-leader-sends-no-snapshot": "A deposed leader discards everything that it was about to send as a leader.",
+  // The answer to a progress request filled a stream just before a tick, and its client took it just after that tick.
+  // The member rightly sent no notice, but the rule saw only the empty stream.
+  "full-stream-misses-a-notice": "A stream that is full at a tick needs no progress notice in it.",
   // A read and the end of a lease both waited for a quorum to return. The read showed the keys of the lease, and the
   // check reported them as late.
   "lease-ends-only-with-a-quorum": "A member that starts while a call waits may prolong a lease for that call.",

@@ -49,7 +49,7 @@ export class OpenStreams {
         hasTicked = true;
       } else if (input.type === "streamOpened") this.#open(input);
       else if (input.type === "streamRequest") this.#noteRequest(input);
-      else if (input.type === "streamDrained") this.#streams.get(input.streamId)?.unread.splice(0, input.replies);
+      else if (input.type === "streamDrained") this.#noteDrained(input);
     }
     this.#noteLeader();
     for (const output of outputs) {
@@ -87,6 +87,14 @@ export class OpenStreams {
     stream.hasRequests = true;
     if (request.type !== "watchCreate" && request.type !== "leaseKeepAlive") return;
     if (stream.unanswered.push(request) === 1) stream.dueSinceMs = this.#elapsedMs;
+  }
+
+  /** A stream that was full until this step may have missed the notice that was due in it. */
+  #noteDrained({ streamId, replies }: InputOf<"streamDrained">): void {
+    const stream = this.#streams.get(streamId);
+    if (stream === undefined) return;
+    if (!this.#hasSpace(stream)) for (const watch of stream.notified.values()) watch.silentSinceMs = this.#elapsedMs;
+    stream.unread.splice(0, replies);
   }
 
   #noteReply(streamId: StreamId, reply: StreamReply): void {
