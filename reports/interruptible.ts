@@ -24,8 +24,8 @@ export async function unlessInterrupted<Result>(work: () => Result): Promise<Res
 const shortMsMax = 2_000;
 
 /**
- * Returns `unlessInterrupted` for a series of similar computations. Before and after a stoppable one, there is a moment in
- * which a signal is lost or ends the process. So a computation that follows a short one simply runs to its end.
+ * Returns `unlessInterrupted` for a series of similar computations. Node changes its handlers around each stoppable one, and
+ * a signal at that moment is lost or ends the process. So a computation after a short one runs to its end.
  */
 export function interruptibleSeries() {
   let wasShort = false;

@@ -85,7 +85,7 @@ function figuresOf({ planned = 0, judgement }: JudgedCampaign, { runsMs, shards 
     `${countText(failures)} failed`,
     ...(excused === 0 ? [] : [`${countText(excused)} excused`]),
     ...(lacking === 0 ? [] : [`${countText(lacking)} tested too little`]),
-    // Without a run, the time has gone into a build or a trial, which it does not count.
+    // `runsMs` leaves out builds and trials, so it would mislead without a run.
     ...(runsMs === undefined || total === 0
       ? []
       : [`in ${durationText(runsMs)}${total > 1 ? ` (${paceText(runsMs / total)})` : ""}`]),

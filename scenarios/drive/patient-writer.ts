@@ -6,7 +6,7 @@
 import type { Plan, PlannedCall, PlannedClient, PlannedOperation } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
 import type { Recorder } from "../session/recorder.ts";
-import { isStoreWrite } from "../workload/index.ts";
+import { provesProgress } from "../workload/index.ts";
 
 const writeEveryMs = 250;
 
@@ -25,7 +25,7 @@ const timeoutMsOf = ({ finalReads = {} }: WriterWorld): number => callMsOf(final
 export function patientWriterAfterMs(world: WriterWorld): number {
   const { safetyMs, progressBoundMs } = world.plan.phases;
   const isLateWrite = ({ atMs, operation }: PlannedCall): boolean =>
-    atMs >= safetyMs + 0.75 * progressBoundMs && (["put", "txn"].includes(operation.op) || isStoreWrite(operation));
+    atMs >= safetyMs + 0.75 * progressBoundMs && provesProgress(operation);
   const isPatient = ({ failover, timeoutMs, calls }: PlannedClient): boolean =>
     failover && timeoutMs >= timeoutMsOf(world) && calls.some(isLateWrite);
   return world.plan.clients.some(isPatient) ? Number.POSITIVE_INFINITY : Math.min(5_000, progressBoundMs / 4);

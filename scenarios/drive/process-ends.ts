@@ -15,7 +15,7 @@ export interface End {
   readonly reason: ExitReason;
   /** It had got SIGTERM. */
   readonly wasAsked: boolean;
-  /** It has died of a signal such as SIGSEGV, or of a panic. Only the simulator tells. */
+  /** A panic or a signal such as SIGSEGV has ended it. Only the simulator sets this field. */
   readonly showsBug?: boolean;
   /** Its last lines. A killed process needs none. */
   readonly log: readonly string[];

@@ -128,7 +128,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
   ];
 }
 
-/** The episode of a lost write, if the wrong read gets the same for its key as the final read of that write. */
+/** Returns the loss that explains a wrong read. That read has the same key and answer as the final read of a lost write. */
 function lossShownBy(run: CheckedRun, { calls }: Violation, episodes: readonly StoreFinding[]) {
   if (episodes.length === 0) return undefined;
   const returnOf = (id: number | undefined): number =>

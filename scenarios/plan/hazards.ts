@@ -40,8 +40,8 @@ export const someHazards = (random: Random): readonly Hazard[] =>
   hazardNames.filter((name) => random.fork(name).below(100) < hazards[name].percent);
 
 /**
- * The hazards that a failure of the plan needs, as far as that is known. Shrinking tries to remove each at its end. A plan
- * that still has those of all new plans has not got so far, so its hazards explain nothing.
+ * Returns the hazards that shrinking could not remove. It tries that last, so a plan that still has every default hazard
+ * counts as not shrunk, and the result is empty.
  */
 export function neededHazardsOf({ hazards: own = [] }: { readonly hazards?: readonly Hazard[] }): readonly Hazard[] {
   return hazardNames.every((name) => hazards[name].percent < 100 || own.includes(name)) ? [] : own;

@@ -90,3 +90,7 @@ export const isOfWorkload = <Request extends Tagged, Answer extends Tagged>(
 /** Returns one value for each check of a workload. */
 export const byStoreCheck = <Value>(of: (workload: AnyStoreWorkload) => Value) =>
   Object.fromEntries(storeWorkloads.map((it) => [it.name, of(it)])) as { readonly [Name in StoreCheck]: Value };
+
+/** A put, a transaction or a write of a store. The success of such a call proves progress. */
+export const provesProgress = (operation: Tagged | StoreRequest | StoreAnswer): boolean =>
+  operation.op === "put" || operation.op === "txn" || isStoreWrite(operation);

@@ -15,7 +15,7 @@ export interface AuditedServer {
   readonly survivesKills: boolean;
   /** Returns the nodes of which one must take a write while only these are connected. Empty: they are too few. */
   writersAmong(calm: readonly string[]): readonly string[];
-  /** The remedy for the user if it takes no write without these nodes. Absent: there is none. */
+  /** Returns the remedy for a server that takes no write while these nodes are away. Absent: there is none. */
   remedyWithout?(away: readonly string[]): string;
   /** Writes a key that no plan uses, at the node with that position. Returns the error, or undefined after a success. */
   writeAt(node: number): Work<string | undefined>;

@@ -5,7 +5,7 @@ import type { Violation } from "../../check/verdict.ts";
 import { exitTakesMsMax, stopsWithinMs } from "../../drive/process-exit.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import { callMsOf } from "../../session/final.ts";
-import { isStoreWrite } from "../../workload/index.ts";
+import { provesProgress } from "../../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
 import { recoveryMsOf } from "./search/store-scenario.ts";
 
@@ -63,8 +63,7 @@ function slownessIn(history: readonly HistoryEvent[], member: string | undefined
     if (event.type !== "return") continue;
     const call = calls.get(event.id);
     if (call === undefined) continue;
-    const isWrite = ["put", "txn"].includes(call.operation.op) || isStoreWrite(call.operation);
-    if (isWrite && event.outcome === "ok") starting.delete(call.member);
+    if (provesProgress(call.operation) && event.outcome === "ok") starting.delete(call.member);
     hasSlowCall ||= call.atMs >= (healing?.atMs ?? 0) && 2 * (event.atMs - call.atMs) >= callMs;
   }
   return { isStarting: [...starting].some(isMeant), hasSlowCall };

@@ -47,7 +47,7 @@ import {
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { isStoreWrite } from "../../../scenarios/workload/index.ts";
+import { provesProgress } from "../../../scenarios/workload/index.ts";
 import { idleCheck } from "./inspection/idle.ts";
 import { leaksCheck } from "./inspection/leaks.ts";
 
@@ -141,7 +141,8 @@ class GuestShrinking {
   keepsProbes({ clients }: Plan): boolean {
     const able = clients.filter(({ failover }) => failover || !this.#failsOver);
     return (
-      callsOf(able).filter((call) => isWrite(call) && this.#probes.has(callIdOf(call))).length >= this.#probes.size
+      callsOf(able).filter((call) => provesProgress(call.operation) && this.#probes.has(callIdOf(call))).length >=
+      this.#probes.size
     );
   }
 
@@ -296,16 +297,13 @@ class GuestShrinking {
   }
 }
 
-const isWrite = ({ operation }: PlannedCall): boolean =>
-  operation.op === "put" || operation.op === "txn" || isStoreWrite(operation);
-
 /**
  * The writes after the faults that must stay. Without them the check `progress` is undecided, so the plan could not hold
  * on a repaired release. An early one ends most runs soon. An election may make it fail, and then each member gets another.
  */
 function probesOf({ clients, members, phases: { safetyMs, progressBoundMs } }: Plan) {
   const candidates = clients.map(({ calls, failover }) => {
-    const writes = calls.filter((call) => call.atMs >= safetyMs && isWrite(call));
+    const writes = calls.filter((call) => call.atMs >= safetyMs && provesProgress(call.operation));
     const plain = writes.filter(({ operation }) => operation.op !== "txn");
     return { failover, writes: plain.length > 0 ? plain : writes };
   });

@@ -112,7 +112,7 @@ const flood: Aim = ({ atMs }, { random }, { valueBytesMax = 1_024 }) => {
 
 /** Further moments of a run would cost too many calls. */
 const momentsMax = 16;
-/** A longer run gets more calls, so that its faults meet as many. */
+/** A longer run gets more calls, so that each fault meets as many calls as in a short run. */
 const stretched = (limit: number, { stretch = 1 }: LoadShape): number => limit * stretch;
 /** A light run takes one of these as the limit of its small volleys. */
 const aimedCallsMax = [12, 16, 24, 32] as const;
