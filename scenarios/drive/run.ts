@@ -238,7 +238,7 @@ export class Run {
     const { later, launch, broken } = this.#world;
     const [server, table] = [this.#server, this.table];
     const members = server.calledNames ?? server.names;
-    const restarts = this.#phase === "plan" ? this.#restarts : undefined;
+    const isAudited = this.#phase === "plan" && (this.#majority ?? this.#restarts) !== undefined;
     return waitFor((ended) => {
       const runner = new PlanRunner({
         ...{ ...load, finalReads: server.finalReads, members, later, ended, broken },
@@ -247,7 +247,7 @@ export class Run {
         isDamaged: (name) => table?.isDamaged(name) === true,
         progressWrite: server.progressWrite,
         makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
-        afterFinalReads: restarts && ((answer) => launch(restarts.nextRound(), answer)),
+        afterFinalReads: isAudited ? (answer) => launch(this.#afterFinalReads(), answer) : undefined,
         skipFault: this.log.skip,
         faultsEnded: () => {
           this.#areFaultsOver = true;
@@ -291,6 +291,12 @@ export class Run {
     };
     if (audits.includes("majority")) this.#majority = new MajorityAudit(world, () => this.log.outcomes);
     if (audits.includes("restarts")) this.#restarts = new RestartAudit(world);
+  }
+
+  /** Returns the nodes that it has restarted. A restart could cure a follower, so the followers come first. */
+  *#afterFinalReads(): Work<readonly string[]> {
+    if (this.#majority !== undefined) yield* this.#majority.needEachFollower();
+    return this.#restarts === undefined ? [] : yield* this.#restarts.nextRound();
   }
 
   /** Makes a fault of the plan, or its healing. */

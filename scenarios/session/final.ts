@@ -84,6 +84,11 @@ export const stepBoundMs = 15_000;
 const lagMsMax = 1_000;
 /** A stale read that must be fresh is a violation already. Its repetition only shows whether the write is also lost. */
 const staleMsMax = 5_000;
+/**
+ * A key that was stale must then be right so many times in a row. If any replica may answer at each node, a few right
+ * answers only show that the diverged one was not chosen.
+ */
+const confirmingReads = 24;
 /** Enough for the leases of a run to end, after which no key changes. */
 const roundsMax = 5;
 
@@ -127,6 +132,8 @@ export class FinalSession {
   readonly #lacking = new Map<Read, Map<number, number | undefined>>();
   /** The first answer to each read since it was last repeated. */
   readonly #firstAnswers = new Map<Read, OperationAnswer>();
+  /** The right answers that each read still needs after a stale one. */
+  readonly #unconfirmed = new Map<Read, number>();
   #leader = 0;
   /** By its length: the end of the time in which answers may catch up. */
   readonly #catchUpEndsMs = new Map<number, number>();
@@ -289,15 +296,20 @@ export class FinalSession {
     const lacking = (this.#lacking.get(read) ?? new Map()).set(step.member, undefined);
     this.#lacking.set(read, lacking);
     this.#advance();
-    if (missed === undefined) return;
+    if (missed === undefined) {
+      this.#confirm(read);
+      return;
+    }
     const waitMs = read.isFresh ? Math.min(this.#boundMs, staleMsMax) : this.#boundMs;
     const endsMs = this.#catchUpEndsMs.get(waitMs) ?? nowMs + waitMs;
     this.#catchUpEndsMs.set(waitMs, endsMs);
     if (nowMs < endsMs) {
-      this.#position = this.#steps.findIndex((each) => each.read === read);
+      if (this.#mustAgree && !read.isFresh && !read.isOfEachNode) this.#unconfirmed.set(read, confirmingReads);
+      this.#repeat(read);
       this.#notBeforeMs = nowMs + pauseMs;
       return;
     }
+    this.#unconfirmed.delete(read);
     this.#isStale = true;
     if (read.isFresh || missed === "agreement") return;
     if (awaited !== undefined) lacking.set(step.member, missed.id);
@@ -305,6 +317,16 @@ export class FinalSession {
       const text = `${this.#boundMs} ms after the healing, only some members show the effect of ${missed.text()}`;
       this.#missing.push({ rule: "nodes-disagree", text, calls: [missed.id], watches: [], member: this.#nameOf(step) });
     }
+  }
+
+  #confirm(read: Read): void {
+    const left = (this.#unconfirmed.get(read) ?? 0) - 1;
+    this.#unconfirmed.set(read, left);
+    if (left > 0 && this.#step()?.read !== read) this.#repeat(read);
+  }
+
+  #repeat(read: Read): void {
+    this.#position = this.#steps.findIndex((each) => each.read === read);
   }
 
   /** A write that all members lack is lost, which the check `durable` reports. */

@@ -168,6 +168,12 @@ test("a write with an unknown outcome must reach all members or none, if the pla
   ).toEqual([]);
 });
 
+test("a diverged replica does not pass because another one happens to answer for it", () => {
+  let reads = 0;
+  const atAnyReplica = () => (reads++ % 7 === 0 ? undefined : "a");
+  expect(finalReads(atAnyReplica, undefined, { mustAgree: true }).missing).toHaveLength(1);
+});
+
 test("after a restart, only that member repeats a read that must be fresh, and all repeat one that may be stale", () => {
   const keyByKey = { has: ["read", "write"], promises: ["durable", "linearizable-reads"] };
   expect(finalReads(() => "a", undefined, { restarted: [1], keyByKey }).asked).toEqual([1]);

@@ -13,6 +13,9 @@ export interface AuditedServer {
   /** True: it must take writes without a minority of its nodes. */
   readonly needsOnlyMajority: boolean;
   readonly survivesKills: boolean;
+  readonly survivesPauses: boolean;
+  /** True: an operation may disturb it until the healing, for example because it removes a node. */
+  readonly hasLastingOperations?: boolean;
   /** Returns the nodes of which one must take a write while only these are connected. Empty: they are too few. */
   writersAmong(calm: readonly string[]): readonly string[];
   /** Returns the remedy for a server that takes no write while these nodes are away. Absent: there is none. */
@@ -27,7 +30,7 @@ export interface AuditedServer {
 
 export interface AuditWorld {
   readonly server: AuditedServer;
-  readonly machines: Pick<Machines, "names" | "stateOf">;
+  readonly machines: Pick<Machines, "names" | "stateOf" | "pause" | "resume">;
   readonly isDamaged: (name: string) => boolean;
   /** The time limit for progress. */
   readonly boundMs: number;

@@ -4,7 +4,7 @@
  */
 import { type Fault, isRepair, repairOf } from "../../plan/faults.ts";
 import type { Outcome } from "../fault-effect.ts";
-import type { AuditWorld } from "./audited.ts";
+import type { AuditedServer, AuditWorld } from "./audited.ts";
 
 /** Returns the largest group of running nodes that reach each other and no others, if no fault is active in it. */
 export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): readonly string[] {
@@ -21,7 +21,7 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
       groups = groups.flatMap((group) => sides.map((side) => group.filter((name) => side.includes(name))));
     } else if (fault.fault === "healNetwork" || fault.fault === "healAll") groups = [machines.names];
     active = active.filter((earlier) => !ends(outcome, earlier));
-    if (lasts(fault, server.failoverMs)) active = [...active, outcome];
+    if (lasts(fault, server)) active = [...active, outcome];
   }
   const isOver = ({ fault, atMs }: Outcome): boolean =>
     fault.fault === "stall" && nowMs() > atMs + fault.forMs + fault.byMs;
@@ -31,13 +31,15 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
 }
 
 /** Whether the fault goes on disturbing in a way that neither the groups nor the states of the nodes show. */
-function lasts(fault: Fault, failoverMs: number): boolean {
+function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer): boolean {
   const isSlight = (ms: number): boolean => ms <= failoverMs / 50;
   switch (fault.fault) {
     case "isolate":
     case "clockJump":
     case "interrupt":
       return false;
+    case "operation":
+      return hasLastingOperations === true;
     case "partition":
       // A node in two groups connects them.
       return new Set(fault.groups.flat()).size < fault.groups.flat().length;

@@ -1,6 +1,7 @@
 /*
  * The check `majority`: connected nodes that no fault disturbs take writes, also before the healing. The audit writes
- * when they have had some time. While that fails, the next fault waits, because it could cure the cluster by chance.
+ * when they have had some time. While that fails, the next fault waits, because it could cure the cluster by chance. At the
+ * end it writes once more for each follower, with a majority that needs that follower.
  */
 import { type CheckResult, resultOf, type Violation } from "../../check/verdict.ts";
 import type { Outcome } from "../fault-effect.ts";
@@ -9,6 +10,16 @@ import { type AuditWorld, askAgainMs } from "./audited.ts";
 import { calmNodesOf } from "./calm-nodes.ts";
 
 export const majorityCheck = "majority";
+
+/** A time in which these nodes must take a write. */
+interface Period {
+  readonly nodes: readonly string[];
+  readonly sinceMs: number;
+  /** False: the period has ended. */
+  readonly isCalm: () => boolean;
+  /** The nodes that the audit itself has paused. */
+  readonly paused: readonly string[];
+}
 
 export class MajorityAudit {
   readonly #world: AuditWorld;
@@ -20,6 +31,7 @@ export class MajorityAudit {
   #violation: Violation | undefined;
   #judged = 0;
   #isOver = false;
+  #hasNeededFollowers = false;
 
   constructor(world: AuditWorld, outcomes: () => readonly Outcome[]) {
     this.#world = world;
@@ -55,23 +67,49 @@ export class MajorityAudit {
     this.#isOver = true;
   }
 
+  /**
+   * Call it after the final reads. A follower that stays behind still passes calls on to the leader, so clients miss it
+   * only when the other followers are away. These pauses are no faults of the history, and need no election.
+   */
+  *needEachFollower(): Work {
+    const { server, machines, nowMs } = this.#world;
+    const { names } = machines;
+    const isWhole = calmNodesOf(this.#outcomes(), this.#world).length === names.length;
+    if (this.#hasNeededFollowers || !isWhole || !server.needsOnlyMajority || !server.survivesPauses) return;
+    this.#hasNeededFollowers = true;
+    const leader = names[(yield* server.leader()) ?? -1];
+    const [followers, minority] = [names.filter((name) => name !== leader), (names.length - 1) >> 1];
+    for (const away of [followers.slice(0, minority), followers.slice(-minority)]) {
+      if (leader === undefined || this.#violation !== undefined) return;
+      const nodes = [leader, ...followers.filter((name) => !away.includes(name))];
+      const paused = away.filter((name) => machines.pause(name));
+      const isCalm = (): boolean => nodes.every((name) => machines.stateOf(name) === "running");
+      yield* this.#write({ nodes, sinceMs: nowMs(), isCalm, paused });
+      for (const name of paused) machines.resume(name);
+    }
+  }
+
   *#audit(period: number): Work {
-    const { server, machines, nowMs, later, boundMs } = this.#world;
+    const { server, nowMs, later } = this.#world;
     const sinceMs = nowMs();
     const goesOn = (): boolean => period === this.#faults.begun && !this.#isOver && this.#violation === undefined;
     yield* sleep(later, 2 * server.failoverMs);
     const nodes = goesOn() ? calmNodesOf(this.#outcomes(), this.#world) : [];
-    const writers = server.writersAmong(nodes);
-    if (writers.length === 0) return;
-    const stuck = new Signal();
     // A stall or an operation may begin later than its turn, and a node may end because of an earlier fault.
     const isCalm = (): boolean => goesOn() && calmNodesOf(this.#outcomes(), this.#world).length === nodes.length;
-    for (let turn = 0; isCalm(); turn++) {
+    yield* this.#write({ nodes, sinceMs, isCalm, paused: [] });
+  }
+
+  *#write(period: Period): Work {
+    const { server, machines, nowMs, later, boundMs } = this.#world;
+    const writers = server.writersAmong(period.nodes);
+    const stuck = new Signal();
+    for (let turn = 0; writers.length > 0 && period.isCalm(); turn++) {
       const error = yield* server.writeAt(machines.names.indexOf(writers[turn % writers.length] ?? ""));
-      if (!isCalm()) break;
-      if (error === undefined || nowMs() > sinceMs + boundMs) {
+      if (!period.isCalm()) break;
+      if (error === undefined || nowMs() > period.sinceMs + boundMs) {
         this.#judged += 1;
-        if (error !== undefined) this.#violation = violationOf(nodes, error, { sinceMs, ...this.#world });
+        if (error !== undefined) this.#violation = violationOf(period, error, this.#world);
         break;
       }
       if (turn + 1 < writers.length) continue;
@@ -83,14 +121,11 @@ export class MajorityAudit {
   }
 }
 
-function violationOf(
-  nodes: readonly string[],
-  error: string,
-  world: AuditWorld & { readonly sinceMs: number },
-): Violation {
+function violationOf({ nodes, sinceMs, paused }: Period, error: string, world: AuditWorld): Violation {
   const others = world.machines.names.filter((name) => !nodes.includes(name));
   const remedy = others.length === 0 ? undefined : world.server.remedyWithout?.(others);
-  const period = `from ${Math.round(world.sinceMs)} ms on, but took no write for ${world.boundMs} ms`;
+  const pause = paused.length === 0 ? "" : ` while this check paused ${paused.join(" and ")}`;
+  const period = `from ${Math.round(sinceMs)} ms on, but took no write for ${world.boundMs} ms${pause}`;
   const text = `${nodes.join(", ")} were connected and free of faults ${period}; the last error: ${error}`;
   return {
     rule: "majority-stuck",

@@ -62,8 +62,10 @@ export class StoreServer implements Server {
       failoverMs: failoverMsOf(store),
       needsOnlyMajority: store.has.includes("isLeader") && names.length >= 3 && store.needsAllNodes !== true,
       writersAmong: (calm) => this.#writersAmong(calm),
-      remedyWithout: (away) => `if the store cannot work without ${away.join(" and ")}, add needsAllNodes to its file`,
+      remedyWithout: (away) => remedyWithout(away, store),
       survivesKills: survives(store, "kill"),
+      survivesPauses: survives(store, "pause"),
+      hasLastingOperations: store.has.includes("restore"),
       writeAt: (node) => this.#writeAt(node),
       whyNotReady: (node) => this.#whyNotReady(node),
       leader: () => this.#leader(),
@@ -152,4 +154,10 @@ export class StoreServer implements Server {
   get #running(): readonly number[] {
     return [...this.names.keys()].filter((node) => this.#world.isRunning(node));
   }
+}
+
+function remedyWithout(away: readonly string[], { operations, has }: StoreFacts): string {
+  const ofNodes = `if the store cannot work without ${away.join(" and ")}, add needsAllNodes to its file`;
+  const mayLackRestore = operations !== undefined && !has.includes("restore");
+  return mayLackRestore ? `${ofNodes}; if an operation can remove a node, add restore` : ofNodes;
 }

@@ -17,11 +17,17 @@ const now = at(0);
 
 function clusterOf(changes: Partial<AuditedServer> = {}) {
   const clock = virtualClock();
-  const down = new Set<string>();
+  const [down, paused] = [new Set<string>(), new Set<string>()];
   const made: string[] = [];
   let leader = 1;
   const server: AuditedServer = {
-    ...{ failoverMs: 1_000, needsOnlyMajority: true, survivesKills: true },
+    ...{
+      failoverMs: 1_000,
+      needsOnlyMajority: true,
+      survivesKills: true,
+      survivesPauses: true,
+      hasLastingOperations: true,
+    },
     writersAmong: (calm) => (calm.length >= 2 ? calm : []),
     remedyWithout: (away) => `without ${away.join()}, add needsAllNodes`,
     writeAt: () => ready(undefined),
@@ -31,7 +37,12 @@ function clusterOf(changes: Partial<AuditedServer> = {}) {
   };
   const world: AuditWorld = {
     ...{ server, nowMs: clock.nowMs, later: clock.later, launch, boundMs: 20_000, isDamaged: () => false },
-    machines: { names, stateOf: (name) => (down.has(name) ? "down" : "running") },
+    machines: {
+      names,
+      stateOf: (name) => (down.has(name) ? "down" : paused.has(name) ? "paused" : "running"),
+      pause: (name) => paused.add(name).size > 0,
+      resume: (name) => paused.delete(name),
+    },
     makeFault: (fault) =>
       atOnce(() => {
         const target = "target" in fault ? fault.target : "";
@@ -41,7 +52,7 @@ function clusterOf(changes: Partial<AuditedServer> = {}) {
         if (down.has(names[leader] ?? "")) leader = (leader + 1) % names.length;
       }),
   };
-  return { world, clock, down, made };
+  return { world, clock, down, paused, made };
 }
 
 const outcomesOf = (faults: readonly PlannedFault[]): Outcome[] =>
@@ -64,6 +75,40 @@ test.each<[string, readonly PlannedFault[], readonly string[]]>([
   ["an operation, which may have removed a node", [now.operation("n1", "leave"), now.healNetwork()], []],
 ])("the calm nodes after %s", (_faults, faults, nodes) => {
   expect(calmNodesOf(outcomesOf(faults), clusterOf().world)).toEqual(nodes);
+});
+
+test("an operation that needs no `restore` leaves the nodes calm", () => {
+  const { world } = clusterOf({ hasLastingOperations: false });
+  expect(calmNodesOf(outcomesOf([now.operation("n1", "snapshot")]), world)).toEqual(names);
+});
+
+describe("the audit of each follower", () => {
+  /** n2 leads, and commits a write with any follower that runs and is not behind. */
+  function audit(behind: readonly string[], changes: Partial<AuditedServer> = {}) {
+    const helps = (name: string): boolean => !paused.has(name) && !behind.includes(name);
+    const writeAt = () => ready(["n1", "n3"].some(helps) ? undefined : "timeout");
+    const { world, clock, paused } = clusterOf({ writeAt, ...changes });
+    const audited = new MajorityAudit(world, () => []);
+    launch(audited.needEachFollower());
+    clock.run();
+    return { checks: audited.checks, paused: [...paused] };
+  }
+
+  test("holds after one write with each", () => {
+    expect(audit([])).toMatchObject({ checks: [{ verdict: "holds", judged: 2 }], paused: [] });
+  });
+
+  test.each([
+    ["n1", "n3"],
+    ["n3", "n1"],
+  ])("fails if %s stays behind, and resumes %s", (behind, other) => {
+    const detail = expect.stringMatching(`^n2, ${behind} were connected.*while this check paused ${other}`);
+    expect(audit([behind])).toMatchObject({ checks: [{ verdict: "violated", detail }], paused: [] });
+  });
+
+  test.each([{ survivesPauses: false }, { needsOnlyMajority: false }])("spares a store with %o", (changes) => {
+    expect(audit(["n1"], changes)).toEqual({ checks: [], paused: [] });
+  });
 });
 
 describe("the audit of a majority", () => {

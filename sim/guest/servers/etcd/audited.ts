@@ -20,6 +20,7 @@ export function auditedOf(stage: Stage, nodes: readonly EtcdMember[], clients: r
     failoverMs: Math.max(...stage.plan.members.map(electionMsOfMember)),
     needsOnlyMajority: nodes.length >= 3,
     survivesKills: true,
+    survivesPauses: true,
     writersAmong: (calm) => (isUnchanged() && 2 * calm.length > nodes.length ? calm : []),
     *writeAt(node) {
       const client = clients[node];
