@@ -47,6 +47,8 @@ export class RunList {
   readonly #progress: Progress;
   readonly #excused: KnownCauses | undefined;
   readonly #counter: RunCounter;
+  /** The causes that this campaign has offered to `#excused`. */
+  readonly #stored = new Set<string>();
   /** For each group of causes: the runs that have it as their first cause. */
   readonly #counts = new Map<string, number>();
   /** The same, with the causes of the trial as one group, and with undecided runs. */
@@ -101,7 +103,7 @@ export class RunList {
     }
     if (!this.#counter.absorbs(listed.summary)) this.runs.push(listed);
     if (isFailure(run) && plan !== undefined) {
-      this.storeCauses({ ...run, plan });
+      this.#storeCauses({ ...run, plan });
       // An undecided drill is usually one on a busy machine.
       if (run.verdict === "violated" || world.repeatsExactly) this.#printFound(listed);
       if (isKept || world.repeatsExactly)
@@ -111,10 +113,21 @@ export class RunList {
   }
 
   /** Adds the new causes of the run to the directory of `--excuse` or `--accepted`, or gives them a smaller plan. */
-  storeCauses(run: RunResult<AnyPlan>): void {
+  #storeCauses(run: RunResult<AnyPlan>): void {
     const excused = this.#excused;
     if (excused === undefined) return;
-    for (const finding of findingsOf(run)) if (excused.nameOf(finding) === undefined) excused.offer(finding, run.plan);
+    for (const finding of findingsOf(run)) {
+      if (excused.nameOf(finding) !== undefined) continue;
+      this.#stored.add(finding.cause);
+      excused.offer(finding, run.plan);
+    }
+  }
+
+  /** Gives stored causes this smaller plan. It may show its bug with another cause, which would excuse more than the runs met. */
+  storeShrunk(shrunk: RunResult<AnyPlan>): void {
+    if (this.#stored.size === 0) return;
+    for (const finding of findingsOf(shrunk))
+      if (this.#stored.has(finding.cause)) this.#excused?.offer(finding, shrunk.plan);
   }
 
   #markRepeated({ scenario, seed }: Run): void {

@@ -36,7 +36,7 @@ export async function shrinkCauses(list: RunList, { stages, shrinking, progress 
         const listed = await world.shrink({ run: next.run, listed: list.at(next.position) }, budget, progress);
         list.runs[next.position] = listed;
         const shrunk = listed.directory === undefined ? undefined : readShrunk(listed.directory);
-        if (shrunk !== undefined) list.storeCauses(shrunk);
+        if (shrunk !== undefined) list.storeShrunk(shrunk);
       }
     };
     await Promise.all(Array.from({ length: jobs }, shrinkInTurn));

@@ -43,6 +43,8 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels">
   readonly identity?: string;
   /** For a halt in the simulator: the functions in which goroutines are blocked. */
   readonly blockedIn?: readonly string[];
+  /** The same for the nodes other than `member`, to which it may have passed its call. */
+  readonly othersBlockedIn?: readonly string[];
   /** Other bugs can have the same `identity`, so no recorded cause excuses the violation. */
   readonly isVague?: true;
   /** When a member broke an assertion or recovered from a panic. */

@@ -13,7 +13,7 @@ import type { RunCause } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { circumstancesIn } from "./fault-evidence.ts";
-import { haltEvidenceOf } from "./halts.ts";
+import { haltEvidenceOf, isSameHalt } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 
@@ -92,18 +92,18 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
 
 /**
  * Returns the cause with which a smaller plan shows the same bug. A cause can name faults and signs of a halt that the bug
- * does not need, so the other run may lack some. Undefined if it names another fault, or if most of its signs are new.
+ * does not need, so the other run may lack some. The error with which a halted node refuses calls often depends on their
+ * number, so it may differ. Undefined if the other run names another fault, or if most of its signs are new.
  */
 export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
   const wanted = findingsOf(run).find((it) => it.cause === cause);
   if (wanted === undefined) return undefined;
-  const isAlike = ({ haltSigns = [], circumstance }: Finding): boolean => {
-    const shared = haltSigns.filter((sign) => wanted.haltSigns?.includes(sign)).length;
-    if (wanted.haltSigns !== undefined) return shared > 0 && 2 * shared >= haltSigns.length;
-    return circumstance.split(" and ").every((fault) => wanted.circumstance.split(" and ").includes(fault));
+  const isAlike = ({ check, violation, haltSigns = [], faults = [] }: Finding): boolean => {
+    if (wanted.haltSigns !== undefined) return check === wanted.check && isSameHalt(wanted.haltSigns, haltSigns);
+    const hasNoOther = faults.length > 0 && faults.every((fault) => wanted.faults?.includes(fault));
+    return hasNoOther && symptomOf(check, violation) === symptomOf(wanted.check, wanted.violation);
   };
-  const symptom = symptomOf(wanted.check, wanted.violation);
-  return findingsOf(other).find((it) => symptomOf(it.check, it.violation) === symptom && isAlike(it))?.cause;
+  return findingsOf(other).find(isAlike)?.cause;
 }
 
 /** Equal for the causes that a campaign tells as one bug. */
@@ -135,11 +135,9 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   if (check !== "final-reads" || lastCall === undefined) return { circumstance: "" };
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
-  const ofFaults = circumstancesIn(run.history)(
-    (faults) => faults.ofLosses({ ...violation, losses })?.circumstance ?? "",
-  );
+  const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
   const { signs } = haltEvidenceOf(run.history, violation);
-  return signs === undefined ? ofFaults : { ...ofFaults, signs, circumstance: `(${signs})` };
+  return signs === undefined ? ofFaults : { ...ofFaults, signs, circumstance: `(${signs})`, faults: undefined };
 }
 
 /**

@@ -20,8 +20,8 @@ export interface LossEvidence {
   /** The crashes, or else the other fault, that followed before the store kept a write again. */
   readonly crashes: readonly Crash[];
   readonly next: FaultPeriod | undefined;
-  /** For example "during a cut". Empty if no fault explains the episode. */
-  readonly circumstance: string;
+  /** The words for each, such as "during a cut". Empty if no fault explains the episode. */
+  readonly faults: readonly string[];
 }
 
 /** A store replicates or syncs within about this time, and a deposed leader learns of its successor. */
@@ -39,15 +39,17 @@ const wordsOfSteps: { readonly [fault: string]: string } = {
 export interface Circumstances {
   readonly circumstance: string;
   readonly earlierCircumstance?: string;
+  /** The parts of `circumstance`. */
+  readonly faults?: readonly string[];
 }
 
 /** Returns a function that answers a question about the faults of a history by the rules of both versions. */
 export function circumstancesIn(history: readonly HistoryEvent[]) {
   const [present, earlier] = [new FaultEvidence(history), new FaultEvidence(history, 3)];
-  return (question: (faults: FaultEvidence) => string): Circumstances => ({
-    circumstance: question(present),
-    earlierCircumstance: question(earlier),
-  });
+  return (question: (evidence: FaultEvidence) => readonly string[]): Circumstances => {
+    const faults = question(present);
+    return { circumstance: faults.join(" and "), earlierCircumstance: question(earlier).join(" and "), faults };
+  };
 }
 
 /** The times of the calls of a history, and its faults. */
@@ -97,7 +99,7 @@ export class FaultEvidence {
     const crashes = this.#crashes.filter(({ event: { atMs } }) => fromMs <= atMs && atMs <= toMs);
     const wiping = this.#wipingCrashes.find(({ event: { atMs } }) => firstMs <= atMs && atMs <= toMs);
     if (wiping !== undefined)
-      return { firstMs, lastMs, during: [], crashes: [wiping], next: undefined, circumstance: this.wipe ?? "" };
+      return { firstMs, lastMs, during: [], crashes: [wiping], next: undefined, faults: listed(this.wipe) };
     const slackMs = crashes.length === 0 ? lagMs : 0;
     const during = this.#periods.filter((period) => {
       if (isOutage(period)) return period.fromMs < (this.#calledMs.get(first) ?? 0) && lastMs <= period.toMs;
@@ -113,29 +115,31 @@ export class FaultEvidence {
       ...steps,
       next && `after ${kindOf(next)}`,
     ];
-    const circumstance = [...new Set(words)].filter((it) => it !== undefined).join(" and ");
-    return { firstMs, lastMs, during, crashes, next, circumstance };
+    return { firstMs, lastMs, during, crashes, next, faults: listed(...words) };
   }
 
   /**
-   * The circumstance of a wrong answer: a crash since the last right one, or else the latest fault.
+   * The faults behind a wrong answer: a crash since the last right one, or else the latest fault.
    *
    * @param calls the ids of those two calls
    */
-  ofAnswer(calls: { readonly right: number | undefined; readonly wrong: number | undefined }): string {
+  ofAnswer(calls: { readonly right: number | undefined; readonly wrong: number | undefined }): string[] {
     const calledMs = this.#calledMs.get(calls.wrong) ?? 0;
     const toMs = this.#returnedMs.get(calls.wrong) ?? calledMs;
     const crashesSince = (ms: number): Crash[] =>
       this.#crashes.filter(({ event }) => ms <= event.atMs && event.atMs <= toMs);
     const rightMs = this.#calledMs.get(calls.right) ?? calledMs;
-    if (crashesSince(rightMs).some((crash) => this.#wipingCrashes.includes(crash))) return this.wipe ?? "";
-    const since = [crashTextOf(crashesSince(rightMs)) ?? [], this.#stepsBetween(rightMs, toMs)].flat().join(" and ");
+    if (crashesSince(rightMs).some((crash) => this.#wipingCrashes.includes(crash))) return listed(this.wipe);
+    const since = listed(crashTextOf(crashesSince(rightMs)), ...this.#stepsBetween(rightMs, toMs));
     const latest = this.#periods.findLast((period) => period.fromMs <= toMs && calledMs <= period.toMs + recoveryMs);
-    if (since !== "" || latest === undefined) return since;
+    if (since.length > 0 || latest === undefined) return since;
     const ended = isOutage(latest) ? crashTextOf(crashesSince(latest.fromMs)) : undefined;
-    return ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`;
+    return [ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`];
   }
 }
+
+const listed = (...words: readonly (string | undefined)[]): string[] =>
+  [...new Set(words)].filter((it) => it !== undefined);
 
 /**
  * The crashes of all members after which a read misses an acknowledged key, and no read shows an older value. Such a store

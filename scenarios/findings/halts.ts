@@ -14,7 +14,7 @@ export interface HaltEvidence {
   readonly circumstance: string;
   /** What the nodes show. The violations of one halt share it. */
   readonly signs: string | undefined;
-  /** Each error and each blocked function among them. */
+  /** Each error among them, and each function in which any node is blocked. */
   readonly haltSigns: readonly string[];
   /** Every halt can show this. */
   readonly isVague: boolean;
@@ -26,19 +26,32 @@ const isSilence = (message: string): boolean =>
 
 /** For a lack of progress, or a final read without an answer. The symptom of the second has its error already. */
 export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
-  const { message } = violation;
-  const [errors, { blockedIn = [] }] = [loggedErrorsOf(history, violation), violation];
+  const { message, blockedIn: own = [], othersBlockedIn: others = [] } = violation;
+  const errors = loggedErrorsOf(history, violation);
+  // A silent node that shows nothing itself may wait for a leader that hangs.
+  const waitsForOthers = message !== undefined && isSilence(message) && errors.length + own.length === 0;
+  const blockedIn = waitsForOthers ? others : own;
   const parts = [
     ...(errors.length === 0 ? [] : [`the log says: ${errors.join("; ")}`]),
     ...(blockedIn.length === 0 ? [] : [`blocked in ${blockedIn.join(", ")}`]),
   ];
   const signs = parts.length === 0 ? undefined : parts.join("; ");
-  const error = message ?? lastingErrorIn(history);
+  const error = message ?? (hasRecovered(history, violation) ? undefined : lastingErrorIn(history));
   const isSilent = error === undefined || isSilence(error);
   const ofClients = message === undefined && !isSilent ? [`writes fail with: ${error}`] : [];
   const words = [...ofClients, ...(signs === undefined ? [] : [signs])].join("; ");
-  const haltSigns = [...ofClients, ...errors, ...blockedIn];
+  const haltSigns = [...new Set([...ofClients, ...errors, ...own, ...others])];
   return { circumstance: words && `(${words})`, signs, haltSigns, isVague: isSilent && signs === undefined };
+}
+
+/**
+ * Whether the second halt shares a sign with the first, and few of its signs are new. A lock mostly belongs to one object,
+ * and chance decides which of its methods waits for it. So another method of the same type is no new sign.
+ */
+export function isSameHalt(first: readonly string[], second: readonly string[]): boolean {
+  const ownerOf = (sign: string): string => /^\S+\.\(\*?\w+\)(?=\.\S+$)/.exec(sign)?.[0] ?? sign;
+  const known = second.filter((sign) => first.map(ownerOf).includes(ownerOf(sign)));
+  return second.some((sign) => first.includes(sign)) && 2 * known.length >= second.length;
 }
 
 /** The writes that have succeeded, in the order of their answers. */
@@ -56,6 +69,12 @@ function loggedErrorsOf(history: readonly HistoryEvent[], { logged = [] }: Viola
   // A member that has taken a write after an error has not halted because of it.
   const errors = logged.filter(({ member, atMs = Number.POSITIVE_INFINITY }) => atMs > (wroteMs.get(member) ?? 0));
   return [...new Set(errors.map(({ text }) => identityOf(text)))].sort(compareText);
+}
+
+/** An audit can fail although clients write after the healing. Their errors then say nothing about the halt. */
+function hasRecovered(history: readonly HistoryEvent[], { rule }: Violation): boolean {
+  const healed = history.findIndex((it) => it.type === "phase" && it.phase === "liveness");
+  return rule !== "no-progress" && healed >= 0 && acknowledgedWritesOf(history.slice(healed)).length > 0;
 }
 
 /** The error of a store's call begins with the function, but the load decides which one fails most often. */

@@ -21,8 +21,10 @@ export interface Evidence {
   readonly earlierCircumstance?: string | undefined;
   /** What the run shows about a halt or a loss of all data. Findings with the same signs are reported together. */
   readonly signs?: string | undefined;
-  /** Set for a halt: each error and each blocked function in its circumstance. */
+  /** Set for a halt: each error in its circumstance, and each function in which a node is blocked. */
   readonly haltSigns?: readonly string[];
+  /** Set if the circumstance only lists faults: the words for each. */
+  readonly faults?: readonly string[] | undefined;
   /** Other bugs can have the same cause, so no recorded cause excuses this one. */
   readonly isVague?: boolean;
   /** Another violation that proves the same damage. */
@@ -92,7 +94,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
     own(
       "durable",
       violation,
-      ask((faults) => faults.ofLosses(violation)?.circumstance ?? ""),
+      ask((faults) => faults.ofLosses(violation)?.faults ?? []),
     ),
   );
   const answers = [
@@ -107,7 +109,9 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
       )
       // Lost writes cause wrong answers too. Their excuse must not cover a store that only gives wrong answers.
       .map((it) =>
-        episodesOf(run).length === 0 ? it : { ...it, circumstance: `${it.circumstance} beside lost writes`.trim() },
+        episodesOf(run).length === 0
+          ? it
+          : { ...it, circumstance: `${it.circumstance} beside lost writes`.trim(), faults: undefined },
       )
       // An earlier release may have recorded one of the stale reads under the same rule.
       .map((finding) => (stale.length === 0 ? finding : { ...finding, recordedAs: [] })),
@@ -189,9 +193,9 @@ function findingsByRevisions(run: CheckedRun): StoreFinding[] {
         (other) => isSameLoss(finding, other) || (diverged !== undefined && other.damage !== undefined),
       );
       if (same !== undefined) return showing(finding, same, diverged !== undefined);
-      const words = ask((faults) => {
-        const { during = [], circumstance = "" } = faults.ofLosses(violation) ?? {};
-        return during.length > 0 && diverged === undefined ? circumstance : finding.circumstance;
+      const words = ask((evidence) => {
+        const { during = [], faults = [] } = evidence.ofLosses(violation) ?? {};
+        return during.length > 0 && diverged === undefined ? faults : [finding.circumstance];
       });
       return { ...finding, ...words };
     });

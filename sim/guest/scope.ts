@@ -13,7 +13,7 @@ import type { GuestProcess } from "./machine/process.ts";
 import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
 import { subjectOf } from "./subject-of.ts";
-import { blockedText } from "./world/goroutines.ts";
+import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";
 import { leaksCheck } from "./world/inspection/leaks.ts";
 import { checkRepetition, Effects } from "./world/repetition.ts";
 import { resultOfWorld } from "./world/result.ts";
@@ -51,8 +51,12 @@ async function explain(plan: Plan): Promise<RunResult> {
   const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, (world, { checks, history }) => {
     const { ending, calm } = world;
     const silent = silentMembersOf(checks, plan);
-    const stuck = ending.processes.filter(({ name }) => silent.includes(name));
-    const texts = stuck.map((process) => blockedText(process, [...calm.values()].flat()));
+    const usual = [...calm.values()].flat();
+    const awaited = checks.flatMap(({ violations }) => violations.flatMap((it) => it.othersBlockedIn ?? []));
+    const stuck = ending.processes.filter(
+      (it) => silent.includes(it.name) || blockedFunctionsOf(it, usual).some((name) => awaited.includes(name)),
+    );
+    const texts = stuck.map((process) => blockedText(process, usual));
     const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
     const recorder = plan.store === undefined ? undefined : world.trace;
     return {

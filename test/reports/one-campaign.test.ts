@@ -7,8 +7,12 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { type CampaignOrder, runCampaign } from "../../reports/campaign/campaign.ts";
+import { RunList } from "../../reports/campaign/run-list.ts";
 import { runTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage, World } from "../../reports/campaign/world.ts";
+import { Progress } from "../../reports/cli/command.ts";
+import { KnownCauses } from "../../reports/files/known-causes.ts";
+import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { explainedSummaryOf, summaryOf } from "../../reports/files/run-directory.ts";
 import { scenario } from "../../scenarios/authoring/define-scenario.ts";
 import { resultOf, unknownResult } from "../../scenarios/check/verdict.ts";
@@ -115,6 +119,18 @@ test("a rule that breaks without faults is one entry, comes first, and is not sh
   ]);
   expect([stderr.match(/^found /gm)?.length, shrunk]).toEqual([2, [4]]);
   expect(overview).toMatch(/2 causes of failure<\/h2>\n<ol><li>.*without any fault\)<\/li><li>.*no-progress.*<\/ol>/);
+});
+
+test("a shrunk plan that shows its bug with another cause adds no cause to the excused ones", async () => {
+  const failures = new KnownFailures(temporaryFolder(), "--excuse");
+  const list = new RunList(new Progress(), new KnownCauses(failures, temporaryFolder()), 1);
+  const listed = async (run: RunResult) => ({ summary: explainedSummaryOf(run), directory: temporaryFolder() });
+  const world: World<Plan> = { repeatsExactly: true, shrinkJobs: 1, sizeOf: () => 1, shrink: async (it) => it.listed };
+  const finished = { run: afterPowerLoss, keep: listed, discard: async (run: RunResult) => summaryOf(run) };
+  await printedBy(() => list.add(finished, { world, extent: 1, run: async () => undefined }).then(() => 0));
+  const names = failures.names();
+  list.storeShrunk(afterKill);
+  expect([names.join(), failures.names()]).toEqual([expect.stringContaining("power-loss"), names]);
 });
 
 test("only the first three runs of a cause keep their directory", async () => {

@@ -71,11 +71,19 @@ export class NodeLogs {
    * @param blockedIn returns those functions for a node. Only the simulator knows them
    */
   explainHalts(checks: readonly CheckResult[], blockedIn?: (node: string) => readonly string[]): CheckResult[] {
+    const blockedAt = (nodes: readonly string[]): string[] =>
+      [...new Set(nodes.flatMap((node) => blockedIn?.(node) ?? []))].sort(compareText);
     const explained = (violation: Violation): Violation => {
-      const nodes = violation.member === undefined ? [...this.#panics.keys()] : [violation.member];
+      const all = [...this.#panics.keys()];
+      const nodes = violation.member === undefined ? all : [violation.member];
       const logged = nodes.flatMap((node) => [...(this.#errors.get(node)?.values() ?? [])]);
-      const blocked = [...new Set(nodes.flatMap((node) => blockedIn?.(node) ?? []))].sort(compareText);
-      return { ...violation, ...(logged.length > 0 && { logged }), ...(blocked.length > 0 && { blockedIn: blocked }) };
+      const [own, others] = [blockedAt(nodes), blockedAt(all.filter((node) => !nodes.includes(node)))];
+      return {
+        ...violation,
+        ...(logged.length > 0 && { logged }),
+        ...(own.length > 0 && { blockedIn: own }),
+        ...(others.length > 0 && { othersBlockedIn: others }),
+      };
     };
     return checks.map((it) =>
       haltChecks.includes(it.name) ? { ...it, violations: it.violations.map(explained) } : it,

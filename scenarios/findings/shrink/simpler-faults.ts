@@ -15,25 +15,31 @@ const lag = { fromMs: 700, toMs: 2_500, planMs: 3_200 };
 
 /**
  * Many faults only let a member fall behind, so that it needs a snapshot. These plans cut off one member instead, under the
- * first seconds of the load. The members of the violation come first.
+ * first seconds of the load.
  */
-export function withLaggingMember(plan: Plan, { history, violation }: Failure): Plan[] {
+export function withLaggingMember(plan: Plan, failure: Failure): Plan[] {
   const { safetyMs } = plan.phases;
   const short = withoutSpan({ ...plan, faults: [] }, { fromMs: Math.min(safetyMs, lag.planMs), toMs: safetyMs });
   if (short === undefined || safetyMs <= lag.toMs) return [];
+  return lagsOf(plan, failure, lag).map((faults) => ({ ...(withSnapshotsAfter(short, 2) ?? short), faults }));
+}
+
+/** For each of up to three members: the faults that cut it off for that time. The members of the violation come first. */
+export function lagsOf(
+  plan: Plan,
+  { history, violation }: Failure,
+  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
+): PlannedFault[][] {
   const named = history.flatMap((it) => {
     if (it.type === "watchOpen" && violation?.watches.includes(it.watch)) return it.member;
     return it.type === "call" && violation?.calls.includes(it.id) ? it.member : [];
   });
   const initial = plan.members.flatMap(({ name, joins }) => (joins ? [] : name));
   const targets = [...new Set([...named, ...initial])].filter((name) => initial.includes(name)).slice(0, 3);
-  return targets.map((target) => ({
-    ...(withSnapshotsAfter(short, 2) ?? short),
-    faults: [
-      { atMs: lag.fromMs, fault: { fault: "isolate", target } },
-      { atMs: lag.toMs, fault: { fault: "healNetwork" } },
-    ],
-  }));
+  return targets.map((target) => [
+    { atMs: fromMs, fault: { fault: "isolate", target } },
+    { atMs: toMs, fault: { fault: "healNetwork" } },
+  ]);
 }
 
 /**

@@ -9,17 +9,22 @@ import { eventsOfFaults, withRevisionsKept } from "./made-plan.ts";
 import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
 
-/** They cover the phases of a timer of 100 ms. */
-const delaysMs = [0, 37, 71, 13, 53, 89, 23, 61];
+/** They cover the phases of a timer. */
+const delayPercents = [0, 37, 71, 13, 53, 89, 23, 61];
 
 /**
  * The plan with other schedules: all calls and faults come a little later, while heartbeats and other timers keep their
  * times, and restarts and power losses get other random numbers. Any removal changes the schedule too, and can lose a failure by chance.
+ *
+ * @param options.timerMs the period of the timers whose phases matter. Default: 100
  */
-export function schedulesOf(plan: Plan | undefined, { first = 0, count }: { first?: number; count: number }): Plan[] {
+export function schedulesOf(
+  plan: Plan | undefined,
+  { first = 0, count, timerMs = 100 }: { first?: number; count: number; timerMs?: number },
+): Plan[] {
   if (plan === undefined) return [];
   return Array.from({ length: count }, (_, turn) => {
-    const byMs = delaysMs[(first + turn) % delaysMs.length] ?? 0;
+    const byMs = Math.round(((delayPercents[(first + turn) % delayPercents.length] ?? 0) * timerMs) / 100);
     const later = <Timed extends { readonly atMs: number }>(it: Timed): Timed => ({ ...it, atMs: it.atMs + byMs });
     return {
       ...plan,

@@ -5,8 +5,8 @@
  * 1. If an exercise has failed, it runs that exercise without load and faults.
  * 2. It removes all that follows the violation, and then most of what precedes it. Calls keep the times at which the
  *    run made them.
- * 3. If the violation names no call, it tries a far smaller load. It tries simpler faults: one isolated member if the run
- *    has installed a snapshot, and fixed times in place of interrupts.
+ * 3. If the violation names no call, it tries a far smaller load, and for a store a plan that is built anew. It tries
+ *    simpler faults: one isolated member if the run has installed a snapshot, and fixed times in place of interrupts.
  * 4. It removes faults and calls in large groups. Reads go first, and the parts that are furthest from the violation in
  *    time and key. If a large removal loses the failure, it is tried again with other random numbers.
  *
@@ -14,6 +14,7 @@
  * failure is a leak. A whole run confirms the result.
  */
 
+import { BulkWrites } from "../../../scenarios/findings/shrink/bulk-writes.ts";
 import {
   fewerExercises,
   keepingExercises,
@@ -88,6 +89,7 @@ class GuestShrinking {
   readonly #check: string | undefined;
   /** The failure shows only while the world inspects the nodes after the plan. */
   readonly #needsInspection: boolean;
+  readonly #bulk: BulkWrites;
   #cuts: LikelyCuts;
   #last: { readonly run: RunResult; readonly failure: Failure } | undefined;
   #endsEarly = true;
@@ -103,6 +105,7 @@ class GuestShrinking {
     const { violation } = this.#failure();
     const isAfterPlan = (violation?.endedAtMs ?? violation?.atMs ?? 0) >= (failedRun().simulatedMs ?? Infinity);
     this.#needsInspection = isAfterPlan || this.#check === leaksCheck || this.#check === idleCheck;
+    this.#bulk = new BulkWrites(smallest.plan, this.#probes);
     this.#cuts = new LikelyCuts(smallest, this.#failure, this.#probes);
   }
 
@@ -223,7 +226,11 @@ class GuestShrinking {
     const [none, fewer] = [load, load.filter(({ id }) => !succeeded.has(id))].map((calls) =>
       withoutParts(asMade(plan, history), new Set(calls.map(callIdOf))),
     );
-    yield* this.#smallest.offer(...schedulesOf(none, { count: 2 }), fewer && withAlikeClientsMerged(fewer, []), fewer);
+    if (yield* this.#smallest.offer(...schedulesOf(none, { count: 2 }))) return;
+    // For etcd, shrinking knows whether the run had a snapshot, and lowers its threshold instead.
+    if (plan.store !== undefined && (yield* this.#bulk.rebuild(this.#smallest, this.#failure())))
+      return yield* this.#dropAudits();
+    yield* this.#smallest.offer(fewer && withAlikeClientsMerged(fewer, []), fewer);
   }
 
   /** @param whole has the calls at their planned times, which no fault has delayed */

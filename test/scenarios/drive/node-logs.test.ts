@@ -138,6 +138,44 @@ test("a halt is one cause, although the final reads fail too, and whichever call
   expect([ofWrite, ofAppend]).toEqual(Array(2).fill(["progress: no-progress (writes fail with: read-only)"]));
 });
 
+test("the errors of clients are no evidence for a node that is not ready, if they have also written", () => {
+  const healing = { type: "phase", atMs: 0, phase: "liveness" } as const;
+  const history = [healing, ...haltedRun({ error: "lease not found" }).history];
+  const checks = [resultOf("restarts", [{ rule: "not-ready", text: "", calls: [], watches: [] }], 1, "")];
+  expect(findingsOf({ history, checks })).toMatchObject([{ cause: "restarts: not-ready", isVague: true }]);
+});
+
+/** A final read through n1 fails, while n2 is blocked in these functions. */
+function forwardedRead(message: string, ...blocked: string[]) {
+  const logs = logsOf([]);
+  logs.started("n2");
+  const read = resultOf(
+    "final-reads",
+    [{ rule: "final-reads", text: "", calls: [], watches: [], member: "n1", message }],
+    1,
+    "",
+  );
+  return { history: [], checks: logs.explainHalts([read], (node) => (node === "n2" ? blocked : [])) };
+}
+
+test("only a silent node gets the blocked functions of the others into its cause", () => {
+  expect(["timeout", "read-only"].flatMap((error) => causesOf(forwardedRead(error, "main.apply")))).toEqual([
+    "final-reads: timeout (blocked in main.apply)",
+    "final-reads: read-only",
+  ]);
+});
+
+test("a smaller run shows the same halt with another error, and with other methods of the same type", () => {
+  const large = forwardedRead("the queue is full", "main.(*log).Append", "main.wait");
+  const isSame = (...blocked: string[]): boolean =>
+    sameBugIn(forwardedRead("timeout", ...blocked), large, "final-reads: the queue is full") !== undefined;
+  expect([
+    isSame("main.(*log).Read", "main.(*log).Trim", "main.wait"),
+    isSame("main.(*peer).Read", "main.(*peer).Trim", "main.wait"),
+    isSame("main.(*log).Read"),
+  ]).toEqual([true, false, false]);
+});
+
 test("a smaller run shows the same halt if it has a part of its signs, and few others", () => {
   const large = haltedRun({ blocked: ["main.compact", "main.put", "main.send"] });
   const causeIn = (...blocked: string[]) => sameBugIn(haltedRun({ blocked }), large, findingsOf(large)[0]?.cause ?? "");

@@ -112,6 +112,21 @@ test("a plan whose whole run shows another cause gives way to an earlier one", a
   expect(sizeOf(plan)).toBeLessThan(sizeOf(busyPlan()));
 });
 
+test("a halt of a store that any cut loses is built anew: one node misses as many writes as a snapshot needs", async () => {
+  const tangled: Plan = { ...busyPlan(), store: { target: "kv.ts", hash: "0123456789abcdef" } };
+  const halt: Bug = (plan) => {
+    const [cut, healing] = plan.faults;
+    const missed = callsOf(plan.clients).filter(({ atMs }) => atMs >= (cut?.atMs ?? 0) && atMs < (healing?.atMs ?? 0));
+    const lags = cut?.fault.fault === "isolate" && cut.fault.target === "n2" && missed.length >= 14;
+    return sizeOf(plan) === sizeOf(tangled) || (lags && plan.audits?.includes("restarts")) ? {} : undefined;
+  };
+  const { plan } = await shrink(tangled, halt, 25, "final-reads");
+  expect(plan.faults.map(({ fault }) => fault)).toEqual([{ fault: "isolate", target: "n2" }, { fault: "healNetwork" }]);
+  // The first write precedes the cut, and four follow the faults.
+  expect(plan.clients.map(({ calls }) => calls.length)).toEqual([1 + 14 + 4]);
+  expect(parsePlan(serialisePlan(plan))).toMatchObject({ ok: true });
+});
+
 test.each([[[27_001]], [[1_001, 1_729]]])(
   "a stall is narrowed to the sites %j that the failure needs",
   async (needed) => {
