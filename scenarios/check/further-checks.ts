@@ -47,15 +47,15 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     addedBy: ["server simulator", "drill", "program"],
   },
   majority: {
-    meaning: "Connected nodes of a store that no fault disturbs take writes, also before the healing.",
+    meaning: "Connected nodes that no fault disturbs take writes, also before the healing.",
     addedBy: ["server simulator", "drill"],
   },
   restarts: {
-    meaning: "After the healing, each node of a store is ready again when it is killed and started.",
+    meaning: "After the healing, each node is ready again when it is killed and started.",
     addedBy: ["server simulator", "drill"],
   },
   idle: {
-    meaning: "Without clients, each node of a store becomes as quiet as it was before the faults.",
+    meaning: "Without clients, each node becomes as quiet as it was before the faults.",
     addedBy: ["server simulator"],
   },
   leaks: {

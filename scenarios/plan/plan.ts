@@ -253,7 +253,7 @@ export interface Plan {
   readonly leftOut?: readonly LeftOut[];
   /** Absent: every check must hold. */
   readonly meant?: ExpectedViolation;
-  /** What the run examines beyond its clients' calls, on a store or a simulated etcd. Absent: nothing. */
+  /** What the run examines beyond its clients' calls, on a store or on etcd. Absent: nothing. */
   readonly audits?: readonly (typeof auditNames)[number][];
   /** The situations that a drill must meet. Absent: none. */
   readonly meets?: readonly Situation[];

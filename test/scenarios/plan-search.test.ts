@@ -46,6 +46,14 @@ describe("a search of 110 runs", () => {
     }
   });
 
+  test("gives some drills the audits that need no exact replay, but none to a server without etcd's flags", () => {
+    const auditsOf = (some: readonly Plan[]) => new Set(some.flatMap(({ audits = [] }) => audits));
+    expect([auditsOf(plans), auditsOf(searched(10, { profile: idle }))]).toEqual([
+      new Set(["majority", "restarts"]),
+      new Set(),
+    ]);
+  });
+
   test("runs each topic with its own faults in its first half, and also with the faults of others", () => {
     const isIntact = (name: string) => (plan: Plan) => has(`load-of/${name}`)(plan) && has(`faults-of/${name}`)(plan);
     const late = mainTopics.filter(

@@ -6,10 +6,13 @@
 import { availableParallelism, loadavg } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
+import type { AuditedServer } from "../../../scenarios/drive/audits/audited.ts";
+import type { MemberClient } from "../../../scenarios/drive/clients/member-client.ts";
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { Operations } from "../../../scenarios/drive/machines.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { auditedEtcdOf } from "../../../scenarios/server/etcd/audited.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
 import { withCallbacks } from "../../client/with-callbacks.ts";
@@ -86,6 +89,27 @@ export class Cluster {
       allServe: () => workOf(() => this.allServe()),
       servesClients: (member) => this.servesClients(member),
     };
+  }
+
+  /** For members that take etcd's flags, and so have the planned election timeouts. */
+  auditedBy(clients: readonly MemberClient[]): AuditedServer {
+    return auditedEtcdOf({
+      ...{ planned: this.#options.planned, clients, later: this.later },
+      isVoter: (member) => this.servesClients(member),
+      whyNotReady: (member) => workOf(() => this.#whyNotReady(member)),
+      leader: () =>
+        workOf(async () => {
+          const name = await this.leader();
+          return name === undefined ? undefined : this.names.indexOf(name);
+        }),
+    });
+  }
+
+  /** A learner refuses linearizable reads, so its status must do. */
+  async #whyNotReady(member: number): Promise<string | undefined> {
+    const status = await this.status(member, readyMs);
+    if (status === undefined) return "it does not report its status";
+    return status.isLearner || (await this.serves(member, readyMs)) ? undefined : "it answers no linearizable read";
   }
 
   #clientsOf(user: string): readonly EtcdClient[] {
@@ -207,6 +231,8 @@ export class Cluster {
 }
 
 const firstReadsMax = 3;
+/** Time limit of one question to a member that has restarted. */
+const readyMs = 2_000;
 
 /** On an idle machine, a member needs less than a second to start. */
 const startMs = 5_000;

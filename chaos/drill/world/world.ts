@@ -221,8 +221,9 @@ class DrillWorld {
     run.ended(name, isExcused ? { ...end, reason: "ownFailure" } : end);
     this.#roles?.note(name, "down");
     const voters = cluster.names.filter((_name, member) => cluster.servesClients(member));
-    if (this.#healedMs === undefined || 2 * voters.filter((voter) => run.ends.hasCrashed(voter)).length < voters.length)
-      return;
+    const crashed = voters.filter((voter) => run.ends.hasCrashed(voter));
+    // The audit of restarts may kill a member that had crashed earlier, and starts it again.
+    if (this.#healedMs === undefined || end.reason === "killed" || 2 * crashed.length < voters.length) return;
     this.#isQuorumLost = true;
     run.interrupt();
   }
@@ -299,6 +300,7 @@ class DrillWorld {
     return {
       ...server,
       finalReads: target.finalReads,
+      audited: facilities.includes("flags") ? target.cluster.auditedBy(server.clientsOf(undefined)) : undefined,
       besideLoad: (makeFault) =>
         (this.#beside = beginBesideLoad(plan, target, { ...beside, makeFault, operator: this.#operator })),
     };

@@ -107,20 +107,25 @@ export function combine(random: Random, profile: WorldProfile, recipe: Recipe): 
     ...variantOf(complete, random, pace, factor, waitsMs),
     checks: hasUnrecordedWrites(topic) ? checksWithoutOrder : checksOf(main, profile),
     ...(exercises === undefined ? undefined : { exercises }),
-    ...(profile.abilities.has("goroutines") && { audits: auditsOf(random.fork("audits"), exercises) }),
+    ...auditsOf(random.fork("audits"), profile, exercises),
     awaitsFaults: true,
     features: names,
   };
 }
 
 /**
- * Only a simulated etcd has audits. Most runs have none, because a fault that waits for an audit can miss the moment of
- * its topic. Exercises expect that no member ends after the healing, and their procedures restart the members instead.
+ * Most simulated runs have no audits, because a fault that waits for one can miss the moment of its topic. A drill has no
+ * such exact moments, but restarts cost it seconds. Procedures restart the members themselves.
  */
-const auditsOf = (random: Random, exercises: PlannedExercises | undefined): NonNullable<Variant["audits"]> =>
-  (["majority", "restarts", "idle"] as const).filter(
-    (name) => withProbability(random, 20) && (name !== "restarts" || exercises === undefined),
-  );
+function auditsOf(random: Random, { abilities, pace }: WorldProfile, exercises: PlannedExercises | undefined) {
+  const isDrill = pace.awaitsRestarts && abilities.has("flags");
+  if (!isDrill && !abilities.has("goroutines")) return undefined;
+  const percents = isDrill
+    ? { majority: 50, restarts: exercises?.procedures.length ? 0 : 20, idle: 0 }
+    : { majority: 20, restarts: exercises === undefined ? 20 : 0, idle: 20 };
+  const names = ["majority", "restarts", "idle"] as const;
+  return { audits: names.filter((name) => withProbability(random, percents[name])) };
+}
 
 function branchingOf(random: Random, profile: WorldProfile, recipe: Recipe): Branching | undefined {
   const { excludesFaults, load } = mainTopicOf(recipe, random, profile);

@@ -37,6 +37,10 @@ function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer
     case "isolate":
     case "clockJump":
     case "interrupt":
+    // These are work of an operator that ends by itself.
+    case "defragment":
+    case "disarmAlarms":
+    case "transferLeader":
       return false;
     case "operation":
       return hasLastingOperations === true;

@@ -26,7 +26,7 @@ export class MajorityAudit {
   readonly #outcomes: () => readonly Outcome[];
   /** The number of faults that have begun, and of those that are still being made. */
   readonly #faults = { begun: 0, open: 0 };
-  /** Set while the writes fail. */
+  /** Set while the writes fail or hang. */
   #stuck: Signal | undefined;
   #violation: Violation | undefined;
   #judged = 0;
@@ -103,8 +103,13 @@ export class MajorityAudit {
   *#write(period: Period): Work {
     const { server, machines, nowMs, later, boundMs } = this.#world;
     const writers = server.writersAmong(period.nodes);
+    if (writers.length === 0) return;
     const stuck = new Signal();
-    for (let turn = 0; writers.length > 0 && period.isCalm(); turn++) {
+    // Writes that hang would fail too late to hold the next fault back.
+    later(server.failoverMs, () => {
+      if (!stuck.isAborted && period.isCalm()) this.#stuck = stuck;
+    });
+    for (let turn = 0; period.isCalm(); turn++) {
       const error = yield* server.writeAt(machines.names.indexOf(writers[turn % writers.length] ?? ""));
       if (!period.isCalm()) break;
       if (error === undefined || nowMs() > period.sinceMs + boundMs) {

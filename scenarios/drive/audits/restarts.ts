@@ -13,17 +13,18 @@ export class RestartAudit {
   readonly #world: AuditWorld;
   readonly #restarted = new Set<number>();
   readonly #violations: Violation[] = [];
+  #ready = 0;
 
   constructor(world: AuditWorld) {
     this.#world = world;
   }
 
-  /** Empty if it has restarted no node. */
+  /** Empty unless a restarted node has become ready, or has used up its time. */
   get checks(): readonly CheckResult[] {
-    const { size } = this.#restarted;
-    return size === 0
+    const judged = this.#ready + this.#violations.length;
+    return judged === 0
       ? []
-      : [resultOf("restarts", this.#violations, size, "each node was ready again after a restart")];
+      : [resultOf("restarts", this.#violations, judged, "each node was ready again after a restart")];
   }
 
   /** Restarts nodes up to the next change of the leader. Returns them, unless further final reads can show nothing new. */
@@ -37,6 +38,7 @@ export class RestartAudit {
       const node = [leader ?? 0, ...machines.names.keys()].find((each) => !this.#restarted.has(each));
       if (node === undefined) break;
       if (!(yield* this.#restart(node, node === leader))) return [];
+      this.#ready += 1;
       if (node === leader) break;
     }
     return [...this.#restarted].slice(before).flatMap((node) => machines.names[node] ?? []);

@@ -9,7 +9,9 @@ import { RestartAudit } from "../../../scenarios/drive/audits/restarts.ts";
 import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import { atOnce, launch, ready, sleep, type Work } from "../../../scenarios/drive/work.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
+import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import { auditedEtcdOf } from "../../../scenarios/server/etcd/audited.ts";
 import { virtualClock } from "./virtual-clock.ts";
 
 const names = ["n1", "n2", "n3"];
@@ -72,6 +74,7 @@ test.each<[string, readonly PlannedFault[], readonly string[]]>([
   ["a hardly slower disk", [now.slowDisk("n1", 3)], names],
   ["two full disks, and one repair", [now.fillDisk("n1"), now.fillDisk("n2"), now.mendDisk("n1")], []],
   ["a repaired disk", [now.fillDisk("n1"), now.mendDisk("n1")], names],
+  ["a defragmentation", [now.defragment("n1")], names],
   ["an operation, which may have removed a node", [now.operation("n1", "leave"), now.healNetwork()], []],
 ])("the calm nodes after %s", (_faults, faults, nodes) => {
   expect(calmNodesOf(outcomesOf(faults), clusterOf().world)).toEqual(nodes);
@@ -113,8 +116,11 @@ describe("the audit of each follower", () => {
 
 describe("the audit of a majority", () => {
   /** n3 goes down, and the next fault is due after three seconds. */
-  function audit(worksFromMs: number, changes: Partial<AuditedServer> = {}) {
-    const writeAt = (): Work<string | undefined> => ready(clock.nowMs() < worksFromMs ? "no leader" : undefined);
+  function audit(worksFromMs: number, changes: Partial<AuditedServer> = {}, answerMs = 0) {
+    function* writeAt(): Work<string | undefined> {
+      if (answerMs > 0) yield* sleep(clock.later, answerMs);
+      return clock.nowMs() < worksFromMs ? "no leader" : undefined;
+    }
     const { world, clock, down } = clusterOf({ writeAt, ...changes });
     const audited = new MajorityAudit(world, () => []);
     let next: { readonly atMs: number; readonly isMade: boolean } | undefined;
@@ -141,9 +147,26 @@ describe("the audit of a majority", () => {
     expect(audit(Infinity)).toMatchObject({ next: { isMade: false }, checks: [{ verdict: "violated", detail }] });
   });
 
+  test("holds the next fault back while its first write hangs", () => {
+    const { next, checks } = audit(Infinity, { failoverMs: 500 }, 5_000);
+    expect([next?.isMade, checks[0]?.verdict]).toEqual([false, "violated"]);
+  });
+
   test("leaves a store alone that needs all its nodes", () => {
     expect(audit(Infinity, { writersAmong: () => [] })).toEqual({ next: { atMs: 3_000, isMade: true }, checks: [] });
   });
+});
+
+test.each<[string, PlannedMember["config"], number, readonly string[]]>([
+  ["two of three members", {}, 3, ["n1", "n2"]],
+  ["no member that distrusts its disk", { distrustDisk: true }, 3, []],
+  ["no member that compares hashes at its start", { initialCorruptCheck: true }, 3, []],
+  ["no cluster with a learner", {}, 2, []],
+])("while n3 is away, etcd's audit asks %s for a write", (_case, config, voters, writers) => {
+  const { server, later } = clusterOf().world;
+  const planned = names.map((name) => ({ name, config, clockOffsetMs: 0, clockDriftPpm: 0 }));
+  const etcd = auditedEtcdOf({ ...server, planned, later, clients: [], isVoter: (position) => position < voters });
+  expect(etcd.writersAmong(["n1", "n2"])).toEqual(writers);
 });
 
 describe("the audit of restarts", () => {
@@ -167,6 +190,14 @@ describe("the audit of restarts", () => {
   test("fails for a node that does not become ready", () => {
     const { made, checks } = audit({ whyNotReady: (node) => ready(node === 2 ? "isReady returns false" : undefined) });
     expect([made.at(-1), checks[0]?.violations]).toMatchObject(["kill n3", [{ rule: "not-ready", member: "n3" }]]);
+  });
+
+  test("does not hold for a node that ends at its start", () => {
+    const { world, clock, down } = clusterOf();
+    const audited = new RestartAudit({ ...world, makeFault: () => atOnce(() => down.add("n2")) });
+    launch(audited.nextRound());
+    clock.run();
+    expect(audited.checks).toEqual([]);
   });
 
   test("spares a store that need not survive a kill", () => {

@@ -7,6 +7,7 @@ import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { auditedEtcdOf } from "../../../../scenarios/server/etcd/audited.ts";
 import { alarmIn, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/net/network.ts";
@@ -14,7 +15,6 @@ import type { GuestServer, ServerKind } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
 import { clientPort, peerPort } from "./addresses.ts";
-import { auditedOf } from "./audited.ts";
 import { targetNameOf, testedOf } from "./builds.ts";
 import { dialOf } from "./dial.ts";
 import { beginExercises, untestedExercises } from "./exercises.ts";
@@ -46,7 +46,15 @@ export class EtcdServer implements GuestServer {
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
     this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
-    this.audited = auditedOf(stage, this.nodes, this.clientsOf());
+    this.audited = auditedEtcdOf({
+      ...{ planned: stage.plan.members, clients: this.clientsOf(), later: stage.timeline.later },
+      isVoter: (position) => this.servesClients(position),
+      whyNotReady: (position) => ready(this.nodes[position]?.isServing ? undefined : "it does not serve clients"),
+      leader: () => {
+        const position = this.nodes.findIndex(({ isRunning, belief }) => isRunning && belief?.role === "leader");
+        return ready(position < 0 ? undefined : position);
+      },
+    });
   }
 
   get origin(): GuestServer["origin"] {
