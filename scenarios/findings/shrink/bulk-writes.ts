@@ -3,9 +3,10 @@
  * snapshot, and then enough to fill the queues of a node that hangs. Its faults often only let a node fall behind, or lose
  * the lead. Cuts seldom find that, because each cut of a tangled plan changes its elections.
  *
- * A rebuilt plan cuts off one node while one client writes. The audit `restarts` then lets other nodes lead, which shows
- * a broken follower without further calls.
+ * A rebuilt plan cuts off one node while one client writes. Other nodes then get to lead, which shows a broken
+ * follower without further calls.
  */
+import type { PlannedFault } from "../../plan/faults.ts";
 import type { Plan, PlannedCall } from "../../plan/plan.ts";
 import { provesProgress } from "../../workload/index.ts";
 import { callIdOf, type Failure, type PartId, withoutParts } from "./plan-parts.ts";
@@ -61,14 +62,19 @@ export class BulkWrites {
     const restMs = restMsOf(plan);
     const fromMs = restMs >> 3;
     const toMs = fromMs + count * writeMs + restMs;
-    const safetyMs = toMs + restMs;
+    // The audit `restarts` needs no part of the plan, but comes too late for a lack of progress.
+    const isEarly = ["no-progress", "majority-stuck"].includes(failure.violation?.rule ?? "");
+    const deposal: PlannedFault[] = isEarly
+      ? [{ atMs: toMs + restMs, fault: { fault: "isolate", target: "leader" } }]
+      : [];
+    const safetyMs = toMs + (isEarly ? 3 : 1) * restMs;
     const calls = [
       ...this.#writes.slice(0, count).map((call, turn) => ({ ...call, atMs: turn && fromMs + turn * writeMs })),
       ...writer.calls.filter(isProbe).map((call) => ({ ...call, atMs: call.atMs - plan.phases.safetyMs + safetyMs })),
     ];
     const audits = [...new Set([...(plan.audits ?? []), "restarts" as const])];
     const rebuilt = { ...plan, clients: [{ ...writer, calls }], audits, phases: { ...plan.phases, safetyMs } };
-    return lagsOf(plan, failure, { fromMs, toMs }).map((faults) => ({ ...rebuilt, faults }));
+    return lagsOf(plan, failure, { fromMs, toMs }).map((faults) => ({ ...rebuilt, faults: [...faults, ...deposal] }));
   }
 
   /** It removes the last writes, so that the first ones still meet the cut. */

@@ -220,7 +220,9 @@ class GuestShrinking {
   *#simplifyLoad(): Attempts<Plan> {
     const { plan } = this.#smallest;
     const { history, violation } = this.#failure();
-    if (violation === undefined || violation.calls.length + violation.watches.length > 0) return;
+    if (violation === undefined) return;
+    // A lack of progress names the writes that still wait, but any others would do.
+    if (this.#check !== "progress" && violation.calls.length + violation.watches.length > 0) return;
     const succeeded = new Set(history.flatMap((it) => (it.type === "return" && it.outcome === "ok" ? it.id : [])));
     const load = callsOf(plan.clients).filter((call) => !this.#probes.has(callIdOf(call)));
     const [none, fewer] = [load, load.filter(({ id }) => !succeeded.has(id))].map((calls) =>

@@ -127,6 +127,15 @@ test("a halt of a store that any cut loses is built anew: one node misses as man
   expect(parsePlan(serialisePlan(plan))).toMatchObject({ ok: true });
 });
 
+test("a rebuilt lack of progress gets a new leader before the healing, whatever calls wait in it", async () => {
+  const tangled: Plan = { ...busyPlan(), store: { target: "kv.ts", hash: "0123456789abcdef" } };
+  const halt: Bug = (plan) => {
+    const deposes = plan.faults.some(({ fault }) => fault.fault === "isolate" && fault.target === "leader");
+    return sizeOf(plan) === sizeOf(tangled) || deposes ? { rule: "no-progress", calls: [1] } : undefined;
+  };
+  expect(sizeOf((await shrink(tangled, halt, 25, "progress")).plan)).toBeLessThan(10);
+});
+
 test.each([[[27_001]], [[1_001, 1_729]]])(
   "a stall is narrowed to the sites %j that the failure needs",
   async (needed) => {
