@@ -37,6 +37,13 @@ export function someOf<Item>(random: Random, items: readonly Item[], count: numb
   return chosen;
 }
 
+/** Returns the items in a random order. */
+export const shuffled = <Item>(random: Random, items: readonly Item[]): Item[] =>
+  items
+    .map((item) => ({ item, rank: random.nextUint32() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ item }) => item);
+
 /** Returns an integer in min..max for which each power of two is about equally likely. `min` is at least 1. */
 export function anyMagnitude(random: Random, { min, max }: Range): number {
   const lows: [number, ...number[]] = [min];

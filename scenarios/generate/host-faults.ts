@@ -10,6 +10,9 @@ import { anyMagnitude, between, oneOf, someOf, withProbability } from "../random
 import { electionMsOf, type FaultClass } from "./sequence.ts";
 import { anyMember, anyTarget } from "./swarm.ts";
 
+/** The longest stall that a plan may have. */
+export const stallMsMax = 60_000;
+
 /** One of so many equal parts of all sites. */
 export function sitesOf(random: Random, parts: number): { readonly firstSite: number; readonly lastSite: number } {
   const size = Math.floor(lastSite / parts);
@@ -49,7 +52,7 @@ export const singleStalls: FaultClass = {
   generate: ({ fromMs, untilMs }, context) => {
     const { random } = context;
     const electionMs = electionMsOf(context);
-    const byMs = Math.min(60_000, anyMagnitude(random, { min: 1 + (electionMs >> 4), max: 4 * electionMs }));
+    const byMs = Math.min(stallMsMax, anyMagnitude(random, { min: 1 + (electionMs >> 4), max: 4 * electionMs }));
     const how = { byMs, restMs: 8 * byMs, percent: oneOf(random, [3, 6, 12]), forMs: untilMs - fromMs + electionMs };
     return [at(fromMs).stall(withProbability(random, 50) ? "all" : anyTarget(context), how)];
   },

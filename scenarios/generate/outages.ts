@@ -8,12 +8,23 @@ import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../random-values.ts";
-import { type Episode, electionMsOf, type FaultClass, sequence } from "./sequence.ts";
+import { type Episode, electionMsOf, type FaultClass } from "./sequence.ts";
 import { anyMember, anyTarget } from "./swarm.ts";
 
 type Crash = "kill" | "powerLoss";
 /** A way to take one member out of the cluster for a while. */
 export type Outage = Extract<Interrupt["by"], Crash | "terminate" | "pause" | "isolate" | "clogLinks">;
+
+/** The faults that a store survives and its world can make. */
+export interface Repertoire {
+  readonly outages: readonly [Outage, ...Outage[]];
+  /** Those of the store file. */
+  readonly operations: readonly string[];
+  /** An interrupt can wait for a change of a file. */
+  readonly seesFiles: boolean;
+  /** Whether it has that row of the table of fault classes. */
+  readonly has: (row: string) => boolean;
+}
 
 /** The fault of one member for the length of an episode, and its repair. */
 export function outageOf(by: Outage, member: string, { fromMs, untilMs }: Episode): PlannedFault[] {
@@ -78,6 +89,20 @@ export const isolatedFollowers: FaultClass = {
   generate: ({ fromMs, untilMs }) => [at(fromMs).isolate("follower"), at(untilMs).healNetwork()],
 };
 
+/** Two members cannot reach each other, and both reach all others. So both may campaign for the same votes. */
+export const bridges: FaultClass = {
+  name: "bridges",
+  generate: ({ fromMs, untilMs }, { random, members }) => {
+    const [from, to] = someOf(random, members, 2);
+    if (from === undefined || to === undefined) return [];
+    return [
+      at(fromMs).cutOneWay({ from, to }),
+      at(fromMs).cutOneWay({ from: to, to: from }),
+      at(untilMs).healNetwork(),
+    ];
+  },
+};
+
 /** A member misses writes. When it returns, most others have an outage each, so the cluster may have to rely on it. */
 export const laggingMembers = (outages: readonly [Outage, ...Outage[]]): FaultClass => ({
   name: "laggingMembers",
@@ -96,57 +121,6 @@ export const laggingMembers = (outages: readonly [Outage, ...Outage[]]): FaultCl
         return outageOf(oneOf(random, outages), name, { fromMs, untilMs: fromMs + oneOf(random, lengthsMs) });
       });
     return [...outageOf(oneOf(random, outages), lagging, episode), ...ofOthers];
-  },
-});
-
-/**
- * One member after the other has an outage, and each returns just as the next one goes. So each majority has a member that
- * has missed the last one. In some turns a second member goes as it stores something, such as its vote or its first entry.
- *
- * @param others a run takes one of these classes, which begins within some of its turns
- */
-export const handovers = (
-  outages: readonly [Outage, ...Outage[]],
-  others: readonly FaultClass[],
-  seesSyncs: boolean,
-): FaultClass => ({
-  name: "handovers",
-  generate: ({ fromMs }, context) => {
-    const { random, safetyMs } = context;
-    const electionMs = electionMsOf(context);
-    const [secondPercent, otherPercent] = [seesSyncs ? oneOf(random, [0, 0, 50]) : 0, oneOf(random, [0, 40, 80])];
-    const other = someOf(random, others, 1);
-    // A leader that is cut off still takes writes, and needs no time to start.
-    const cuts = outages.filter((by) => by === "isolate");
-    const kinds: readonly [Outage, ...Outage[]] = withProbability(random, 50)
-      ? [cuts[0] ?? oneOf(random, outages)]
-      : [...outages, ...cuts];
-    const lengthsMs = {
-      short: { min: electionMs >> 3, max: electionMs },
-      long: { min: (3 * electionMs) >> 1, max: (5 * electionMs) >> 1 },
-    };
-    return sequence({
-      firstMs: fromMs,
-      endMs: safetyMs,
-      lengthMs: () => between(random, withProbability(random, 25) ? lengthsMs.short : lengthsMs.long),
-      fill: (turn) => {
-        const [by, target, lengthMs] = [oneOf(random, kinds), anyTarget(context), turn.untilMs - turn.fromMs];
-        const second = { after: "synced", by: oneOf(random, kinds), count: upTo(random, 8), forMs: lengthMs } as const;
-        const meanwhileMs = oneOf(random, [
-          turn.fromMs + upTo(random, lengthMs),
-          turn.untilMs - upTo(random, lengthMs >> 3),
-        ]);
-        const meanwhile = { fromMs: meanwhileMs, untilMs: turn.untilMs };
-        const items = [
-          // A role may belong to another member by the time of the repair.
-          ...outageOf(by, target, turn).slice(0, 1),
-          ...outageOf(by, "all", turn).slice(1),
-          ...(withProbability(random, secondPercent) ? [at(turn.fromMs + (electionMs >> 2)).interrupt(second)] : []),
-          ...(withProbability(random, otherPercent) ? other : []).flatMap((it) => it.generate(meanwhile, context)),
-        ];
-        return { items, nextMs: turn.untilMs + oneOf(random, [0, 0, upTo(random, electionMs >> 1)]) };
-      },
-    });
   },
 });
 

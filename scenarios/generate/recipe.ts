@@ -89,7 +89,7 @@ export interface Branching {
   readonly operations?: readonly string[] | undefined;
   /**
    * Returns further clients for the faults of the context, and for the time after the healing. Absent: the plan keeps its
-   * calls, its later faults and its length, because they depend on each other.
+   * calls and its length, and no fault ends early or comes again, because they depend on each other.
    */
   readonly load?: (past: readonly PlannedClient[], context: GenerationContext) => readonly PlannedClient[];
 }

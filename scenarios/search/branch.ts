@@ -1,22 +1,23 @@
 /*
  * A branch of a plan repeats its run exactly up to a landmark, and then does something else to the node that has reached
- * it. Nothing that a branch adds or removes lies before that moment.
+ * it. Nothing that a branch adds lies before that moment. It keeps the later faults and calls of the plan, which meet
+ * what the branch has left behind, and make the rest of its run as useful as that of a new seed.
  *
  * The usual step depends on the landmark:
  * - Just before or after a change of a file, the node crashes or its disk fails.
  * - At a function, only the goroutine that has reached it stalls, while another fault happens.
- * - At a log line or an assertion, the node crashes, is cut off or gets an operation. Or the last faults end, or come
- *   again.
+ * - At a log line or an assertion, the node crashes, is cut off or gets an operation. Or its connections lag, or the
+ *   last faults end or come again.
  */
 import type { Random } from "../../core/index.ts";
 import { type ClassRow, classesOf } from "../generate/fault-classes.ts";
 import { contextOfPlan } from "../generate/generate-plan.ts";
-import { singleStalls } from "../generate/host-faults.ts";
+import { laggingConnections, singleStalls, stallMsMax } from "../generate/host-faults.ts";
 import { outageOf } from "../generate/outages.ts";
 import type { Branching } from "../generate/recipe.ts";
 import { type Episode, electionMsOf } from "../generate/sequence.ts";
 import { anyMember } from "../generate/swarm.ts";
-import { isRepair, type PlannedFault } from "../plan/faults.ts";
+import { isRepair, type PlannedFault, repairOf } from "../plan/faults.ts";
 import type { Plan, PlannedClient } from "../plan/plan.ts";
 import type { WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
@@ -41,8 +42,8 @@ interface Scene extends Branch {
   readonly profile: WorldProfile;
   readonly branching: Branching;
   readonly syncMsMax: number;
-  /** The faults of the plan that stay. */
-  readonly kept: readonly PlannedFault[];
+  /** The faults up to the landmark, without repairs and those for the whole run. */
+  readonly causes: readonly PlannedFault[];
 }
 
 /** @param how.random the stream of `branch.seed` */
@@ -53,33 +54,37 @@ export function branchOf(
 ): Plan {
   const { branching, profile, random } = how;
   const context = { ...contextOfPlan(plan, profile, random), aim: branch.member };
-  const { load } = branching;
-  const kept = load === undefined ? plan.faults : pastOf(plan.faults, branch.atMs, 3 * electionMsOf(context));
-  const scene = { ...branch, context, profile, branching, kept, syncMsMax: plan.syncMs.max };
+  const causes = plan.faults.filter(({ atMs, fault }) => atMs > 0 && atMs <= branch.atMs && !isRepair(fault));
+  const scene = { ...branch, context, profile, branching, causes, syncMsMax: plan.syncMs.max };
   const step = branch.call === undefined ? oneOf(random, steps[branch.kind])(scene) : crashBefore(branch.call, scene);
-  const added = step.length > 0 ? step : anyEpisode(scene);
-  const lastMs = Math.max(branch.atMs, ...added.map(({ atMs }) => atMs));
+  const first = step.length > 0 ? step : anyEpisode(scene);
   // What the first step has left behind may show only after another fault.
-  const next = withProbability(random, 40) ? episodeAt(lastMs + upTo(random, 2 * electionMsOf(context)), scene) : [];
-  const future = [...added, ...next].filter(({ atMs }) => atMs >= branch.atMs);
-  const faults = [...kept, ...future].sort((a, b) => a.atMs - b.atMs);
+  const nextMs = lastMsOf(first) + upTo(random, 2 * electionMsOf(context));
+  const next = withProbability(random, 40) ? episodeAt(Math.max(branch.atMs, nextMs), scene) : [];
+  const added = byTime([...first, ...next]).filter(({ atMs }) => atMs >= branch.atMs);
+  const faults = byTime([...plan.faults, ...added]);
+  const { load } = branching;
   if (load === undefined) return { ...plan, faults: faults.filter(({ atMs }) => atMs < plan.phases.safetyMs) };
-  const safetyMs = Math.max(lastMs, faults.at(-1)?.atMs ?? 0) + 2 * electionMsOf(context);
-  const cut = { ...plan, faults, phases: { ...plan.phases, safetyMs } };
-  return { ...cut, clients: clientsOf(cut, load, scene) };
+  const safetyMs = Math.max(plan.phases.safetyMs, lastMsOf(added) + 2 * electionMsOf(context));
+  const longer = { ...context, safetyMs, callsUntilMs: safetyMs + plan.phases.progressBoundMs, faults: added };
+  const kept = duringFaults(plan);
+  const clients = [...kept, ...load(kept, longer).map((client) => notBefore(branch.atMs + 1, client))];
+  return { ...plan, faults, clients, phases: { ...plan.phases, safetyMs } };
 }
 
-/** The faults up to that time, and the first repair of each kind soon after it, which ends what is broken then. */
-function pastOf(faults: readonly PlannedFault[], untilMs: number, soonMs: number): readonly PlannedFault[] {
-  const repaired = new Set<string>();
-  return faults.filter(({ atMs, fault }) => {
-    if (atMs <= untilMs) return true;
-    const text = JSON.stringify(fault);
-    const isFirst = !repaired.has(text);
-    repaired.add(text);
-    return isFirst && isRepair(fault) && atMs <= untilMs + soonMs;
-  });
-}
+const byTime = (faults: readonly PlannedFault[]): PlannedFault[] => faults.toSorted((a, b) => a.atMs - b.atMs);
+const lastMsOf = (faults: readonly PlannedFault[]): number => Math.max(0, ...faults.map(({ atMs }) => atMs));
+
+/** The healing of a branch may come later, so it needs its own calls after it. */
+const duringFaults = ({ clients, phases }: Plan): PlannedClient[] =>
+  clients
+    .map((client) => ({ ...client, calls: client.calls.filter(({ atMs }) => atMs < phases.safetyMs) }))
+    .filter(({ calls }) => calls.length > 0);
+
+const notBefore = (firstMs: number, client: PlannedClient): PlannedClient => ({
+  ...client,
+  calls: client.calls.map((call) => ({ ...call, atMs: Math.max(call.atMs, firstMs) })),
+});
 
 /** Returns the first faults of a branch, or none if the plan allows no such step. */
 type Step = (scene: Scene) => readonly PlannedFault[];
@@ -88,7 +93,7 @@ type Step = (scene: Scene) => readonly PlannedFault[];
 const steps: { readonly [Kind in Branch["kind"]]: readonly [Step, ...Step[]] } = {
   file: [crash, crash, crash, crash, diskError, diskError, anyEpisode],
   site: [stall, stall, stall, stall, stall, crash, anyEpisode],
-  line: [crash, crash, outage, outage, operation, operation, repetition, repetition, healing, anyEpisode],
+  line: [crash, crash, outage, outage, operation, operation, repetition, repetition, healing, lag, lag, anyEpisode],
 };
 
 /** The landmark lies within its millisecond. So this is just before it, just after it, or in the work that follows. */
@@ -141,6 +146,14 @@ function outage(scene: Scene): readonly PlannedFault[] {
   return someOf(context.random, outages, 1).flatMap((by) => outageOf(by, target, episodeFrom(soonMs(scene), context)));
 }
 
+/** The message that has caused the landmark, or that follows it, arrives only after its sender has tried again. */
+function lag({ atMs, member, context, branching }: Scene): readonly PlannedFault[] {
+  if (!branching.rows.some(({ faults }) => faults === laggingConnections)) return [];
+  const electionMs = electionMsOf(context);
+  const untilMs = atMs + between(context.random, { min: electionMs, max: 6 * electionMs });
+  return [at(atMs).lagConnections(member), at(untilMs).healNetwork()];
+}
+
 function diskError(scene: Scene): readonly PlannedFault[] {
   return episodeAt(scene.atMs, scene, ({ kind }) => kind === "failingDisk");
 }
@@ -158,7 +171,7 @@ function stall(scene: Scene): readonly PlannedFault[] {
   if (site === undefined || !branching.rows.some(({ faults }) => faults === singleStalls)) return [];
   const electionMs = electionMsOf(context);
   const byMs = Math.min(
-    60_000,
+    stallMsMax,
     oneOf(random, [upTo(random, electionMs), between(random, { min: electionMs, max: 5 * electionMs })]),
   );
   const how = { firstSite: site, lastSite: site, byMs, restMs: oneOf(random, [0, 4 * byMs]), forMs: byMs };
@@ -169,33 +182,19 @@ function stall(scene: Scene): readonly PlannedFault[] {
 
 /** The last faults before the landmark come again, so that the node reaches it with what the first time has left. */
 function repetition(scene: Scene): readonly PlannedFault[] {
-  const { kept, context, branching } = scene;
-  const causes = kept.filter(({ atMs, fault }) => atMs > 0 && atMs <= scene.atMs && !isRepair(fault));
-  const first = causes.at(-oneOf(context.random, [1, 1, 2, 3])) ?? causes[0];
+  const { context, branching } = scene;
+  const causes = scene.causes.slice(-oneOf(context.random, [1, 1, 2, 3]));
+  const [first] = causes;
   if (first === undefined || branching.load === undefined) return [];
-  const fromMs = scene.atMs + upTo(context.random, 2 * electionMsOf(context));
-  const again = kept.filter(({ atMs }) => atMs >= first.atMs);
-  return again.map(({ atMs, fault }) => ({ atMs: atMs - first.atMs + fromMs, fault }));
+  const shiftMs = scene.atMs - first.atMs + upTo(context.random, 2 * electionMsOf(context));
+  const again = causes.map(({ atMs, fault }) => ({ atMs: atMs + shiftMs, fault }));
+  return [...again, ...repairsAt(scene.atMs + shiftMs, causes)];
 }
 
-/** The repairs that are still due come at once. */
+/** The last faults end at once. */
 function healing(scene: Scene): readonly PlannedFault[] {
-  const atMs = soonMs(scene);
-  const due = scene.branching.load === undefined ? [] : scene.kept.filter((planned) => planned.atMs > atMs);
-  return due.map(({ fault }) => ({ atMs, fault }));
+  return scene.branching.load === undefined ? [] : repairsAt(soonMs(scene), scene.causes.slice(-2));
 }
 
-/** The calls of the past, and new clients for the rest of the run. */
-function clientsOf(plan: Plan, load: NonNullable<Branching["load"]>, scene: Scene): PlannedClient[] {
-  const { safetyMs, progressBoundMs } = plan.phases;
-  const clients = plan.clients
-    .map((client) => ({ ...client, calls: client.calls.filter(({ atMs }) => atMs <= scene.atMs) }))
-    .filter(({ calls }) => calls.length > 0);
-  const faults = plan.faults.filter(({ atMs }) => atMs >= scene.atMs);
-  const context = { ...scene.context, safetyMs, callsUntilMs: safetyMs + progressBoundMs, faults };
-  const added = load(clients, context).map((client) => ({
-    ...client,
-    calls: client.calls.map((call) => ({ ...call, atMs: Math.max(call.atMs, scene.atMs + 1) })),
-  }));
-  return [...clients, ...added];
-}
+const repairsAt = (atMs: number, faults: readonly PlannedFault[]): PlannedFault[] =>
+  faults.flatMap(({ fault }) => repairOf(fault) ?? []).map((fault) => ({ atMs, fault }));

@@ -56,6 +56,8 @@ export class BranchingSearch {
   readonly #known = new Map<string, Known>();
   /** The number of branches at each landmark. Its first, second and third occurrence count together. */
   readonly #branches = new Map<string, number>();
+  /** One unusual event, such as a start with an empty disk, gives a run dozens of rare landmarks. */
+  readonly #branchesOfSeed = new Map<number, number>();
   #runs = 0;
 
   /** @param inherited what other searches have saved. It runs again, because the server may have changed */
@@ -108,14 +110,15 @@ export class BranchingSearch {
 
   /**
    * Each kind gets a third of the other branches, because a server has far more lines than steps of files. A landmark is chosen
-   * the more often, the fewer runs have reached it, the fewer branches have begun there, and the sooner a run gets there.
+   * the more often, the fewer runs have reached it, the fewer branches have begun there and in that seed, and the sooner a run gets there.
    */
   #branch(): Descent | undefined {
     const random = this.#random;
     const all = [...this.#known.values()].flatMap((known) =>
       someOf(random, known.visits, 1).map((visit) => {
         const branches = this.#branches.get(firstNameOf(visit.landmark)) ?? 0;
-        return { visit, branches, weight: 1 / (Math.sqrt(known.runs) * (1 + branches) * visit.cost) };
+        const ofSeed = this.#branchesOfSeed.get(visit.descent.seed) ?? 0;
+        return { visit, branches, weight: 1 / (Math.sqrt(known.runs) * (1 + branches) * (1 + ofSeed) * visit.cost) };
       }),
     );
     const [kind] = someOf(random, [...new Set(all.map(({ visit }) => visit.landmark.kind))], 1);
@@ -130,6 +133,7 @@ export class BranchingSearch {
       const { member, site } = landmark;
       const call = branches === 0 ? landmark.call : undefined;
       this.#branches.set(firstNameOf(landmark), branches + 1);
+      this.#branchesOfSeed.set(descent.seed, 1 + (this.#branchesOfSeed.get(descent.seed) ?? 0));
       const branch = {
         atMs: Math.floor(landmark.atMs),
         member,

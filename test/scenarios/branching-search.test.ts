@@ -74,10 +74,22 @@ describe("the branches of a store", () => {
     }
   });
 
+  test("keep the later faults and calls of their plan", () => {
+    for (const run of runs) {
+      const { faults, clients, phases } = parentOf(ofStore, run);
+      const idsOf = (all: Plan["clients"]) =>
+        all.flatMap(({ calls }) => calls.flatMap(({ id, atMs }) => (atMs < phases.safetyMs ? id : [])));
+      expect(run.plan.faults).toEqual(expect.arrayContaining([...faults]));
+      expect(idsOf(run.plan.clients)).toEqual(expect.arrayContaining(idsOf(clients)));
+    }
+  });
+
   test("crash, cut, pause and stall the node of the landmark, and run operations there", () => {
     const faults = runs.flatMap((run) => addedBy(ofStore, run)).map(({ fault }) => fault);
     const atNode = faults.filter((fault) => "target" in fault && fault.target === rare.member);
-    expect(atNode.map(({ fault }) => fault)).toEqual(expect.arrayContaining(["kill", "isolate", "pause", "operation"]));
+    expect(atNode.map(({ fault }) => fault)).toEqual(
+      expect.arrayContaining(["kill", "isolate", "pause", "operation", "lagConnections"]),
+    );
     expect(atNode).toContainEqual(expect.objectContaining({ fault: "stall", firstSite: 77, lastSite: 77 }));
   });
 

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { generatePlan, variantStreamOf } from "../../scenarios/generate/generate-plan.ts";
-import { isRepair } from "../../scenarios/plan/faults.ts";
+import { isRepair, repairOf } from "../../scenarios/plan/faults.ts";
 import { allAbilitiesOf, withMadeFault } from "../../scenarios/plan/interrupt-faults.ts";
 import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
@@ -71,8 +71,8 @@ describe("the plans of a store", () => {
     const { pace, ...world } = withFewCalls(guestProfile);
     const light = (plans: readonly Plan[]) => plans.filter(({ features }) => features?.includes("load-of/light"));
     const [usual, long] = [
-      light(simulated.slice(0, 30)),
-      light(plansOf(30, {}, { ...world, pace: { ...pace, stretches: [3] } })),
+      light(simulated.slice(0, 80)),
+      light(plansOf(80, {}, { ...world, pace: { ...pace, stretches: [3] } })),
     ];
     const callsForEachFault = (plans: readonly Plan[]) => plans.flatMap(callsOf).length / faultsOf(plans).length;
     expect(faultsOf(long).length).toBeGreaterThan(2 * faultsOf(usual).length);
@@ -83,7 +83,11 @@ describe("the plans of a store", () => {
     const rows = Object.entries(storeFeatures(facts)).flatMap(([kind, { features }]) =>
       Object.keys(features).map((name) => `${kind}/${name}`),
     );
-    expect(simulated.flatMap(({ features = [] }) => features)).toEqual(expect.arrayContaining(rows));
+    const scenario = storeScenario(facts);
+    const outlines = Array.from({ length: 1_000 }, (_, seed) =>
+      scenario.outlineOf(variantStreamOf(scenario, randomOf(seed)), guestProfile),
+    );
+    expect(outlines.flatMap(({ names }) => names)).toEqual(expect.arrayContaining(rows));
   });
 
   test("keep the faults that only the simulator has", () => {
@@ -136,6 +140,35 @@ describe("the plans of a store", () => {
     expect(new Set(writers.map(({ home }) => home)).size).toBe(3);
   });
 
+  test("let a node miss many writes, and disturb its return only with faults that the store survives", () => {
+    const catchUpsOf = (plans: readonly Plan[]) => plans.filter((it) => it.features?.[1] === "faults-of/catch-ups");
+    const plans = catchUpsOf(simulated).filter(
+      ({ features }) => features?.join() === "load-of/backlogs,faults-of/catch-ups",
+    );
+    for (const { faults, ...plan } of plans) {
+      const away = faults.find(({ fault }) => repairOf(fault) !== undefined) ?? expect.unreachable();
+      const back =
+        faults.find(({ fault }) => fault.fault === repairOf(away.fault)?.fault)?.atMs ?? plan.phases.safetyMs;
+      const missed = callsOf({ ...plan, faults }).filter(({ atMs }) => atMs > away.atMs && atMs < back);
+      expect([plan.seed, missed.length >= 12 || back - away.atMs < 1_000]).toEqual([plan.seed, true]);
+    }
+    expect(namesOf(plans)).toEqual(expect.arrayContaining(["stall", "slowDisk", "slowLinks"]));
+    const scenario = storeScenario({ ...facts, exceptFaults: ["pause", "slowLinks", "slowDisk"] });
+    const unfitted = simulated.map(({ seed }) =>
+      generatePlan(scenario, { seed, random: randomOf(seed), world: guestProfile }),
+    );
+    expect(namesOf(catchUpsOf(unfitted)).filter((name) => /^(?:stall|slow|lag)/.test(name))).toEqual([]);
+  });
+
+  test("aim their calls at late faults as well as at early ones", () => {
+    const light = simulated.filter(({ features = [] }) => features.includes("load-of/light"));
+    const countIn = (half: number): number =>
+      light.flatMap((plan) =>
+        callsOf(plan).filter(({ atMs }) => atMs > 0 && Math.floor((2 * atMs) / plan.phases.safetyMs) === half),
+      ).length;
+    expect(countIn(1)).toBeGreaterThan(0.2 * countIn(0));
+  });
+
   test("have a steady load for the default seed, so that a single run gives each check its evidence", () => {
     expect(simulated[1]?.features).toContain("load-of/steady");
   });
@@ -156,7 +189,7 @@ describe("the plans of a store", () => {
       expect(phases.safetyMs).toBeGreaterThan(phases.faultsMs ?? Number.POSITIVE_INFINITY);
   });
 
-  test("repeat operations beside writes, at a node that a fault has just hit, and crash it afterwards", () => {
+  test("repeat operations beside writes, at a node that a fault has just hit, and take it away afterwards", () => {
     const episodes = plansOf(120, {
       operations: ["snapshot"],
       exceptFaults: ["slowLinks", "slowDisk", "failingDisk", "clockJump"],
@@ -171,11 +204,11 @@ describe("the plans of a store", () => {
           meetsWrites: writes.length > 0,
           isRepeated: near.some((it) => it.atMs !== atMs && it.fault.fault === "operation"),
           followsFault: near.some((it) => it.atMs < atMs && it.fault.fault !== "operation"),
-          precedesCrash: near.some((it) => it.atMs > atMs && it.fault.fault === "kill"),
+          precedesOutage: near.some((it) => it.atMs > atMs && ["kill", "isolate", "pause"].includes(it.fault.fault)),
         };
       }),
     );
-    for (const kind of ["meetsWrites", "isRepeated", "followsFault", "precedesCrash"] as const)
+    for (const kind of ["meetsWrites", "isRepeated", "followsFault", "precedesOutage"] as const)
       expect([kind, episodes.filter((it) => it[kind]).length > episodes.length / 5]).toEqual([kind, true]);
   });
 

@@ -1,5 +1,5 @@
 /*
- * The check `restarts`. After the first final reads, each node is killed and started once, the leader first, and the final
+ * The check `restarts`. After the first final reads, each node is killed and started, the leader first, and the final
  * reads are repeated under each new leader. Otherwise damage on the disk or in the state of a follower would stay unseen.
  */
 import { type CheckResult, resultOf, type Violation } from "../../check/verdict.ts";
@@ -8,12 +8,15 @@ import { type AuditWorld, askAgainMs } from "./audited.ts";
 
 /** An election gets this many times `failoverMs`. A store without one keeps its leader. */
 const electionFactor = 4;
+/** A leader that has restarted already is killed again so many times, so that the remaining nodes get to lead first. */
+const depositionsMax = 2;
 
 export class RestartAudit {
   readonly #world: AuditWorld;
   readonly #restarted = new Set<number>();
   readonly #violations: Violation[] = [];
   #ready = 0;
+  #depositions = 0;
 
   constructor(world: AuditWorld) {
     this.#world = world;
@@ -32,16 +35,29 @@ export class RestartAudit {
     const { machines, server, isDamaged } = this.#world;
     // A damaged node may refuse to start, or to count for a majority.
     const isWhole = (name: string): boolean => machines.stateOf(name) === "running" && !isDamaged(name);
-    const before = this.#restarted.size;
+    const round = new Set<number>();
     while (server.survivesKills && machines.names.every(isWhole)) {
       const leader = yield* server.leader();
-      const node = [leader ?? 0, ...machines.names.keys()].find((each) => !this.#restarted.has(each));
-      if (node === undefined) break;
+      const node = this.#nextNode(leader);
+      // The state of a new leader is read before its restart, which may cure it.
+      const isUnread = round.size > 0 && node === leader && !this.#restarted.has(node ?? -1);
+      if (node === undefined || isUnread) break;
+      const isRepeated = this.#restarted.has(node);
+      round.add(node);
       if (!(yield* this.#restart(node, node === leader))) return [];
-      this.#ready += 1;
-      if (node === leader) break;
+      if (isRepeated) this.#depositions += 1;
+      else this.#ready += 1;
+      if (node === leader && !isRepeated) break;
     }
-    return [...this.#restarted].slice(before).flatMap((node) => machines.names[node] ?? []);
+    return [...round].flatMap((node) => machines.names[node] ?? []);
+  }
+
+  /** Returns undefined if all have restarted. */
+  #nextNode(leader: number | undefined): number | undefined {
+    const { machines, server } = this.#world;
+    const node = [leader ?? 0, ...machines.names.keys()].find((each) => !this.#restarted.has(each));
+    const mayDepose = leader !== undefined && server.needsOnlyMajority && this.#depositions < depositionsMax;
+    return node !== undefined && mayDepose ? leader : node;
   }
 
   /** Returns whether the node is ready again. */
@@ -51,7 +67,7 @@ export class RestartAudit {
     this.#restarted.add(node);
     yield* makeFault({ fault: "kill", target: member, powerLoss: false });
     const electedMs = leads && server.needsOnlyMajority ? nowMs() + electionFactor * server.failoverMs : 0;
-    while (nowMs() < electedMs && (yield* server.leader()) === undefined) yield* sleep(later, askAgainMs);
+    while (nowMs() < electedMs && (yield* server.leader()) === undefined) yield* sleep(later, server.failoverMs >> 1);
     yield* makeFault({ fault: "restart", target: member });
     // The check `members-stay-up` reports a node that ends.
     for (const untilMs = nowMs() + boundMs; machines.stateOf(member) === "running"; yield* sleep(later, askAgainMs)) {

@@ -187,6 +187,15 @@ describe("the audit of restarts", () => {
     expect(audit()).toMatchObject({ made, checks: [{ verdict: "holds", judged: 3 }] });
   });
 
+  test.each([
+    ["n1 wins the third election", [1, 2, 1, 0], ["kill n2", "reads at n2", "kill n1", "reads at n1"]],
+    ["n1 never wins", [1, 2, 1, 2, 1], ["kill n2", "kill n3", "kill n1", "reads at n2,n3,n1"]],
+  ])("kills a leader again, so that the last node may lead before its restart: %s", (_, leaders, last) => {
+    let restarts = 0;
+    const whyNotReady = () => ready(void restarts++);
+    expect(audit({ whyNotReady, leader: () => ready(leaders[restarts] ?? 1) }).made.slice(4)).toEqual(last);
+  });
+
   test("fails for a node that does not become ready", () => {
     const { made, checks } = audit({ whyNotReady: (node) => ready(node === 2 ? "isReady returns false" : undefined) });
     expect([made.at(-1), checks[0]?.violations]).toMatchObject(["kill n3", [{ rule: "not-ready", member: "n3" }]]);

@@ -66,6 +66,8 @@ export interface LoadShape {
   readonly sources: readonly OperationSource[];
   /** The calls of each such period are due together, so that they overlap. */
   readonly burstEveryMs: number;
+  /** Aimed writes have at least this size. A power loss tears only a record that spans two sectors. */
+  readonly valueBytes?: number;
   /** As in the store file. */
   readonly valueBytesMax?: number | undefined;
 }

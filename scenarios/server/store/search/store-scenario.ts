@@ -17,7 +17,16 @@ import type { WorldProfile } from "../../../plan/profile.ts";
 import type { Scenario, Workload } from "../../../plan/scenario.ts";
 import { oneOf, someOf, withProbability } from "../../../random-values.ts";
 import type { StoreFacts } from "../facts.ts";
-import { type AimedLoad, contention, floods, nearFaults, nearOperations, onEachSide, opening } from "./aimed-load.ts";
+import {
+  type AimedLoad,
+  backlogs,
+  contention,
+  floods,
+  nearFaults,
+  nearOperations,
+  onEachSide,
+  opening,
+} from "./aimed-load.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
 import { classRowsOf, type StoreTopic, storeFeatures, storeTopics } from "./store-topics.ts";
 
@@ -38,6 +47,7 @@ const steadily: AimedLoad = (_, context, shape) => [...storeLoad(callsPerSecond,
 const loads = {
   light: [opening, nearFaults],
   sides: [opening, onEachSide],
+  backlogs: [opening, backlogs],
   steady: [steadily, nearOperations],
   heavy: [opening, nearFaults, floods],
 } as const;
@@ -47,8 +57,8 @@ const loads = {
  * first run of a search has all kinds of faults, and enough calls to give each check its evidence.
  */
 const turns = {
-  broad: { name: "broad", share: 0.5, isFirst: true },
-  heavy: { name: "heavy", share: 0.3 },
+  broad: { name: "broad", share: 1, isFirst: true },
+  heavy: { name: "heavy", share: 1.2 },
 } as const;
 
 const electionTicks = 10;
@@ -66,7 +76,7 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
     faults: [],
     ...fromMenu(menuOf(store, Refusal)),
     // Each topic has had a run by then.
-    branches: { afterRuns: 24, percent: 50 },
+    branches: { afterRuns: 24, percent: 35 },
     durationMs: { sim: 0, real: 0 },
     healAllAtOnce: true,
     awaitsRestarts: true,
@@ -76,16 +86,28 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
 
 function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Menu<Omit<StoreTopic, "share">> {
   const failoverMs = failoverMsOf(store);
-  const shapeOf = (random: Random): LoadShape => ({ ...oneOf(random, loadShapes), valueBytesMax: store.valueBytesMax });
+  const shapeOf = (random: Random): LoadShape => ({
+    ...oneOf(random, loadShapes),
+    valueBytesMax: store.valueBytesMax,
+    valueBytes: oneOf(random, [0, 0, 1_000]),
+  });
   const loadOf = (name: keyof typeof loads, stretch = 1): MainTopic => ({
     name,
     generate: (random) => ({ workload: workloadOf(loads[name], { ...shapeOf(random), stretch }, store) }),
   });
+  // A search chooses among hundreds of recipes for each run.
+  const known = new Map<WorldProfile, readonly StoreTopic[]>();
+  const topicsIn = (profile: WorldProfile): readonly StoreTopic[] => {
+    const topics =
+      known.get(profile) ?? storeTopics(store, profile).flatMap((it) => Array.from({ length: it.share }, () => it));
+    known.set(profile, topics);
+    return topics;
+  };
   return {
     kinds: storeFeatures(store),
     choose({ recipe: random, variant }, profile) {
       const percent = random.below(100);
-      const topics = storeTopics(store, profile).flatMap((topic) => Array.from({ length: topic.share }, () => topic));
+      const topics = topicsIn(profile);
       const [[anyFaults], [faults]] = [topics, someOf(random, topics, 1)];
       if (anyFaults === undefined || faults === undefined)
         throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
@@ -135,7 +157,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
 const auditsOf = (random: Random, { pace }: WorldProfile, store: StoreFacts): NonNullable<Plan["audits"]> => [
   "majority",
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
-  ...(withProbability(random, 25) ? (["restarts"] as const) : []),
+  ...(withProbability(random, 50) ? (["restarts"] as const) : []),
   ...(withProbability(random, 15) && !pace.awaitsRestarts && store.worksWhenIdle !== true ? (["idle"] as const) : []),
 ];
 

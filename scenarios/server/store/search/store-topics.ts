@@ -2,6 +2,7 @@
  * The topics and the features of a store's search. They have only the faults that the store promises to survive.
  */
 import type { Random } from "../../../../core/index.ts";
+import { catchUps } from "../../../generate/catch-ups.ts";
 import {
   type ClassRow,
   type ClassRows,
@@ -9,8 +10,16 @@ import {
   sequenceClasses,
   singleClasses,
 } from "../../../generate/fault-classes.ts";
+import { handovers } from "../../../generate/handovers.ts";
 import { laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
-import { handovers, laggingMembers, type Outage, outageOf, overlapping } from "../../../generate/outages.ts";
+import {
+  bridges,
+  laggingMembers,
+  type Outage,
+  outageOf,
+  overlapping,
+  type Repertoire,
+} from "../../../generate/outages.ts";
 import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../../generate/recipe.ts";
 import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../../generate/sequence.ts";
 import { anyMember } from "../../../generate/swarm.ts";
@@ -34,10 +43,12 @@ export const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
 
 const lagConnections: ClassRow = { kind: "slowLinks", needs: "oneWayDelay", weight: 2, faults: laggingConnections };
 
+const bridge: ClassRow = { kind: "partition", needs: "cut", weight: 2, faults: bridges };
+
 /** The rows of the common table that apply, and those for the damage and the operations that the file names. */
 export function classRowsOf(store: StoreFacts): ClassRows {
   const { survivesDamage = [], operations = [] } = store;
-  const common = Object.entries({ ...singleClasses, ...sequenceClasses, lagConnections }).filter(
+  const common = Object.entries({ ...singleClasses, ...sequenceClasses, lagConnections, bridge }).filter(
     ([, { kind }]) => kind !== undefined && canHave(store, kind),
   );
   const outages = common.flatMap(([, { outage }]) => outage ?? []);
@@ -66,15 +77,16 @@ const relatives: { readonly [name: string]: readonly (StoreFault | Ability)[] } 
 export interface StoreTopic extends MainTopic {
   /** Its runs in each round of a search. */
   readonly share: number;
-  /** Absent: a light load. "sides": writes at each node at each fault. */
-  readonly load?: "sides";
+  /** Absent: a light load. "sides": calls at each node at each fault. "backlogs": many writes during each outage. */
+  readonly load?: "sides" | "backlogs";
   /** Its runs have time for so many elections. Absent: the usual number. */
   readonly elections?: number;
 }
 
 /** The topics of faults. The first has all classes. Empty if none applies. */
 export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopic[] {
-  const rows = Object.values(classRowsOf(store)).filter(({ needs }) => profile.abilities.has(needs));
+  const possible = Object.entries(classRowsOf(store)).filter(([, { needs }]) => profile.abilities.has(needs));
+  const rows = possible.map(([, row]) => row);
   const topic = (name: string, share: number, choose: (random: Random) => readonly FaultClass[]) => ({
     name,
     share,
@@ -86,30 +98,30 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
     const [one, ...other] = someOf(random, classesOf(rows, profile), 2);
     return one === undefined ? [] : [overlapping([one, ...other])];
   };
+  const ofReplicas = (repertoire: Repertoire): StoreTopic[] => {
+    // Damages and operations.
+    const ownClasses = rows.flatMap(({ kind, faults }) => (kind === undefined ? faults : []));
+    return [
+      { ...topic("handovers", 12, () => [handovers(repertoire, ownClasses)]), load: "sides", elections: 7 },
+      { ...topic("catch-ups", 12, () => [catchUps(repertoire)]), load: "backlogs", elections: 7 },
+      topic("lagging-node", 2, () => [laggingMembers(repertoire.outages)]),
+    ];
+  };
   const [outage, ...outages] = rows.flatMap((row) => row.outage ?? []);
-  // Damages and operations.
-  const ownClasses = rows.flatMap(({ kind, faults }) => (kind === undefined ? faults : []));
+  const operations = profile.abilities.has("operations") ? (store.operations ?? []) : [];
+  const has = (row: string): boolean => possible.some(([name]) => name === row);
+  const seesFiles = profile.abilities.has("fileCalls");
   if (rows.length === 0) return [];
   return [
-    topic("any-faults", 2, () => classesOf(rows, profile)),
-    topic("pairs", 2, pairOf),
-    ...(outage && store.nodes > 1
-      ? [
-          topic("lagging-node", 2, () => [laggingMembers([outage, ...outages])]),
-          {
-            ...topic("handovers", 6, () => [
-              handovers([outage, ...outages], ownClasses, profile.abilities.has("fileCalls")),
-            ]),
-            ...({ load: "sides", elections: 7 } as const),
-          },
-        ]
-      : []),
+    topic("any-faults", 3, () => classesOf(rows, profile)),
+    topic("pairs", 3, pairOf),
+    ...(outage && store.nodes > 1 ? ofReplicas({ outages: [outage, ...outages], operations, has, seesFiles }) : []),
     ...Object.entries(relatives).flatMap(([name, kinds]) => {
       const classes = classesOf(
         rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)),
         profile,
       );
-      return classes.length === 0 ? [] : topic(name, classes.length > 3 ? 2 : 1, () => classes);
+      return classes.length === 0 ? [] : topic(name, name === "operations" ? 5 : 2, () => classes);
     }),
   ];
 }
@@ -173,8 +185,8 @@ const damages = (how: DamageKind): FaultClass => ({
 });
 
 /**
- * An operation comes up to three times at one node, mostly just before or after an outage of that node begins or ends. In
- * half of the episodes a crash follows, because an operation has intermediate states, and may have lost writes.
+ * An operation comes up to three times at one node, mostly just before or after an outage of that node begins or ends. Mostly
+ * another outage follows at once, because an operation has intermediate states, and may have lost writes.
  */
 const operationsOf = (name: string, outages: readonly Outage[]): FaultClass => ({
   name: `operations/${name}`,
@@ -189,13 +201,13 @@ const operationsOf = (name: string, outages: readonly Outage[]): FaultClass => (
       const stepMs = hit.length > 0 && withProbability(random, 60) ? episode.untilMs : episode.fromMs;
       return Math.max(1, stepMs + (withProbability(random, 25) ? -upTo(random, 32) : upTo(random, electionMs)));
     });
-    const fromMs = Math.max(...timesMs) + upTo(random, electionMs >> 1);
-    const crashes = outages.filter((by) => by === "kill" || by === "powerLoss");
-    const crash = someOf(random, crashes, random.below(2)).flatMap((by) =>
-      outageOf(by, member, { fromMs, untilMs: fromMs + upTo(random, electionMs) }),
+    const fromMs = Math.max(...timesMs) + upTo(random, electionMs >> 2, 4);
+    const untilMs = fromMs + upTo(random, 3 * electionMs, electionMs >> 3);
+    const next = someOf(random, outages, withProbability(random, 70) ? 1 : 0).flatMap((by) =>
+      outageOf(by, withProbability(random, 70) ? member : anyMember(context), { fromMs, untilMs }),
     );
     const target = withProbability(random, 80) ? member : "leader";
-    return [...hit, ...timesMs.map((ms) => at(ms).operation(target, name)), ...crash];
+    return [...hit, ...timesMs.map((ms) => at(ms).operation(target, name)), ...next];
   },
 });
 
@@ -203,14 +215,17 @@ interface LastingRow extends Required<Pick<ClassRow, "kind" | "needs">> {
   readonly generate: (context: GenerationContext) => readonly PlannedFault[];
 }
 
-/** A large server passes hundreds of sites for one call or one start, and would answer nothing if many of them stalled. */
+/**
+ * A large server passes hundreds of sites for one call or one start, and would answer nothing if many of them stalled for
+ * long. So the stalls of a hundred sites together last at most some seconds.
+ */
 const atFewSites =
   (generate: LastingRow["generate"]): LastingRow["generate"] =>
   (context) => {
-    const percent = oneOf(context.random, [1, 3, 10]);
+    const totalMs = oneOf(context.random, [300, 1_500, 6_000]);
     return generate(context).map(({ atMs, fault }) => ({
       atMs,
-      fault: fault.fault === "stall" ? { ...fault, percent } : fault,
+      fault: fault.fault === "stall" ? { ...fault, percent: Math.min(100, Math.ceil(totalMs / fault.byMs)) } : fault,
     }));
   };
 
