@@ -36,6 +36,8 @@ export const catchUps = (repertoire: Repertoire): FaultClass => ({
     const electionMs = electionMsOf(context);
     const untilMs = fromMs + between(random, { min: (3 * electionMs) >> 1, max: (7 * electionMs) >> 1 });
     const slowMs = between(random, { min: electionMs >> 2, max: 3 * electionMs });
+    // The healing would cut a late episode short.
+    if (fromMs > context.safetyMs >> 1 && untilMs > context.safetyMs) return [];
     const absence = { ...repertoire, random, members, electionMs, fromMs, untilMs, slowMs, member: anyMember(context) };
     const chosen = Object.values(disturbances).filter(
       ({ percent, needs }) => withProbability(random, percent) && (needs === undefined || repertoire.has(needs)),
@@ -55,7 +57,14 @@ const disturbances: { readonly [name: string]: Disturbance } = {
       stallAt(it.fromMs - 150, it.member, { byMs: 2 * (it.untilMs - it.fromMs) + it.slowMs, forMs: 200 }, it),
   },
   // An operation may cut a log, before the catch-up or during it.
-  leaderBefore: { percent: 70, generate: (it) => operationAt(it.untilMs - (it.electionMs >> 3), "leader", it) },
+  leaderBefore: {
+    percent: 70,
+    generate({ random, operations, fromMs, untilMs, electionMs }) {
+      const ms = between(random, { min: fromMs + ((5 * electionMs) >> 2), max: untilMs - (electionMs >> 3) });
+      const count = between(random, { min: 1, max: Math.ceil(operations.length / 2) });
+      return someOf(random, operations, count).map((name) => at(ms).operation("leader", name));
+    },
+  },
   leaderDuring: { percent: 40, generate: (it) => operationAt(duringReturnMs(it), "leader", it) },
   memberDuring: { percent: 25, generate: (it) => operationAt(duringReturnMs(it), it.member, it) },
   // The catch-up is slow.

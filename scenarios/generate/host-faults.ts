@@ -83,6 +83,12 @@ export function rareStalls({ random: root, safetyMs }: GenerationContext): reado
   return [at(0).stall("all", how), ...crashes];
 }
 
+/** Many rare steps stall for about the time of a few writes, which then fall between two locks of one goroutine. */
+export function briefStalls({ random, safetyMs }: GenerationContext): readonly PlannedFault[] {
+  const byMs = anyMagnitude(random, { min: 10, max: 100 });
+  return [at(0).stall("all", { byMs, restMs: byMs, percent: oneOf(random, [20, 60]), watchMs: 200, forMs: safetyMs })];
+}
+
 export const crashesAtCalls: FaultClass = {
   name: "crashesAtCalls",
   generate: ({ fromMs }, { random }) => {

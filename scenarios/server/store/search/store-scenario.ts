@@ -128,10 +128,11 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       const { added, names: features } = featuresFor(main, recipe, random, pace);
       const { settings = {}, ...topic } = joinTopics([...added, main]);
       const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
-      const { elections = 4 } = recipe.faults;
+      const { elections = 4, isLong } = recipe.faults;
       const aimedMs = (recipe.stretch ?? 1) * (1_000 + elections * failoverMs);
       const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : aimedMs;
-      const ms = waitsMs + Math.round(lengthMs * oneOf(random.fork("length"), pace.lengthFactors));
+      const factor = Math.max(isLong ? 1 : 0, oneOf(random.fork("length"), pace.lengthFactors));
+      const ms = waitsMs + Math.round(lengthMs * factor);
       return {
         ...(Object.keys(settings).length > 0 && { settings }),
         ...(main.workload && { workload: main.workload }),

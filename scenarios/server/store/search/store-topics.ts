@@ -11,7 +11,7 @@ import {
   singleClasses,
 } from "../../../generate/fault-classes.ts";
 import { handovers } from "../../../generate/handovers.ts";
-import { laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
+import { briefStalls, laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
 import {
   bridges,
   laggingMembers,
@@ -81,6 +81,8 @@ export interface StoreTopic extends MainTopic {
   readonly load?: "sides" | "backlogs";
   /** Its runs have time for so many elections. Absent: the usual number. */
   readonly elections?: number;
+  /** True: no run of it is shorter, because one episode needs that time. */
+  readonly isLong?: true;
 }
 
 /** The topics of faults. The first has all classes. Empty if none applies. */
@@ -103,7 +105,7 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
     const ownClasses = rows.flatMap(({ kind, faults }) => (kind === undefined ? faults : []));
     return [
       { ...topic("handovers", 12, () => [handovers(repertoire, ownClasses)]), load: "sides", elections: 7 },
-      { ...topic("catch-ups", 12, () => [catchUps(repertoire)]), load: "backlogs", elections: 7 },
+      { ...topic("catch-ups", 12, () => [catchUps(repertoire)]), load: "backlogs", elections: 6, isLong: true },
       topic("lagging-node", 2, () => [laggingMembers(repertoire.outages)]),
     ];
   };
@@ -233,6 +235,7 @@ const atFewSites =
 const lastingRows: { readonly [name: string]: LastingRow } = {
   stalls: { kind: "pause", needs: "goroutines", generate: atFewSites(lastingStalls) },
   rareStalls: { kind: "pause", needs: "goroutines", generate: atFewSites(rareStalls) },
+  briefStalls: { kind: "pause", needs: "goroutines", generate: briefStalls },
   slowDisks: {
     kind: "slowDisk",
     needs: "slowSync",
