@@ -66,7 +66,13 @@ const bugs = readdirSync(folder)
 const occasionOf = (bug: string): string => wordsOf(`occasion ${bug.replaceAll("-", " ")}`);
 
 setV8Flags(0, true);
-const subjectWith = async (bug: string) => subjectOf(await guestOfTarget(`${join(folder, "store.ts")}:bug=${bug}`));
+async function subjectWith(bug: string) {
+  const target = `${join(folder, "store.ts")}:bug=${bug}`;
+  const guest = await guestOfTarget(target);
+  if (guest === undefined) throw new Error(`${target} is no simulated server`);
+  return subjectOf(guest);
+}
+
 const correct = await subjectWith("none");
 const subjects = new Map<string, typeof correct>();
 for (const bug of bugs) subjects.set(bug, await subjectWith(bug));
