@@ -83,6 +83,32 @@ export const crashesAt = (moments: readonly CriticalMoment[]): FaultClass => ({
   },
 });
 
+/** One call fails just after a sync. So the error meets a later step of a write, and not only the append to the log. */
+export const errorsAfterSyncs: FaultClass = {
+  name: "errorsAfterSyncs",
+  generate: ({ fromMs, untilMs }, { random }) => {
+    const forMs = untilMs - fromMs;
+    return [
+      at(fromMs).interrupt({ after: "synced", by: "failDisk", count: 1 + random.below(6), forMs: forMs >> 1 }),
+      at(untilMs).restart("all"),
+    ];
+  },
+};
+
+/** A member that ignores a failed sync has acknowledged data that only a power loss takes from it. */
+export const powerLossesAfterErrors: FaultClass = {
+  name: "powerLossesAfterErrors",
+  generate: ({ fromMs, untilMs }, { random, members }) => {
+    const targets = someOf(random, members, between(random, { min: 1, max: members.length }));
+    const [persistent, lossMs] = [withProbability(random, 70), between(random, { min: fromMs, max: untilMs })];
+    return [
+      ...targets.map((target) => at(fromMs).failSync(target, { persistent })),
+      ...targets.flatMap((target) => [at(lossMs).powerLoss(target), at(lossMs).mendDisk(target)]),
+      at(untilMs).restart("all"),
+    ];
+  },
+};
+
 /** The other members need no election and keep writing, so the follower has stale data at once. */
 export const isolatedFollowers: FaultClass = {
   name: "isolatedFollowers",

@@ -160,6 +160,19 @@ describe("the plans of a store", () => {
     expect(namesOf(catchUpsOf(unfitted)).filter((name) => /^(?:stall|slow|lag)/.test(name))).toEqual([]);
   });
 
+  test("let syncs fail at several nodes while writes come, and then cut the power of those nodes", () => {
+    const plans = plansOf(300, { exceptFaults: ["partition", "pause", "slowLinks", "slowDisk", "clockJump"] });
+    const episodes = plans.flatMap((plan) =>
+      plan.faults.flatMap(({ atMs, fault }, position) => {
+        const [second, loss] = plan.faults.slice(position + 1).map((it) => it.fault.fault);
+        const hasWrites = callsOf(plan).some((it) => it.operation.op === "put" && Math.abs(it.atMs - atMs) < 8);
+        return fault.fault === "failSync" && second === "failSync" && loss === "kill" ? hasWrites : [];
+      }),
+    );
+    expect(episodes.filter((hasWrites) => hasWrites).length).toBeGreaterThan(episodes.length / 2);
+    expect(faultsOf(plans)).toContainEqual(expect.objectContaining({ after: "synced", by: "failDisk" }));
+  });
+
   test("aim their calls at late faults as well as at early ones", () => {
     const light = simulated.filter(({ features = [] }) => features.includes("load-of/light"));
     const countIn = (half: number): number =>

@@ -15,10 +15,10 @@ import {
   backlog,
   beforeRepair,
   compared,
-  duringOperations,
   eachSide,
   flood,
   type Moment,
+  meetingWrites,
   missed,
   momentsOf,
   several,
@@ -61,7 +61,7 @@ export const nearFaults = aimed((moments, context, shape) => {
   const { random } = context;
   // Each run spends its calls on other aims.
   const aims = [
-    { aim: duringOperations, percent: 100 },
+    { aim: meetingWrites, percent: 100 },
     { aim: around, percent: 80 },
     { aim: eachSide, percent: oneOf(random, [0, 30, 80]) },
     { aim: missed, percent: oneOf(random, [20, 50, 90]) },
@@ -93,7 +93,7 @@ export const onEachSide = aimed((moments, context, shape) => {
 /** All calls of a run in which nodes fall far behind. */
 export const backlogs = aimed((moments, context, shape) => [
   ...moments.flatMap((moment) => backlog(moment, context, shape)),
-  ...moments.flatMap((moment) => duringOperations(moment, context, shape).slice(0, 1)),
+  ...moments.flatMap((moment) => meetingWrites(moment, context, shape).slice(0, 1)),
   ...probesOf(context),
 ]);
 
@@ -115,7 +115,7 @@ export const opening = aimed((_, __, { sources }) => [{ fromMs: 0, calls: 5, sou
 
 /** Even a steady load is too thin to meet an operation. */
 export const nearOperations = aimed((moments, context, shape) =>
-  moments.flatMap((moment) => duringOperations(moment, context, shape)),
+  moments.flatMap((moment) => meetingWrites(moment, context, shape)),
 );
 
 /** Hundreds of calls at once, at two of the faults. */

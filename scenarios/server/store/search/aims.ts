@@ -24,10 +24,11 @@ export interface Moment {
 
 const outages: readonly FaultName[] = ["kill", "terminate", "pause", "isolate", "clogLinks"];
 
-/** Lasting faults begin with the run, and have no moment. Calls would use up the syncs for which an interrupt waits. */
+/** Lasting faults begin with the run, and have no moment. Calls would use up the syncs for which an outage waits. */
 export function momentsOf(context: GenerationContext): Moment[] {
   const { faults: all = [], safetyMs } = context;
-  const awaitsSync = ({ fault }: PlannedFault): boolean => fault.fault === "interrupt" && fault.after === "synced";
+  const awaitsSync = ({ fault }: PlannedFault): boolean =>
+    fault.fault === "interrupt" && fault.after === "synced" && fault.by !== "failDisk";
   const planned = all.filter((it) => !awaitsSync(it));
   const absencesOf = ({ atMs, fault }: PlannedFault) => {
     if (!outages.includes(fault.fault) || !("target" in fault)) return [];
@@ -53,9 +54,12 @@ export const around: Aim = ({ atMs }, context, { sources }) => {
   return several(oneOf(random, [1, 1, 3]), () => ({ fromMs, calls: oneOf(random, [1, 2]), sources }));
 };
 
-/** An operation takes a few milliseconds. No later write hides the loss of a new key. */
-export const duringOperations: Aim = ({ atMs, faults }, { random }) =>
-  faults.some(({ fault }) => fault.fault === "operation")
+const needsWrites = ({ fault }: PlannedFault): boolean =>
+  fault.fault === "interrupt" ? fault.by === "failDisk" : ["operation", "failSync", "failFile"].includes(fault.fault);
+
+/** An operation takes a few milliseconds, and only a write meets an error of the disk. No later write hides a new key. */
+export const meetingWrites: Aim = ({ atMs, faults }, { random }) =>
+  faults.some(needsWrites)
     ? several(3, () => ({ fromMs: atMs + upTo(random, 8) - 2, calls: 2, sources: [newKeys(1), writes(1)] }))
     : [];
 

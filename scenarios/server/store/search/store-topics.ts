@@ -14,10 +14,12 @@ import { handovers } from "../../../generate/handovers.ts";
 import { briefStalls, laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
 import {
   bridges,
+  errorsAfterSyncs,
   laggingMembers,
   type Outage,
   outageOf,
   overlapping,
+  powerLossesAfterErrors,
   type Repertoire,
 } from "../../../generate/outages.ts";
 import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../../generate/recipe.ts";
@@ -41,16 +43,21 @@ export const survives = ({ exceptFaults = [] }: StoreFacts, kind: StoreFault): b
 export const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
   survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
 
-const lagConnections: ClassRow = { kind: "slowLinks", needs: "oneWayDelay", weight: 2, faults: laggingConnections };
-
-const bridge: ClassRow = { kind: "partition", needs: "cut", weight: 2, faults: bridges };
+/** The classes that only stores get. */
+const ownRows: ClassRows = {
+  lagConnections: { kind: "slowLinks", needs: "oneWayDelay", weight: 2, faults: laggingConnections },
+  bridges: { kind: "partition", needs: "cut", weight: 2, faults: bridges },
+  errorsAfterSyncs: { kind: "failingDisk", needs: "fileCalls", weight: 3, faults: errorsAfterSyncs },
+};
+const ofPowerLosses: ClassRows = {
+  powerLossesAfterErrors: { kind: "failingDisk", needs: "failingSync", weight: 2, faults: powerLossesAfterErrors },
+};
 
 /** The rows of the common table that apply, and those for the damage and the operations that the file names. */
 export function classRowsOf(store: StoreFacts): ClassRows {
   const { survivesDamage = [], operations = [] } = store;
-  const common = Object.entries({ ...singleClasses, ...sequenceClasses, lagConnections, bridge }).filter(
-    ([, { kind }]) => kind !== undefined && canHave(store, kind),
-  );
+  const all = { ...singleClasses, ...sequenceClasses, ...ownRows, ...(survives(store, "powerLoss") && ofPowerLosses) };
+  const common = Object.entries(all).filter(([, { kind }]) => kind !== undefined && canHave(store, kind));
   const outages = common.flatMap(([, { outage }]) => outage ?? []);
   return Object.fromEntries([
     ...common,
@@ -73,6 +80,9 @@ const relatives: { readonly [name: string]: readonly (StoreFault | Ability)[] } 
   "damaged-disks": ["diskDamage"],
   operations: ["operations"],
 };
+
+/** The other topics meet crashes and cuts all the time, but these faults only by chance. */
+const sharesOfRelatives: { readonly [name: string]: number } = { operations: 5, disks: 4 };
 
 export interface StoreTopic extends MainTopic {
   /** Its runs in each round of a search. */
@@ -123,7 +133,7 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
         rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)),
         profile,
       );
-      return classes.length === 0 ? [] : topic(name, name === "operations" ? 5 : 2, () => classes);
+      return classes.length === 0 ? [] : topic(name, sharesOfRelatives[name] ?? 2, () => classes);
     }),
   ];
 }
