@@ -123,7 +123,7 @@ export class RunList {
     }
   }
 
-  /** Gives stored causes this smaller plan. It may show its bug with another cause, which would excuse more than the runs met. */
+  /** Replaces the plans of stored causes. A shrunk plan adds no cause, because that would excuse a failure which no run has had. */
   storeShrunk(shrunk: RunResult<AnyPlan>): void {
     if (this.#stored.size === 0) return;
     for (const finding of findingsOf(shrunk))

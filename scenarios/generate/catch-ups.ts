@@ -8,7 +8,7 @@ import { at } from "../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../random-values.ts";
 import { fileSteps } from "./fault-classes.ts";
 import { sitesOf, stallMsMax } from "./host-faults.ts";
-import { outageOf, type Repertoire } from "./outages.ts";
+import { type Means, outageOf, type Repertoire } from "./outages.ts";
 import { type Episode, electionMsOf, type FaultClass } from "./sequence.ts";
 import { anyMember } from "./swarm.ts";
 
@@ -23,8 +23,7 @@ interface Absence extends Episode, Repertoire, Pick<GenerationContext, "random" 
 interface Disturbance {
   /** The share of the episodes that have it. */
   readonly percent: number;
-  /** A row of the table of fault classes. */
-  readonly needs?: string;
+  readonly needs?: Means;
   readonly generate: (absence: Absence) => readonly PlannedFault[];
 }
 
@@ -99,13 +98,12 @@ const disturbances: { readonly [name: string]: Disturbance } = {
     needs: "stall",
     generate: (it) => stallAt(it.untilMs - 1, "leader", { byMs: it.slowMs, forMs: it.electionMs }, it),
   },
-  // Most changes of files just after the return belong to the catch-up.
-  crashAtFileStep: {
-    percent: 25,
-    needs: "crashesAtFileSteps",
+  // Most changes of files just after the return belong to the catch-up, so this breaks it off.
+  outageAtFileStep: {
+    percent: 50,
+    needs: "fileSteps",
     generate({ random, outages, untilMs, electionMs }) {
-      const by = outages.includes("powerLoss") ? oneOf(random, ["kill", "powerLoss"]) : "kill";
-      const how = { by, count: 1 + random.below(3), forMs: upTo(random, electionMs >> 1) };
+      const how = { by: oneOf(random, outages), count: upTo(random, 6), forMs: upTo(random, 4 * electionMs, 16) };
       return someOf(random, fileSteps, 1).map((after) => at(untilMs).interrupt({ ...how, after }));
     },
   },

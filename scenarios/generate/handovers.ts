@@ -33,7 +33,7 @@ export const handovers = (repertoire: Repertoire, others: readonly FaultClass[])
     const style: Style = {
       outages: outagesOf(repertoire, random),
       delayMs: repertoire.has("slowLinks") ? oneOf(random, [0, delayMs]) : 0,
-      secondPercent: repertoire.seesFiles ? oneOf(random, [0, 0, 50]) : 0,
+      secondPercent: repertoire.has("fileSteps") ? oneOf(random, [0, 0, 50]) : 0,
       others: someOf(random, others, 1),
       otherPercent: oneOf(random, [0, 40, 80]),
     };

@@ -2,7 +2,7 @@
  * Fault classes that hit several members, or let other classes overlap. They need nothing of the server, and take their
  * times from the election timeout.
  */
-import type { Interrupt, PlannedFault } from "../plan/faults.ts";
+import type { FaultName, Interrupt, PlannedFault } from "../plan/faults.ts";
 import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
@@ -15,15 +15,15 @@ type Crash = "kill" | "powerLoss";
 /** A way to take one member out of the cluster for a while. */
 export type Outage = Extract<Interrupt["by"], Crash | "terminate" | "pause" | "isolate" | "clogLinks">;
 
+/** A single fault, or interrupts that wait for a change of a file. */
+export type Means = FaultName | "fileSteps";
+
 /** The faults that a store survives and its world can make. */
 export interface Repertoire {
   readonly outages: readonly [Outage, ...Outage[]];
   /** Those of the store file. */
   readonly operations: readonly string[];
-  /** An interrupt can wait for a change of a file. */
-  readonly seesFiles: boolean;
-  /** Whether it has that row of the table of fault classes. */
-  readonly has: (row: string) => boolean;
+  readonly has: (means: Means) => boolean;
 }
 
 /** The fault of one member for the length of an episode, and its repair. */

@@ -17,7 +17,7 @@ interface Period {
   readonly sinceMs: number;
   /** False: the period has ended. */
   readonly isCalm: () => boolean;
-  /** The nodes that the audit itself has paused. */
+  /** The nodes that the audit itself has paused. If there are any, the first of `nodes` is the leader. */
   readonly paused: readonly string[];
 }
 
@@ -78,11 +78,10 @@ export class MajorityAudit {
     if (this.#hasNeededFollowers || !isWhole || !server.needsOnlyMajority || !server.survivesPauses) return;
     this.#hasNeededFollowers = true;
     const leader = names[(yield* server.leader()) ?? -1];
-    const [followers, minority] = [names.filter((name) => name !== leader), (names.length - 1) >> 1];
-    for (const away of [followers.slice(0, minority), followers.slice(-minority)]) {
-      if (leader === undefined || this.#violation !== undefined) return;
-      const nodes = [leader, ...followers.filter((name) => !away.includes(name))];
-      const paused = away.filter((name) => machines.pause(name));
+    if (leader === undefined) return;
+    for (const nodes of smallestMajoritiesOf(leader, this.#world)) {
+      if (this.#violation !== undefined) return;
+      const paused = names.filter((name) => !nodes.includes(name) && machines.pause(name));
       const isCalm = (): boolean => nodes.every((name) => machines.stateOf(name) === "running");
       yield* this.#write({ nodes, sinceMs: nowMs(), isCalm, paused });
       for (const name of paused) machines.resume(name);
@@ -126,10 +125,29 @@ export class MajorityAudit {
   }
 }
 
+/** Each begins with the leader, and has no node to spare. Together they have every node that a majority can need. */
+function smallestMajoritiesOf(leader: string, { server, machines: { names } }: AuditWorld): (readonly string[])[] {
+  const majorities: (readonly string[])[] = [];
+  const isTried = (name: string): boolean => majorities.some((nodes) => nodes.includes(name));
+  const followers = names.filter((name) => name !== leader);
+  for (const needed of followers) {
+    if (isTried(needed)) continue;
+    let nodes = [leader, ...followers];
+    for (const spare of [...followers.filter(isTried), ...followers].filter((name) => name !== needed)) {
+      const fewer = nodes.filter((name) => name !== spare);
+      if (server.writersAmong(fewer).length > 0) nodes = fewer;
+    }
+    if (nodes.length < names.length) majorities.push(nodes);
+  }
+  return majorities;
+}
+
 function violationOf({ nodes, sinceMs, paused }: Period, error: string, world: AuditWorld): Violation {
   const others = world.machines.names.filter((name) => !nodes.includes(name));
   const remedy = others.length === 0 ? undefined : world.server.remedyWithout?.(others);
-  const pause = paused.length === 0 ? "" : ` while this check paused ${paused.join(" and ")}`;
+  const [leader, ...followers] = nodes;
+  const suspects = `so ${followers.join(" or ")} does not help the leader ${leader} to commit`;
+  const pause = paused.length === 0 ? "" : ` while this check paused ${paused.join(" and ")}, ${suspects}`;
   const period = `from ${Math.round(sinceMs)} ms on, but took no write for ${world.boundMs} ms${pause}`;
   const text = `${nodes.join(", ")} were connected and free of faults ${period}; the last error: ${error}`;
   return {

@@ -26,7 +26,7 @@ export interface Wait extends CallingWorld {
   /** Receives the last error of a long wait. */
   readonly tell?: (text: string) => void;
   readonly nowMs: () => number;
-  /** After each error. Default: `retryMs`. */
+  /** After an error, once each node has had one. Default: `retryMs`. */
   readonly pauseMs?: number;
 }
 
@@ -76,7 +76,9 @@ export function* untilReady(wait: Wait): Work<NotReady | undefined> {
       tellsAtMs = 2 * waitedMs;
       wait.tell?.(`waiting for ${node} since ${Math.round(waitedMs / 1_000)} s: ${reason}`);
     }
-    yield* sleep(later, wait.pauseMs ?? retryMs);
+    // The next node may be the leader, and a long pause would use up the time before each node has been asked.
+    const pauseMs = attempt < nodes.length ? retryMs : Math.min(wait.pauseMs ?? retryMs, startMsOf(store) >> 4);
+    yield* sleep(later, Math.max(retryMs, pauseMs));
   }
 }
 

@@ -156,8 +156,14 @@ export class StoreServer implements Server {
   }
 }
 
+/** `needsAllNodes` comes last, because it switches most of the check off. */
 function remedyWithout(away: readonly string[], { operations, has }: StoreFacts): string {
-  const ofNodes = `if the store cannot work without ${away.join(" and ")}, add needsAllNodes to its file`;
   const mayLackRestore = operations !== undefined && !has.includes("restore");
-  return mayLackRestore ? `${ofNodes}; if an operation can remove a node, add restore` : ofNodes;
+  const remedies = [
+    "let each client call only its own node",
+    "put nodes that do not vote into a group of their own",
+    ...(mayLackRestore ? ["add restore for an operation that removes a node"] : []),
+    `or add needsAllNodes if the store cannot work without ${away.join(" and ")}`,
+  ];
+  return `if the server is correct, change the file: ${remedies.join(", ")}`;
 }

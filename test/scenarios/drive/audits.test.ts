@@ -105,8 +105,28 @@ describe("the audit of each follower", () => {
     ["n1", "n3"],
     ["n3", "n1"],
   ])("fails if %s stays behind, and resumes %s", (behind, other) => {
-    const detail = expect.stringMatching(`^n2, ${behind} were connected.*while this check paused ${other}`);
+    const detail = expect.stringMatching(
+      `^n2, ${behind} were connected.*while this check paused ${other}, so ${behind} does not help`,
+    );
     expect(audit([behind])).toMatchObject({ checks: [{ verdict: "violated", detail }], paused: [] });
+  });
+
+  test.each([
+    ["five voters", ["n1", "n2", "n3", "n4", "n5"], ["n3,n4", "n1,n5"]],
+    ["three voters and a group of two", ["n1", "n2", "n3"], ["n3", "n1"]],
+  ])("needs each follower of %s", (_, voters, expected) => {
+    const all = ["n1", "n2", "n3", "n4", "n5"];
+    const writersAmong = (calm: readonly string[]) =>
+      2 * voters.filter((name) => calm.includes(name)).length > voters.length &&
+      all.every((name) => voters.includes(name) || calm.includes(name))
+        ? calm
+        : [];
+    const rounds: string[] = [];
+    const writeAt = () => ready(void rounds.push([...paused].join()));
+    const { world, clock, paused } = clusterOf({ writersAmong, writeAt });
+    launch(new MajorityAudit({ ...world, machines: { ...world.machines, names: all } }, () => []).needEachFollower());
+    clock.run();
+    expect(rounds).toEqual(expected);
   });
 
   test.each([{ survivesPauses: false }, { needsOnlyMajority: false }])("spares a store with %o", (changes) => {

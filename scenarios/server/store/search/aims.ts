@@ -91,7 +91,7 @@ export const missed: Aim = ({ atMs, nextMs }, context, { sources }) => {
 
 /**
  * So many writes that the other nodes may cut their logs while one is away. That node is at work when it goes, and more
- * writes come while it catches up. If it was the leader, it may also keep writes that no other node has.
+ * writes come while it catches up. A node that the fault names also gets writes, which it keeps if it was the leader.
  */
 export const backlog: Aim = ({ atMs, absence }, context) => {
   if (absence === undefined) return [];

@@ -121,13 +121,13 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
   };
   const [outage, ...outages] = rows.flatMap((row) => row.outage ?? []);
   const operations = profile.abilities.has("operations") ? (store.operations ?? []) : [];
-  const has = (row: string): boolean => possible.some(([name]) => name === row);
-  const seesFiles = profile.abilities.has("fileCalls");
+  const has: Repertoire["has"] = (means) =>
+    means === "fileSteps" ? profile.abilities.has("fileCalls") : possible.some(([name]) => name === means);
   if (rows.length === 0) return [];
   return [
     topic("any-faults", 3, () => classesOf(rows, profile)),
     topic("pairs", 3, pairOf),
-    ...(outage && store.nodes > 1 ? ofReplicas({ outages: [outage, ...outages], operations, has, seesFiles }) : []),
+    ...(outage && store.nodes > 1 ? ofReplicas({ outages: [outage, ...outages], operations, has }) : []),
     ...Object.entries(relatives).flatMap(([name, kinds]) => {
       const classes = classesOf(
         rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)),
