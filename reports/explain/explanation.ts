@@ -163,10 +163,10 @@ function groupsText(history: RunResult["history"]): string | undefined {
   return `the groups are ${named.map(([group, own]) => `${group} (${own.join(", ")})`).join(" and ")}`;
 }
 
-/** The faults of a history always stay. */
+/** The faults of a history always stay, and so do the calls of its violation, which many faults may follow. */
 function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
-  const stays = ({ kind, atMs }: StoryStep, at: number) =>
-    at >= steps.length - stepsMax || (kind === "fault" && atMs !== undefined);
+  const stays = ({ kind, atMs, call, isEvidence }: StoryStep, at: number) =>
+    at >= steps.length - stepsMax || (atMs !== undefined && (kind === "fault" || (isEvidence && call !== undefined)));
   const kept = steps.filter(stays);
   const left = steps.length - kept.length;
   return left <= 1 ? steps : [{ kind: "step", text: `… ${countText(left)} earlier steps` }, ...kept];
