@@ -1,6 +1,7 @@
 /*
  * Measures drills. The load generator and a recording drill take turns on the same three members, each with 64 clients
- * that put values of 256 bytes. Then a search runs on our members.
+ * that put values of 256 bytes. Then a search runs on our members. The time that it spends on starting, settling and
+ * checking includes the exercises, which are tests themselves.
  *
  *     npm run build && node --import tsx test/bench/drill.ts [--search-s 150]
  */

@@ -1,5 +1,7 @@
 /*
  * Measures `simulate` as it is installed, so `npm run build` comes first. Prints one JSON object for each figure.
+ * Its processes need two further promises at each `await`, so that a killed process can stop there. The measured program
+ * does little else than wait, so it shows much of this cost.
  *
  *     node --import tsx test/bench/simulate.ts
  */

@@ -1,6 +1,13 @@
 /*
  * Each planted bug has a reproduction that passes on the sources and fails on sources with the bug. These tests fail when
  * a change of the product removes a bug's effect, or when a reproduction no longer covers the code with the bug.
+ *
+ * Some bugs of other systems have no file, because the design excludes them:
+ * - A reply is the result of applying its entry, so it cannot precede the apply.
+ * - Snapshots are views of the backend, so no clean-up can delete one that is being sent.
+ * - A membership change takes effect when it is applied, so no truncation must undo one.
+ * - Members do not remember requests, so none answers a retry from an attempt that is only logged.
+ * - No log entry changes its meaning between versions.
  */
 import { describe, expect, test } from "vitest";
 import { readBugs } from "./command/planted-bugs.ts";

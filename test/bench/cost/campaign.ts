@@ -1,6 +1,8 @@
 /*
  * Measures `faultline sim mixed-everything` on two threads, by the wall clock. Unlike scopes.ts, it includes the start, the
  * messages between threads, and the competition of both threads with V8's compiler. It reports each half of the seeds.
+ * Most runs of `mixed-everything` are short. The first half of the campaign on two cores includes V8's compilation on both
+ * threads. The share of the checks is that of a long campaign, which checks several histories together.
  *
  *     npm run build && node --import tsx test/bench/cost/campaign.ts
  */
