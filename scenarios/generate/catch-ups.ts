@@ -109,6 +109,13 @@ const disturbances: { readonly [name: string]: Disturbance } = {
   },
   // The cluster must rely on the member, or the member on what it has stored.
   anyOutage: { percent: 30, generate: (it) => outageAt(duringReturnMs(it), it.members, it) },
+  lossOfAll: {
+    percent: 12,
+    generate: ({ outages, members, untilMs, slowMs }) => {
+      const episode = { fromMs: untilMs + slowMs, untilMs: untilMs + slowMs + 50 };
+      return outages.includes("powerLoss") ? members.flatMap((name) => outageOf("powerLoss", name, episode)) : [];
+    },
+  },
   nextOutage: { percent: 30, generate: (it) => outageAt(it.untilMs + 2 * it.slowMs, [it.member], it) },
 };
 

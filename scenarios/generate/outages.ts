@@ -150,6 +150,25 @@ export const laggingMembers = (outages: readonly [Outage, ...Outage[]]): FaultCl
   },
 });
 
+/** The faults that show the commonest mistakes: a leader is cut off, one is paused, one is killed, and all members lose power. */
+export const commonestOutages = (outages: readonly Outage[]): FaultClass => ({
+  name: "commonestOutages",
+  generate: ({ fromMs }, context) => {
+    const electionMs = electionMsOf(context);
+    const stops = (["isolate", "pause", "kill", "powerLoss"] as const).filter((by) => outages.includes(by));
+    return stops.flatMap((by, turn) => {
+      const beginMs = fromMs + 3 * turn * electionMs;
+      const episode = { fromMs: beginMs, untilMs: beginMs + (by === "powerLoss" ? electionMs >> 2 : 2 * electionMs) };
+      // A role may belong to another member by the time of the repair.
+      const targets = by === "powerLoss" ? context.members : ["leader"];
+      return [
+        ...targets.flatMap((it) => outageOf(by, it, episode).slice(0, 1)),
+        ...outageOf(by, "all", episode).slice(1),
+      ];
+    });
+  },
+});
+
 /** Two episodes of these classes, in either order. The second begins soon after a step of the first, or within it. */
 export const overlapping = (classes: readonly [FaultClass, ...FaultClass[]]): FaultClass => ({
   name: "overlapping",

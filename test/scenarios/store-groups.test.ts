@@ -38,6 +38,21 @@ test("the nodes are numbered through the groups", () => {
   ]);
 });
 
+test("a long pause between questions leaves time to ask each node whether it leads", () => {
+  const clock = virtualClock();
+  const call: StoreCall = (method, node, _args, done) => {
+    const value = method !== "isLeader" || (node === 3 && clock.nowMs() > 1_000);
+    clock.later(0, () => Reflect.apply(done, undefined, [{ value }]));
+    return works;
+  };
+  const world = { ...clock, call, names: ["n1", "n2", "n3", "n4"], random: new SimRandom(1), isRunning: works };
+  const server = new StoreServer(factsWith({}), { ...world, file: { name: "s.ts", placeOf: () => "" } });
+  const results: unknown[] = [];
+  launch(server.untilReady({ problem: () => undefined, pauseMs: 15_000 }), (late) => results.push(late));
+  clock.run();
+  expect(results).toEqual([undefined]);
+});
+
 test("only the named groups get setUp, reads and writes, but each node is asked whether it serves", () => {
   const { server, clock, called } = serverWith();
   launch(server.untilReady({ problem: () => undefined }));

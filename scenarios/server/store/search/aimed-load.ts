@@ -113,9 +113,13 @@ const probesOf = ({ safetyMs, callsUntilMs }: GenerationContext): Volley[] =>
 /** Writes before the first fault, because a store that is slow to recover may acknowledge nothing until the healing. */
 export const opening = aimed((_, __, { sources }) => [{ fromMs: 0, calls: 5, sources: [writes(4), ...sources] }]);
 
-/** Even a steady load is too thin to meet an operation. */
-export const nearOperations = aimed((moments, context, shape) =>
-  moments.flatMap((moment) => meetingWrites(moment, context, shape)),
+/** Even a steady load is too thin to meet an operation, the first moment of a new leader, or the last one of an old leader. */
+export const besideSteady = aimed((moments, context, shape) =>
+  moments.flatMap((moment, position) => [
+    ...meetingWrites(moment, context, shape),
+    ...(moment.absence?.target === "leader" ? afterNews(moment, context, shape) : []),
+    ...(moments[position - 1]?.absence?.target === "leader" ? beforeRepair(moment, context, shape) : []),
+  ]),
 );
 
 /** Hundreds of calls at once, at two of the faults. */

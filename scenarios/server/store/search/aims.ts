@@ -139,7 +139,11 @@ function readsAt(fromMs: number, context: GenerationContext, { keys }: LoadShape
 export const afterNews: Aim = ({ atMs, nextMs }, context, { sources }) => {
   const { random } = context;
   if (nextMs - atMs < electionMsOf(context) >> 2) return [];
-  const volley = { fromMs: atMs, calls: 3, sources: withProbability(random, 70) ? [gets(1)] : sources };
+  const volley = {
+    fromMs: atMs,
+    calls: oneOf(random, [3, 6]),
+    sources: withProbability(random, 70) ? [gets(1)] : sources,
+  };
   // Without a write just before the fault, an old state would give the right answer too.
   const written = { fromMs: atMs - 4 - upTo(random, 32), calls: 2, sources: [writes(1)] };
   return [written, ...atEachNode(context, { ...volley, followsLog: true })];

@@ -20,15 +20,15 @@ import type { StoreFacts } from "../facts.ts";
 import {
   type AimedLoad,
   backlogs,
+  besideSteady,
   contention,
   floods,
   nearFaults,
-  nearOperations,
   onEachSide,
   opening,
 } from "./aimed-load.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
-import { classRowsOf, type StoreTopic, storeFeatures, storeTopics } from "./store-topics.ts";
+import { broadTopic, classRowsOf, type StoreTopic, storeFeatures, storeTopics } from "./store-topics.ts";
 
 /** What lists and commands know of the scenario without a store file. */
 export const storeFaults = {
@@ -48,7 +48,7 @@ const loads = {
   light: [opening, nearFaults],
   sides: [opening, onEachSide],
   backlogs: [opening, backlogs],
-  steady: [steadily, nearOperations],
+  steady: [steadily, besideSteady],
   heavy: [opening, nearFaults, floods],
 } as const;
 
@@ -107,12 +107,12 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
     kinds: storeFeatures(store),
     choose({ recipe: random, variant }, profile) {
       const percent = random.below(100);
-      const topics = topicsIn(profile);
-      const [[anyFaults], [faults]] = [topics, someOf(random, topics, 1)];
-      if (anyFaults === undefined || faults === undefined)
+      const [faults] = someOf(random, topicsIn(profile), 1);
+      if (faults === undefined)
         throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
       if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };
-      if (percent < 16) return { load: loadOf("steady"), faults: anyFaults, turn: turns.broad };
+      if (percent < 16)
+        return { load: loadOf("steady"), faults: broadTopic(store, profile), turn: turns.broad, isTuned: true };
       // In real time, calls cost little, and faults come too late for calls that are aimed at them.
       if (profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
       const stretch = oneOf(variant.fork("stretch"), profile.pace.stretches ?? [1]);

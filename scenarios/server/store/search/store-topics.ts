@@ -14,6 +14,7 @@ import { handovers } from "../../../generate/handovers.ts";
 import { briefStalls, laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
 import {
   bridges,
+  commonestOutages,
   errorsAfterSyncs,
   laggingMembers,
   type Outage,
@@ -31,7 +32,7 @@ import type { PlannedFault } from "../../../plan/faults.ts";
 import type { WorldProfile } from "../../../plan/profile.ts";
 import type { GenerationContext } from "../../../plan/scenario.ts";
 import { at } from "../../../plan/timeline.ts";
-import { anyMagnitude, oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
+import { anyMagnitude, between, oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
 import type { StoreFacts } from "../facts.ts";
 import type { StoreFault } from "../store.ts";
 
@@ -95,7 +96,7 @@ export interface StoreTopic extends MainTopic {
   readonly isLong?: true;
 }
 
-/** The topics of faults. The first has all classes. Empty if none applies. */
+/** The topics of faults. Empty if none applies. */
 export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopic[] {
   const possible = Object.entries(classRowsOf(store)).filter(([, { needs }]) => profile.abilities.has(needs));
   const rows = possible.map(([, row]) => row);
@@ -136,6 +137,22 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
       return classes.length === 0 ? [] : topic(name, sharesOfRelatives[name] ?? 2, () => classes);
     }),
   ];
+}
+
+/** The topic of a search's first run. Any faults follow the commonest ones, so a simple mistake shows at once with any seed. */
+export function broadTopic(store: StoreFacts, profile: WorldProfile): Omit<StoreTopic, "share"> {
+  const faults = (context: GenerationContext): PlannedFault[] => {
+    const rows = Object.values(classRowsOf(store)).filter(({ needs }) => profile.abilities.has(needs));
+    const fromMs = between(context.random, { min: 500, max: 1_000 });
+    const first = commonestOutages(rows.flatMap(({ outage }) => outage ?? [])).generate(
+      { fromMs, untilMs: fromMs },
+      context,
+    );
+    const shiftMs = first.at(-1)?.atMs ?? 0;
+    const rest = episodesOf(classesOf(rows, profile))({ ...context, safetyMs: context.safetyMs - shiftMs });
+    return [...first, ...rest.map(({ atMs, fault }) => ({ atMs: atMs + shiftMs, fault }))];
+  };
+  return { name: "any-faults", isLong: true, generate: () => ({ faults }) };
 }
 
 /** Each episode takes one of the classes. Its times are multiples of the time that the store needs for an election. */
