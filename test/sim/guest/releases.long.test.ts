@@ -52,7 +52,8 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     cpSync(join(import.meta.dirname, "tiny-store"), folder, { recursive: true });
     writeFileSync(join(folder, "go.mod"), `module a.test/tiny\ngo ${newestGo}\n`);
     const subject = subjectOf((await guestOfTarget(join(folder, `tiny.mjs:server=${server}`))) ?? expect.unreachable());
-    const run = await guestScope.run({ ...subject.planOf(subject.searched, 1), faults: [] });
+    // The audit of restarts would free what a node has leaked.
+    const run = await guestScope.run({ ...subject.planOf(subject.searched, 1), faults: [], audits: [] });
     expect(causeOf(run) ?? "none").toMatch(cause);
     expect(run.untested?.filter(({ name }) => name === "leaks") ?? []).toEqual([]);
   });

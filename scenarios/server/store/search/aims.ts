@@ -145,7 +145,7 @@ export const afterNews: Aim = ({ atMs, nextMs }, context, { sources }) => {
     sources: withProbability(random, 70) ? [gets(1)] : sources,
   };
   // Without a write just before the fault, an old state would give the right answer too.
-  const written = { fromMs: atMs - 4 - upTo(random, 32), calls: 2, sources: [writes(1)] };
+  const written = { fromMs: atMs - upTo(random, 128, 16), untilMs: atMs, calls: 3, sources: [writes(1)] };
   return [written, ...atEachNode(context, { ...volley, followsLog: true })];
 };
 
