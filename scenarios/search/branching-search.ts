@@ -39,7 +39,7 @@ interface Known {
 
 const visitsMax = 6;
 /** Each branch makes a run longer. */
-const branchesMax = 4;
+const branchesMax = 3;
 /** Earlier landmarks belong to the calm cluster. */
 const firstMs = 100;
 /** This share of the branches begins at a change of a file that has had none. A server has only dozens of such changes. */
@@ -93,6 +93,7 @@ export class BranchingSearch {
     // Until then a branch is the run that it comes from.
     const sharedUntilMs = descent.branches.at(-1)?.atMs ?? -1;
     const callsMs = plan.clients.flatMap(({ calls }) => calls.map(({ atMs }) => atMs));
+    const costUntil = (untilMs: number): number => untilMs / 200 + callsMs.filter((ms) => ms <= untilMs).length;
     const counted = new Set<string>();
     for (const landmark of landmarks) {
       const { name, atMs } = landmark;
@@ -102,7 +103,8 @@ export class BranchingSearch {
       this.#known.set(name, known);
       known.runs += 1;
       if (!isKept || atMs < firstMs) continue;
-      const cost = 40 + atMs / 200 + callsMs.filter((ms) => ms <= atMs).length;
+      // A branch makes the whole run again, and the part before its landmark shows nothing new.
+      const cost = 40 + costUntil(plan.phases.safetyMs - 1) + costUntil(atMs);
       const position = known.visits.length < visitsMax ? known.visits.length : this.#random.below(visitsMax);
       known.visits[position] = { descent, landmark, cost };
     }
@@ -110,7 +112,7 @@ export class BranchingSearch {
 
   /**
    * Each kind gets a third of the other branches, because a server has far more lines than steps of files. A landmark is chosen
-   * the more often, the fewer runs have reached it, the fewer branches have begun there and in that seed, and the sooner a run gets there.
+   * the more often, the fewer runs have reached it, the fewer branches have begun there and in that seed, and the cheaper its run is.
    */
   #branch(): Descent | undefined {
     const random = this.#random;

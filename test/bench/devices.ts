@@ -1,7 +1,7 @@
 /*
  * Compares the search of a store with itself without one device, on the bugs of `test/planted/small-raft`.
  *
- *     npm run build && node --import tsx test/bench/devices.ts [--without NAME]... [--cpu-s 60] [--seed N]... [--bugs]
+ *     npm run build && node --import tsx test/bench/devices.ts [--without NAME]... [--cpu-s 45] [--seed N]... [--bugs]
  *
  * It searches the correct service, which logs each occasion for a bug. Only such a run can differ with that bug, so only
  * such a run is repeated with it. The repetitions cost no budget, and stop after five failures for each bug.
@@ -53,8 +53,8 @@ const omissions: { readonly [device: string]: Omission } = {
 const { values } = parseArgs({
   options: {
     without: { type: "string", multiple: true, default: Object.keys(omissions) },
-    "cpu-s": { type: "string", default: "60" },
-    seed: { type: "string", multiple: true, default: ["1000001", "2000001", "3000001"] },
+    "cpu-s": { type: "string", default: "45" },
+    seed: { type: "string", multiple: true, default: ["1000001", "2000001"] },
     bugs: { type: "boolean" },
   },
 });

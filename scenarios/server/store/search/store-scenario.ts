@@ -76,7 +76,7 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
     faults: [],
     ...fromMenu(menuOf(store, Refusal)),
     // Each topic has had a run by then.
-    branches: { afterRuns: 24, percent: 35 },
+    branches: { afterRuns: 24, percent: 25 },
     durationMs: { sim: 0, real: 0 },
     healAllAtOnce: true,
     awaitsRestarts: true,
