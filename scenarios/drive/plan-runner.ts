@@ -197,7 +197,12 @@ export class PlanRunner {
     const mustAgree = world.plan.audits?.includes("agreement");
     // Any member may forward its calls to a node that serves no clients, so all are read after such a restart.
     const positions = restarted?.map((name) => world.members.indexOf(name));
-    const how = { ...world.finalReads, mustAgree, restarted: positions?.includes(-1) ? undefined : positions };
+    const how = {
+      ...world.finalReads,
+      // A plan without audits begins its reads at the first member, as when it was recorded.
+      ...(world.plan.audits === undefined && { likelyLeader: undefined }),
+      ...{ mustAgree, restarted: positions?.includes(-1) ? undefined : positions },
+    };
     this.#sessions.beginFinal(how, how.keyByKey && world.plan.phases.progressBoundMs);
   }
 

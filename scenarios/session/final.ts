@@ -41,6 +41,8 @@ export interface FinalReads {
    * "forwarded": the same, but the last key is read through each member.
    */
   readonly readsAt?: "each" | "leader" | "forwarded" | undefined;
+  /** With `readsAt`: returns the member that has last claimed to lead. Each other one would only pass the reads on. */
+  readonly likelyLeader?: (() => number) | undefined;
   /** How long a call to it may take. */
   readonly callMs?: number | undefined;
   /** With `keyByKey`: the members that have restarted since all were read. Only they get the reads that must be fresh. */
@@ -134,7 +136,7 @@ export class FinalSession {
   readonly #firstAnswers = new Map<Read, OperationAnswer>();
   /** The right answers that each read still needs after a stale one. */
   readonly #unconfirmed = new Map<Read, number>();
-  #leader = 0;
+  #leader: number;
   /** By its length: the end of the time in which answers may catch up. */
   readonly #catchUpEndsMs = new Map<number, number>();
   #client: number;
@@ -175,6 +177,7 @@ export class FinalSession {
     const hashes = members.map((member): Step => ({ kind: "hash", member }));
     const { keyByKey, withoutHashes, recorder, restarted, readsAt = "each" } = options;
     this.#attemptMs = Math.max(attemptMs, callMsOf(options));
+    this.#leader = options.likelyLeader?.() ?? 0;
     this.#mustAgree = options.mustAgree === true;
     this.#boundMs = options.boundMs ?? stepBoundMs;
     const history = keyByKey && compileHistory(recorder.history);

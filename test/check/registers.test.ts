@@ -151,6 +151,13 @@ test.for([
   expect(finalReads(() => "a", undefined, { readsAt }, other).asked).toEqual(asked);
 });
 
+test("forwarded final reads go to the member that has last led, and the last one to each member", () => {
+  const other = call({ op: "put", key: "other", value: "a" }, "unknown");
+  expect(finalReads(() => "a", undefined, { readsAt: "forwarded", likelyLeader: () => 1 }, other).asked).toEqual([
+    1, 0, 1,
+  ]);
+});
+
 test("after a stale final read, all members are read again until it has caught up", () => {
   const result = finalReads((member, nowMs) => (member === 1 && nowMs < 3_000 ? undefined : "a"));
   expect(result).toEqual({ asked: [0, 1, 0, 1], missing: [] });

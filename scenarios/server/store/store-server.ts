@@ -48,6 +48,7 @@ export class StoreServer implements Server {
   readonly #clients: readonly MemberClient[];
   readonly #probeKey: string;
   #writes = 0;
+  #lastLeader: string | undefined;
 
   constructor(store: StoreFacts, world: StoreWorld) {
     const { names, call, keyOf = (key) => key } = world;
@@ -55,7 +56,8 @@ export class StoreServer implements Server {
     this.names = names;
     this.groups = store.groups;
     this.calledNames = names.filter((_, node) => takesCalls(store, node));
-    this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.callMs };
+    const likelyLeader = (): number => Math.max(0, this.calledNames.indexOf(this.#lastLeader ?? ""));
+    this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.callMs, likelyLeader };
     this.operations = storeOperations(store, world);
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
     this.audited = {
@@ -105,7 +107,9 @@ export class StoreServer implements Server {
     if (!this.store.has.includes("isLeader"))
       return (yield* this.serves(node, timeoutMs)) ? this.names.length === 1 : undefined;
     const result = yield* ask(this.#world, timeoutMs, node, { method: "isLeader", args: [] });
-    return "value" in result ? result.value === true : undefined;
+    if (!("value" in result)) return undefined;
+    if (result.value === true) this.#lastLeader = this.names[node];
+    return result.value === true;
   }
 
   /** Returns a function of the file that fails in the run's evaluation of it, and works in a `fresh` one. */

@@ -57,8 +57,8 @@ const loads = {
  * first run of a search has all kinds of faults, and enough calls to give each check its evidence.
  */
 const turns = {
-  broad: { name: "broad", share: 1, isFirst: true },
-  heavy: { name: "heavy", share: 1.2 },
+  broad: { name: "broad", share: 0.5, isFirst: true },
+  heavy: { name: "heavy", share: 1 },
 } as const;
 
 const electionTicks = 10;
