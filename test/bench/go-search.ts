@@ -26,8 +26,12 @@ const { command, args } = faultlineCommand(
   values["search-runs"],
   "--jobs",
   "1",
+  "--no-shrink",
+  "--drills",
+  "0",
 );
 const { status, stderr } = spawnSync(command, args, { encoding: "utf8" });
-if (status !== 0) throw new Error(`the search ended with ${status}:\n${stderr}`);
+// The Raft library of the example has bugs, which a search may find.
+if (status !== 0 && status !== 1) throw new Error(`the search ended with ${status}:\n${stderr}`);
 const value = (60 * Number(values["search-runs"])) / (cpuS() - before);
 printFigure({ what: "a search of the example", unit: "runs a CPU minute", value, atLeast: 100 });

@@ -31,6 +31,13 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +6 runs, 0 failed/ms)]);
   });
 
+  test("a kept plan shows the deadlock of its library's pipeline", async () => {
+    const plan = join(import.meta.dirname, "raft-kv-pipeline.json");
+    const flags = ["--target", join(raftKvFolder, "kv.ts"), "--out", temporaryFolder()];
+    const { code, stderr } = await printedBy(() => run(["replay", plan, ...flags]));
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/no.progress.*netPipeline/is)]);
+  });
+
   test.for<[Mistake, RegExp]>([
     ["no-sync", /^found .* lost/m],
     ["local-read", /^found +stale read/m],
