@@ -75,8 +75,8 @@ export function storeScenario(store: StoreFacts, Refusal: new (problem: string) 
     workload: workloadOf([steadily], loadShapes[0], store),
     faults: [],
     ...fromMenu(menuOf(store, Refusal)),
-    // Each topic has had a run by then.
-    branches: { afterRuns: 24, percent: 25 },
+    // Until then, new seeds find more than branches.
+    branches: { afterRuns: 100, percent: 25 },
     durationMs: { sim: 0, real: 0 },
     healAllAtOnce: true,
     awaitsRestarts: true,
@@ -158,7 +158,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
 const auditsOf = (random: Random, { pace }: WorldProfile, store: StoreFacts): NonNullable<Plan["audits"]> => [
   "majority",
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
-  ...(withProbability(random, 50) ? (["restarts"] as const) : []),
+  ...(withProbability(random, 40) ? (["restarts"] as const) : []),
   ...(withProbability(random, 15) && !pace.awaitsRestarts && store.worksWhenIdle !== true ? (["idle"] as const) : []),
 ];
 
