@@ -95,7 +95,7 @@ export const errorsAfterSyncs: FaultClass = {
   },
 };
 
-/** A member that ignores a failed sync has acknowledged data that only a power loss takes from it. */
+/** A member that ignores a failed sync acknowledges data that is not durable. Only a power loss shows that. */
 export const powerLossesAfterErrors: FaultClass = {
   name: "powerLossesAfterErrors",
   generate: ({ fromMs, untilMs }, { random, members }) => {

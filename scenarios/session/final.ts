@@ -87,7 +87,7 @@ const lagMsMax = 1_000;
 /** A stale read that must be fresh is a violation already. Its repetition only shows whether the write is also lost. */
 const staleMsMax = 5_000;
 /**
- * A key that was stale must then be right so many times in a row. If any replica may answer at each node, a few right
+ * After a stale answer, a key needs this many right answers in a row. If any replica may answer at each node, a few right
  * answers only show that the diverged one was not chosen.
  */
 const confirmingReads = 24;

@@ -37,7 +37,7 @@ function lasts(fault: Fault, { failoverMs, hasLastingOperations }: AuditedServer
     case "isolate":
     case "clockJump":
     case "interrupt":
-    // These are work of an operator that ends by itself.
+    // These actions of an operator end by themselves.
     case "defragment":
     case "disarmAlarms":
     case "transferLeader":

@@ -69,7 +69,7 @@ export class MajorityAudit {
 
   /**
    * Call it after the final reads. A follower that stays behind still passes calls on to the leader, so clients miss it
-   * only when the other followers are away. These pauses are no faults of the history, and need no election.
+   * only when the other followers are away. The history does not record these pauses, and they cause no election.
    */
   *needEachFollower(): Work {
     const { server, machines, nowMs } = this.#world;
@@ -125,7 +125,7 @@ export class MajorityAudit {
   }
 }
 
-/** Each begins with the leader, and has no node to spare. Together they have every node that a majority can need. */
+/** Returns majorities that begin with the leader and need all their nodes. Each follower is in at least one of them. */
 function smallestMajoritiesOf(leader: string, { server, machines: { names } }: AuditWorld): (readonly string[])[] {
   const majorities: (readonly string[])[] = [];
   const isTried = (name: string): boolean => majorities.some((nodes) => nodes.includes(name));

@@ -8,7 +8,7 @@ import { type AuditWorld, askAgainMs } from "./audited.ts";
 
 /** An election gets this many times `failoverMs`. A store without one keeps its leader. */
 const electionFactor = 4;
-/** A leader that has restarted already is killed again so many times, so that the remaining nodes get to lead first. */
+/** How often the audit kills a restarted leader again, so that the remaining nodes can lead before their own restart. */
 const depositionsMax = 2;
 
 export class RestartAudit {

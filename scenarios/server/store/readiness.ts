@@ -26,7 +26,7 @@ export interface Wait extends CallingWorld {
   /** Receives the last error of a long wait. */
   readonly tell?: (text: string) => void;
   readonly nowMs: () => number;
-  /** After an error, once each node has had one. Default: `retryMs`. */
+  /** The pause after an error, once all nodes have failed. It is at most a sixteenth of `startMs`. Default: `retryMs`. */
   readonly pauseMs?: number;
 }
 

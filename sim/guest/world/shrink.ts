@@ -5,7 +5,7 @@
  * 1. If an exercise has failed, it runs that exercise without load and faults.
  * 2. It removes all that follows the violation, and then most of what precedes it. Calls keep the times at which the
  *    run made them.
- * 3. If the violation names no call, it tries a far smaller load, and for a store a plan that is built anew. It tries
+ * 3. If the violation names no call, it tries a far smaller load, and for a store a rebuilt plan. It tries
  *    simpler faults: one isolated member if the run has installed a snapshot, and fixed times in place of interrupts.
  * 4. It removes faults and calls in large groups. Reads go first, and the parts that are furthest from the violation in
  *    time and key. If a large removal loses the failure, it is tried again with other random numbers.

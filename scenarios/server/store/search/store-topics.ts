@@ -92,7 +92,7 @@ export interface StoreTopic extends MainTopic {
   readonly load?: "sides" | "backlogs";
   /** Its runs have time for so many elections. Absent: the usual number. */
   readonly elections?: number;
-  /** True: no run of it is shorter, because one episode needs that time. */
+  /** True: a length factor below 1 does not shorten its runs, because its episodes need the whole time. */
   readonly isLong?: true;
 }
 
@@ -139,7 +139,7 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
   ];
 }
 
-/** The topic of a search's first run. Any faults follow the commonest ones, so a simple mistake shows at once with any seed. */
+/** The topic of a search's first run. The commonest faults come first, so that simple mistakes depend less on the seed. */
 export function broadTopic(store: StoreFacts, profile: WorldProfile): Omit<StoreTopic, "share"> {
   const faults = (context: GenerationContext): PlannedFault[] => {
     const rows = Object.values(classRowsOf(store)).filter(({ needs }) => profile.abilities.has(needs));
