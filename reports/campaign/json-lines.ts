@@ -2,7 +2,7 @@
  * The output of `--json` for the runs of a campaign. Scripts expect one object for each seed. So the trial of a store gets
  * one only at the end, and only if no other run has shown its new causes.
  */
-import { isTrial } from "../../scenarios/server/store/trial.ts";
+import { isTrial } from "../../scenarios/store/trial.ts";
 import { jsonOfRun } from "../explain/verdict.ts";
 import type { FinishedRun } from "./world.ts";
 

@@ -16,7 +16,7 @@ import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgeme
 import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunCause, RunResult } from "../../scenarios/run.ts";
-import { isTrial } from "../../scenarios/server/store/trial.ts";
+import { isTrial } from "../../scenarios/store/trial.ts";
 import type { Progress } from "../cli/command.ts";
 import { groupOf, type ListedRun } from "../explain/campaign/causes.ts";
 import { RunCounter, type RunTotals } from "../explain/campaign/totals.ts";

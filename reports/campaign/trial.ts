@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { Trial, TrialFinding } from "../../scenarios/server/store/trial.ts";
+import type { Trial, TrialFinding } from "../../scenarios/store/trial.ts";
 import { Progress } from "../cli/command.ts";
 import { UsageError } from "../exit-code.ts";
 import { shortened } from "../explain/explanation.ts";

@@ -9,7 +9,7 @@ import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.t
 import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { namesStore } from "../../scenarios/server/store/store-name.ts";
+import { namesStore } from "../../scenarios/store/store-name.ts";
 import { exitCodes } from "../exit-code.ts";
 import { countText, durationText } from "../html.ts";
 import { drillTrialText } from "./drill-trial.ts";

@@ -8,7 +8,7 @@ import type { HistoryEvent } from "../history/history.ts";
 import type { Fault } from "../plan/faults.ts";
 import type { PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
-import type { AuditedServer } from "./audits/audited.ts";
+import type { AuditedServer } from "./checks/audited.ts";
 import type { MemberClient } from "./clients/member-client.ts";
 import type { Work } from "./work.ts";
 

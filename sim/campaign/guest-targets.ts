@@ -8,7 +8,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { NativePrograms, Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
-import { namesStore } from "../../scenarios/server/store/store-name.ts";
+import { namesStore } from "../../scenarios/store/store-name.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
 import { subjectOf } from "../guest/subject-of.ts";

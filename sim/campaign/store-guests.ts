@@ -5,8 +5,8 @@
 import { UsageError } from "../../reports/exit-code.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
-import { programOf, versionIn } from "../../scenarios/server/store/command.ts";
-import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { programOf, versionIn } from "../../scenarios/store/command.ts";
+import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
 import { NoWebAssembly } from "../guest/compile/go/build-error.ts";
 import { findProgram } from "../guest/native/command.ts";

@@ -15,7 +15,7 @@ import { countText } from "../../reports/html.ts";
 import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
-import { hasCrashed } from "../../scenarios/server/store/trial.ts";
+import { hasCrashed } from "../../scenarios/store/trial.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";

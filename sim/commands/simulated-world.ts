@@ -14,7 +14,7 @@ import { simulatorScript } from "../../reports/page/scripts.ts";
 import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { isTrial } from "../../scenarios/server/store/trial.ts";
+import { isTrial } from "../../scenarios/store/trial.ts";
 import type { FailureExchange } from "../campaign/failure-exchange.ts";
 import { Pool } from "../campaign/pool.ts";
 import { tryAsDrill } from "../campaign/try-as-drill.ts";

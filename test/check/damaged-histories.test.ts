@@ -9,7 +9,7 @@ import { checksByNames } from "../../scenarios/check/all.ts";
 import { checksOfPlan } from "../../scenarios/check/of-plan.ts";
 import type { Check } from "../../scenarios/check/verdict.ts";
 import { type CheckName, checkNames } from "../../scenarios/plan/checks.ts";
-import { storePromises } from "../../scenarios/server/store/facts.ts";
+import { storePromises } from "../../scenarios/store/facts.ts";
 import type { StoreCheck } from "../../scenarios/workload/index.ts";
 import { listPromisesOf, lists as listWorkload } from "../../scenarios/workload/lists/lists.ts";
 import { registers } from "../../scenarios/workload/registers/registers.ts";

@@ -11,9 +11,9 @@ import { atOnce } from "../../scenarios/drive/work.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { fitPlan } from "../../scenarios/server/fit-plan.ts";
-import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
-import { remedyFor } from "../../scenarios/server/store/limits.ts";
-import { storeFitting } from "../../scenarios/server/store/store-fitting.ts";
+import type { StoreFacts } from "../../scenarios/store/facts.ts";
+import { remedyFor } from "../../scenarios/store/limits.ts";
+import { storeFitting } from "../../scenarios/store/store-fitting.ts";
 import { factsOfSubject } from "./store-facts.ts";
 import { type Circumstances, drillInVirtualTime } from "./virtual-drill.ts";
 

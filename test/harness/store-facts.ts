@@ -1,7 +1,7 @@
 /*
  * What the store file of a subject says about it.
  */
-import { expandedStore, factsOf, type StoreFacts } from "../../scenarios/server/store/facts.ts";
+import { expandedStore, factsOf, type StoreFacts } from "../../scenarios/store/facts.ts";
 import { functionsOf } from "./flawed-store.ts";
 import type { StoreSubject } from "./subjects.ts";
 

@@ -4,7 +4,7 @@
 import { request } from "node:http";
 import { json } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Store } from "../../scenarios/server/store/store.ts";
+import type { Store } from "../../scenarios/store/store.ts";
 import type { Answer, Call, Connection } from "./flawed-store.ts";
 import { partsOfSubject } from "./store-facts.ts";
 import type { StoreSubject } from "./subjects.ts";

@@ -2,7 +2,7 @@
  * The subjects with which the harness is tested as a whole. No broken one may hold, and no correct one may be violated.
  * A new target or check joins these tests by one row.
  */
-import type { Store } from "../../scenarios/server/store/store.ts";
+import type { Store } from "../../scenarios/store/store.ts";
 import type { Replacement } from "../planted/command/code-change.ts";
 import type { Flaw, functionsOf } from "./flawed-store.ts";
 

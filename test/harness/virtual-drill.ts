@@ -14,11 +14,11 @@ import { unreported } from "../../scenarios/history/operations.ts";
 import type { Fault } from "../../scenarios/plan/faults.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
-import { expandedStore } from "../../scenarios/server/store/facts.ts";
-import type { Store } from "../../scenarios/server/store/store.ts";
-import { type CallWorld, StoreCalls } from "../../scenarios/server/store/store-calls.ts";
-import { StoreServer } from "../../scenarios/server/store/store-server.ts";
+import type { StoreFacts } from "../../scenarios/store/facts.ts";
+import { expandedStore } from "../../scenarios/store/facts.ts";
+import type { Store } from "../../scenarios/store/store.ts";
+import { type CallWorld, StoreCalls } from "../../scenarios/store/store-calls.ts";
+import { StoreServer } from "../../scenarios/store/store-server.ts";
 import { virtualClock } from "../scenarios/drive/virtual-clock.ts";
 import {
   type Answer,

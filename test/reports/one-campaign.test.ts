@@ -20,7 +20,7 @@ import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
+import { planOnStore } from "../../scenarios/store/store-plan.ts";
 import type { Flaw } from "../harness/flawed-store.ts";
 import { factsOfSubject } from "../harness/store-facts.ts";
 import { drillInVirtualTime } from "../harness/virtual-drill.ts";

@@ -3,11 +3,11 @@
  */
 import { expect, test } from "vitest";
 import { launch } from "../../scenarios/drive/work.ts";
-import { factsOf, identityAt, validStore } from "../../scenarios/server/store/facts.ts";
-import { Settings } from "../../scenarios/server/store/settings.ts";
-import type { Store } from "../../scenarios/server/store/store.ts";
-import type { StoreCall } from "../../scenarios/server/store/store-calls.ts";
-import { StoreServer } from "../../scenarios/server/store/store-server.ts";
+import { factsOf, identityAt, validStore } from "../../scenarios/store/facts.ts";
+import { Settings } from "../../scenarios/store/settings.ts";
+import type { Store } from "../../scenarios/store/store.ts";
+import type { StoreCall } from "../../scenarios/store/store-calls.ts";
+import { StoreServer } from "../../scenarios/store/store-server.ts";
 import { SimRandom } from "../../sim/random.ts";
 import { virtualClock } from "./drive/virtual-clock.ts";
 

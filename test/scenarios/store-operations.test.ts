@@ -3,11 +3,11 @@
  */
 import { expect, test } from "vitest";
 import { launch } from "../../scenarios/drive/work.ts";
-import { factsOf, validStore } from "../../scenarios/server/store/facts.ts";
-import { storeOperations } from "../../scenarios/server/store/operations.ts";
-import { Settings } from "../../scenarios/server/store/settings.ts";
-import type { Store } from "../../scenarios/server/store/store.ts";
-import { type CallWorld, StoreCalls } from "../../scenarios/server/store/store-calls.ts";
+import { factsOf, validStore } from "../../scenarios/store/facts.ts";
+import { storeOperations } from "../../scenarios/store/operations.ts";
+import { Settings } from "../../scenarios/store/settings.ts";
+import type { Store } from "../../scenarios/store/store.ts";
+import { type CallWorld, StoreCalls } from "../../scenarios/store/store-calls.ts";
 import { virtualClock } from "./drive/virtual-clock.ts";
 
 const plain: Store = {

@@ -9,11 +9,11 @@ import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
-import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
-import { storeScenario } from "../../scenarios/server/store/search/store-scenario.ts";
-import { storeFeatures } from "../../scenarios/server/store/search/store-topics.ts";
-import { Settings } from "../../scenarios/server/store/settings.ts";
-import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
+import type { StoreFacts } from "../../scenarios/store/facts.ts";
+import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
+import { storeFeatures } from "../../scenarios/store/search/store-topics.ts";
+import { Settings } from "../../scenarios/store/settings.ts";
+import { planOnStore } from "../../scenarios/store/store-plan.ts";
 import { profileWith } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 

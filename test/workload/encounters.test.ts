@@ -8,9 +8,9 @@ import { SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import type { StoreFacts } from "../../scenarios/server/store/facts.ts";
-import { storeScenario } from "../../scenarios/server/store/search/store-scenario.ts";
-import { planOnStore } from "../../scenarios/server/store/store-plan.ts";
+import type { StoreFacts } from "../../scenarios/store/facts.ts";
+import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
+import { planOnStore } from "../../scenarios/store/store-plan.ts";
 import { profileWith } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 

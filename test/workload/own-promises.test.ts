@@ -4,11 +4,11 @@
 
 import { expect, test } from "vitest";
 import { checksByNames } from "../../scenarios/check/all.ts";
-import { factsOf, type StoreFacts, validStore } from "../../scenarios/server/store/facts.ts";
-import { Settings } from "../../scenarios/server/store/settings.ts";
-import { storeFunctions } from "../../scenarios/server/store/store-functions.ts";
 import { FinalSession } from "../../scenarios/session/final.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
+import { factsOf, type StoreFacts, validStore } from "../../scenarios/store/facts.ts";
+import { Settings } from "../../scenarios/store/settings.ts";
+import { storeFunctions } from "../../scenarios/store/store-functions.ts";
 import { type ModelCall, type Rule, searchOrder } from "../../scenarios/workload/model/search.ts";
 import { HistoryRandom } from "../check/generate.ts";
 import { repetitions } from "../kit/repetitions.ts";

@@ -4,7 +4,7 @@
 import { reportLineOf, runTrial, type TriedRun, type WarnedTrial } from "../../../reports/campaign/trial.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { hasCrashed, type Trial } from "../../../scenarios/server/store/trial.ts";
+import { hasCrashed, type Trial } from "../../../scenarios/store/trial.ts";
 import { ClusterError, RecurringError } from "../../cluster/cluster-error.ts";
 import { lastLogLines } from "../../cluster/process/crash-reason.ts";
 import { type Ability, capabilitiesFrom, type NetworkKind } from "../machine/abilities.ts";

@@ -6,7 +6,7 @@
 import { availableParallelism, loadavg } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { defaultMemberConfig, type MemberId } from "../../../core/index.ts";
-import type { AuditedServer } from "../../../scenarios/drive/audits/audited.ts";
+import type { AuditedServer } from "../../../scenarios/drive/checks/audited.ts";
 import type { MemberClient } from "../../../scenarios/drive/clients/member-client.ts";
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { Operations } from "../../../scenarios/drive/machines.ts";

@@ -4,8 +4,8 @@
  */
 import { fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
-import { builtInStores, namesStore } from "../../../scenarios/server/store/store-name.ts";
 import { issueText } from "../../../scenarios/shape.ts";
+import { builtInStores, namesStore } from "../../../scenarios/store/store-name.ts";
 import { addressOfEndpoint, endpointsOf } from "../../client/endpoints.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
 import { ownProgram } from "../../cluster/own-program.ts";

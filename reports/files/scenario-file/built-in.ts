@@ -5,8 +5,8 @@ import { scenarioNamed, scenarios } from "../../../scenarios/catalog/index.ts";
 import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
 import { mainTopics } from "../../../scenarios/catalog/search/topics.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
-import { storeFaults } from "../../../scenarios/server/store/search/store-scenario.ts";
 import { didYouMean } from "../../../scenarios/similar-names.ts";
+import { storeFaults } from "../../../scenarios/store/search/store-scenario.ts";
 import { UsageError } from "../../exit-code.ts";
 
 /**

@@ -8,7 +8,7 @@ import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { OnResolveArgs, Plugin, PluginBuild, ResolveResult } from "esbuild";
 import type { PlannedStore } from "../../../scenarios/plan/plan.ts";
-import { builtInStores, readStoreName, type StoreName } from "../../../scenarios/server/store/store-name.ts";
+import { builtInStores, readStoreName, type StoreName } from "../../../scenarios/store/store-name.ts";
 import { UsageError } from "../../exit-code.ts";
 import { compileUsersFile, placeOf, scriptName } from "./compile.ts";
 import { entryName } from "./module-places.ts";

@@ -1,7 +1,7 @@
 /*
  * Answers the questions of the audits for etcd and Faultline's member, in the simulator and in drills.
  */
-import type { AuditedServer } from "../../drive/audits/audited.ts";
+import type { AuditedServer } from "../../drive/checks/audited.ts";
 import type { CallResult, MemberClient } from "../../drive/clients/member-client.ts";
 import { within } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";

@@ -6,7 +6,7 @@ import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
-import type { Trial } from "../../../scenarios/server/store/trial.ts";
+import type { Trial } from "../../../scenarios/store/trial.ts";
 import type { GuestWorld, WorldOptions } from "../world/world.ts";
 
 export interface GuestSubject {

@@ -6,7 +6,7 @@ import type { Origin } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import type { Work } from "../../../scenarios/drive/work.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
-import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
+import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
 import type { Decoder } from "./trace-recorder.ts";

@@ -13,7 +13,7 @@ import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
-import { isTrial } from "../../../scenarios/server/store/trial.ts";
+import { isTrial } from "../../../scenarios/store/trial.ts";
 import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/net/network.ts";
 import type { Address } from "../machine/net/socket.ts";

@@ -8,11 +8,11 @@ import { BlockWatch, pingEveryMs } from "../../../chaos/drill/targets/store/bloc
 import { oneAtATime } from "../../../chaos/drill/targets/store/one-at-a-time.ts";
 import { launch, ready } from "../../../scenarios/drive/work.ts";
 import type { Later } from "../../../scenarios/later.ts";
-import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
-import { type NotReady, untilReady, type Wait } from "../../../scenarios/server/store/readiness.ts";
-import type { StoreCall } from "../../../scenarios/server/store/store-calls.ts";
-import { plainError } from "../../../scenarios/server/store/store-error.ts";
-import { findStuckCall } from "../../../scenarios/server/store/stuck-calls.ts";
+import type { StoreFacts } from "../../../scenarios/store/facts.ts";
+import { type NotReady, untilReady, type Wait } from "../../../scenarios/store/readiness.ts";
+import type { StoreCall } from "../../../scenarios/store/store-calls.ts";
+import { plainError } from "../../../scenarios/store/store-error.ts";
+import { findStuckCall } from "../../../scenarios/store/stuck-calls.ts";
 import { virtualClock } from "../../scenarios/drive/virtual-clock.ts";
 
 const facts: StoreFacts = { nodes: 3, ports: ["client"], promises: [], startMs: 30_000, has: ["read", "write"] };

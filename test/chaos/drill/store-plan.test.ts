@@ -11,10 +11,10 @@ import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
-import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
-import { storeScenario } from "../../../scenarios/server/store/search/store-scenario.ts";
-import { builtInStores } from "../../../scenarios/server/store/store-name.ts";
-import { planOnStore } from "../../../scenarios/server/store/store-plan.ts";
+import type { StoreFacts } from "../../../scenarios/store/facts.ts";
+import { storeScenario } from "../../../scenarios/store/search/store-scenario.ts";
+import { builtInStores } from "../../../scenarios/store/store-name.ts";
+import { planOnStore } from "../../../scenarios/store/store-plan.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
 const facts: StoreFacts = {

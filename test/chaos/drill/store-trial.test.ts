@@ -14,9 +14,9 @@ import {
 import { resultOf, unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../../scenarios/history/history.ts";
 import { unreported } from "../../../scenarios/history/operations.ts";
-import type { StoreFacts } from "../../../scenarios/server/store/facts.ts";
-import { trialOf } from "../../../scenarios/server/store/trial.ts";
 import { ObservedState } from "../../../scenarios/session/observed-state.ts";
+import type { StoreFacts } from "../../../scenarios/store/facts.ts";
+import { trialOf } from "../../../scenarios/store/trial.ts";
 
 type Data = Map<string, string>;
 const sound = {

@@ -2,10 +2,10 @@
  * The audits of a run, on a fake cluster of three nodes in virtual time.
  */
 import { describe, expect, test } from "vitest";
-import type { AuditedServer, AuditWorld } from "../../../scenarios/drive/audits/audited.ts";
-import { calmNodesOf } from "../../../scenarios/drive/audits/calm-nodes.ts";
-import { MajorityAudit } from "../../../scenarios/drive/audits/majority.ts";
-import { RestartAudit } from "../../../scenarios/drive/audits/restarts.ts";
+import type { AuditedServer, AuditWorld } from "../../../scenarios/drive/checks/audited.ts";
+import { calmNodesOf } from "../../../scenarios/drive/checks/calm-nodes.ts";
+import { MajorityAudit } from "../../../scenarios/drive/checks/majority.ts";
+import { RestartAudit } from "../../../scenarios/drive/checks/restarts.ts";
 import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import { atOnce, launch, ready, sleep, type Work } from "../../../scenarios/drive/work.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";

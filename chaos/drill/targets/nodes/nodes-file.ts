@@ -5,7 +5,6 @@ import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import type * as Yaml from "yaml";
 import { messageOf } from "../../../../core/text.ts";
-import { builtInStores, namesStore } from "../../../../scenarios/server/store/store-name.ts";
 import {
   describeValue,
   listOf,
@@ -14,6 +13,7 @@ import {
   type ValidationIssue,
   wholeNumber,
 } from "../../../../scenarios/shape.ts";
+import { builtInStores, namesStore } from "../../../../scenarios/store/store-name.ts";
 import { readText } from "../../../client/text-file.ts";
 import { nestingProblem } from "../../../client/yaml-limits.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";

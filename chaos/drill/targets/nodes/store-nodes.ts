@@ -4,11 +4,11 @@
  */
 import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
-import { identityAt, takesCalls } from "../../../../scenarios/server/store/facts.ts";
-import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
-import { errorText } from "../../../../scenarios/server/store/store-error.ts";
-import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
-import { trialOf } from "../../../../scenarios/server/store/trial.ts";
+import { identityAt, takesCalls } from "../../../../scenarios/store/facts.ts";
+import type { StoreNodes } from "../../../../scenarios/store/store.ts";
+import { errorText } from "../../../../scenarios/store/store-error.ts";
+import { storeFitting } from "../../../../scenarios/store/store-fitting.ts";
+import { trialOf } from "../../../../scenarios/store/trial.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { seededRandom } from "../../../member/random.ts";
 import type { ClusterOptions } from "../../members/cluster-options.ts";

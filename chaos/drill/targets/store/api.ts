@@ -2,9 +2,9 @@
  * What a store file imports from "faultline". A compiled file gets the `setting` of its evaluation directly. This one
  * serves the packages that such a file imports, and programs that import the file themselves.
  */
-import { type Setting, Settings } from "../../../../scenarios/server/store/settings.ts";
+import { type Setting, Settings } from "../../../../scenarios/store/settings.ts";
 
-export { type Store, type StoreNode, type StoreNodes, store } from "../../../../scenarios/server/store/store.ts";
+export { type Store, type StoreNode, type StoreNodes, store } from "../../../../scenarios/store/store.ts";
 
 /** `host/load.ts` sets it. */
 const evaluation = globalThis as { readonly faultline?: Pick<Settings, "setting"> };

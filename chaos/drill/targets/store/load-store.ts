@@ -2,7 +2,7 @@
  * Turns the text that names a store, such as `zookeeper:forceSync=no` or `./my-store.ts`, into a validated file.
  */
 import { dirname, isAbsolute, join } from "node:path";
-import { readStoreName, type StoreName } from "../../../../scenarios/server/store/store-name.ts";
+import { readStoreName, type StoreName } from "../../../../scenarios/store/store-name.ts";
 import { OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import type { LoadedStore } from "./store-cluster.ts";
 import { type StoreFile, StoreProcess } from "./store-process.ts";

@@ -3,8 +3,8 @@
  * calls each node: an answer over the network then comes from another server, for example at a client's default port.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { probeReadOf } from "../../../../scenarios/server/store/facts.ts";
-import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
+import { probeReadOf } from "../../../../scenarios/store/facts.ts";
+import type { StoreNodes } from "../../../../scenarios/store/store.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import type { LoadedStore } from "./store-cluster.ts";
 import { onThisMachine, StoreProcess } from "./store-process.ts";

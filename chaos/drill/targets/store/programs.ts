@@ -4,8 +4,8 @@
 import { existsSync, mkdirSync, statSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
-import { programOf, versionIn } from "../../../../scenarios/server/store/command.ts";
-import { startMsOf } from "../../../../scenarios/server/store/limits.ts";
+import { programOf, versionIn } from "../../../../scenarios/store/command.ts";
+import { startMsOf } from "../../../../scenarios/store/limits.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
 import { logExcerpt } from "../../../cluster/process/crash-reason.ts";
 import { runProgram } from "../../../cluster/process/run-program.ts";

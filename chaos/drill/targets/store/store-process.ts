@@ -6,14 +6,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";
-import type { StoreNodes } from "../../../../scenarios/server/store/store.ts";
-import type { StoreCall, StoreResult } from "../../../../scenarios/server/store/store-calls.ts";
-import {
-  errorText,
-  isStrayFailure,
-  plainError,
-  type StoreSource,
-} from "../../../../scenarios/server/store/store-error.ts";
+import type { StoreNodes } from "../../../../scenarios/store/store.ts";
+import type { StoreCall, StoreResult } from "../../../../scenarios/store/store-calls.ts";
+import { errorText, isStrayFailure, plainError, type StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { type ClusterError, OptionError, RecurringError } from "../../../cluster/cluster-error.ts";
 import { ExitGuard } from "../../../cluster/process/exit-guard.ts";
 import { ProcessTree } from "../../../cluster/process/process-tree.ts";

@@ -2,7 +2,7 @@
  * Describes stock etcd to the world: its members, its clients, and the errors in its logs that a member survives.
  */
 
-import type { AuditedServer } from "../../../../scenarios/drive/audits/audited.ts";
+import type { AuditedServer } from "../../../../scenarios/drive/checks/audited.ts";
 import { GrpcClient, type GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
 import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";

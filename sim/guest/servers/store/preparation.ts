@@ -5,10 +5,10 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { factsOf, identityAt } from "../../../../scenarios/server/store/facts.ts";
-import type { Store, StoreNode, StoreNodes } from "../../../../scenarios/server/store/store.ts";
-import { errorOf, type StoreError } from "../../../../scenarios/server/store/store-error.ts";
-import { storeFunctions } from "../../../../scenarios/server/store/store-functions.ts";
+import { factsOf, identityAt } from "../../../../scenarios/store/facts.ts";
+import type { Store, StoreNode, StoreNodes } from "../../../../scenarios/store/store.ts";
+import { errorOf, type StoreError } from "../../../../scenarios/store/store-error.ts";
+import { storeFunctions } from "../../../../scenarios/store/store-functions.ts";
 import { ipText } from "../../machine/net/network.ts";
 
 export const dataDirectory = "/data";

@@ -3,7 +3,7 @@
  */
 import { readFileSync } from "node:fs";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
-import { splitCommand } from "../../../../scenarios/server/store/command.ts";
+import { splitCommand } from "../../../../scenarios/store/command.ts";
 import { cachedPathOf } from "../../compile/cache.ts";
 import { describeMissing } from "../../machine/missing-call.ts";
 import type { GuestProcess } from "../../machine/process.ts";

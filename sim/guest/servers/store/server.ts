@@ -5,12 +5,12 @@
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { retryMs } from "../../../../scenarios/server/store/readiness.ts";
-import { failoverMsOf } from "../../../../scenarios/server/store/search/store-scenario.ts";
-import { textsOfSettings } from "../../../../scenarios/server/store/settings.ts";
-import type { StoreCall } from "../../../../scenarios/server/store/store-calls.ts";
-import type { StoreSource } from "../../../../scenarios/server/store/store-error.ts";
-import { answerMs, StoreServer } from "../../../../scenarios/server/store/store-server.ts";
+import { retryMs } from "../../../../scenarios/store/readiness.ts";
+import { failoverMsOf } from "../../../../scenarios/store/search/store-scenario.ts";
+import { textsOfSettings } from "../../../../scenarios/store/settings.ts";
+import type { StoreCall } from "../../../../scenarios/store/store-calls.ts";
+import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
+import { answerMs, StoreServer } from "../../../../scenarios/store/store-server.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";

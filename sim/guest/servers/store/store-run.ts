@@ -8,16 +8,11 @@ import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../../scenarios/program/misuse.ts";
-import { factsOf, problemOfVaried } from "../../../../scenarios/server/store/facts.ts";
-import type { Store } from "../../../../scenarios/server/store/store.ts";
-import {
-  type CallWorld,
-  type Outcome,
-  type StoreCall,
-  StoreCalls,
-} from "../../../../scenarios/server/store/store-calls.ts";
-import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../scenarios/server/store/store-error.ts";
-import { stuckCallText } from "../../../../scenarios/server/store/stuck-calls.ts";
+import { factsOf, problemOfVaried } from "../../../../scenarios/store/facts.ts";
+import type { Store } from "../../../../scenarios/store/store.ts";
+import { type CallWorld, type Outcome, type StoreCall, StoreCalls } from "../../../../scenarios/store/store-calls.ts";
+import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../scenarios/store/store-error.ts";
+import { stuckCallText } from "../../../../scenarios/store/stuck-calls.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { advance, isTimeLimit } from "../../world/watchdog.ts";

@@ -5,11 +5,11 @@
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
-import type { StoreFacts } from "../../../../scenarios/server/store/facts.ts";
-import { contendedOf } from "../../../../scenarios/server/store/search/aimed-load.ts";
-import { storeScenario } from "../../../../scenarios/server/store/search/store-scenario.ts";
-import { storeFitting } from "../../../../scenarios/server/store/store-fitting.ts";
-import { trialOf } from "../../../../scenarios/server/store/trial.ts";
+import type { StoreFacts } from "../../../../scenarios/store/facts.ts";
+import { contendedOf } from "../../../../scenarios/store/search/aimed-load.ts";
+import { storeScenario } from "../../../../scenarios/store/search/store-scenario.ts";
+import { storeFitting } from "../../../../scenarios/store/store-fitting.ts";
+import { trialOf } from "../../../../scenarios/store/trial.ts";
 import { hashName, SimRandom } from "../../../random.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
 import { profileWith } from "../../world/profile.ts";

@@ -2,7 +2,7 @@
  * How far a pool or a cache of a store may grow. The check `leaks` repeats the plan until the growth ends or passes that
  * limit.
  */
-import type { Store } from "../../../../scenarios/server/store/store.ts";
+import type { Store } from "../../../../scenarios/store/store.ts";
 import type { Holding } from "./holdings.ts";
 
 export type MayGrow = NonNullable<Store["mayGrow"]>;

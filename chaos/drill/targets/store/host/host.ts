@@ -4,16 +4,11 @@
  */
 import { inspect } from "node:util";
 import type { Cancel } from "../../../../../scenarios/drive/clients/member-client.ts";
-import { factsOf } from "../../../../../scenarios/server/store/facts.ts";
-import type { Store, StoreNodes } from "../../../../../scenarios/server/store/store.ts";
-import { type CallWorld, StoreCalls, type StoreResult } from "../../../../../scenarios/server/store/store-calls.ts";
-import {
-  errorOf,
-  plainError,
-  type StoreError,
-  strayErrorOf,
-} from "../../../../../scenarios/server/store/store-error.ts";
-import type { ArgsOf, StoreMethod, ValueOf } from "../../../../../scenarios/server/store/store-functions.ts";
+import { factsOf } from "../../../../../scenarios/store/facts.ts";
+import type { Store, StoreNodes } from "../../../../../scenarios/store/store.ts";
+import { type CallWorld, StoreCalls, type StoreResult } from "../../../../../scenarios/store/store-calls.ts";
+import { errorOf, plainError, type StoreError, strayErrorOf } from "../../../../../scenarios/store/store-error.ts";
+import type { ArgsOf, StoreMethod, ValueOf } from "../../../../../scenarios/store/store-functions.ts";
 import { dials, recordDials } from "./dials.ts";
 import { loadStore, type StoreCode } from "./load.ts";
 

@@ -2,9 +2,9 @@
  * Runs a compiled store file in this process.
  */
 import type { Plan } from "../../../../../scenarios/plan/plan.ts";
-import { validStore } from "../../../../../scenarios/server/store/facts.ts";
-import { type GivenSettings, Settings } from "../../../../../scenarios/server/store/settings.ts";
-import { type Store, store } from "../../../../../scenarios/server/store/store.ts";
+import { validStore } from "../../../../../scenarios/store/facts.ts";
+import { type GivenSettings, Settings } from "../../../../../scenarios/store/settings.ts";
+import { type Store, store } from "../../../../../scenarios/store/store.ts";
 
 /** What the file's process gets. */
 export interface StoreCode {

@@ -2,7 +2,7 @@
  * The scenario of a store's search: its loads, and how they meet the topics of faults. Its times grow with `failoverMs`.
  */
 
-import type { Random } from "../../../../core/index.ts";
+import type { Random } from "../../../core/index.ts";
 import {
   faultsOfTopic,
   featuresFor,
@@ -10,12 +10,12 @@ import {
   type GuidedScenario,
   type MainTopic,
   type Menu,
-} from "../../../generate/recipe.ts";
-import { joinTopics } from "../../../generate/topic.ts";
-import type { Plan, PlannedClient } from "../../../plan/plan.ts";
-import type { WorldProfile } from "../../../plan/profile.ts";
-import type { Scenario, Workload } from "../../../plan/scenario.ts";
-import { oneOf, someOf, withProbability } from "../../../random-values.ts";
+} from "../../generate/recipe.ts";
+import { joinTopics } from "../../generate/topic.ts";
+import type { Plan, PlannedClient } from "../../plan/plan.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
+import type { Scenario, Workload } from "../../plan/scenario.ts";
+import { oneOf, someOf, withProbability } from "../../random-values.ts";
 import type { StoreFacts } from "../facts.ts";
 import {
   type AimedLoad,

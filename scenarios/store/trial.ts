@@ -9,18 +9,18 @@
  * A trial that shows too little is repeated once, for longer.
  */
 
-import { assert } from "../../../core/index.ts";
-import { checkRun } from "../../check/check-run.ts";
-import type { CheckResult } from "../../check/verdict.ts";
-import { generatePlan } from "../../generate/generate-plan.ts";
-import { compileHistory } from "../../history/compile-history.ts";
-import type { HistoryEvent } from "../../history/history.ts";
-import { callsOf } from "../../history/workload-calls.ts";
-import type { Plan, PlannedClient, PlannedOperation } from "../../plan/plan.ts";
-import type { Scenario } from "../../plan/scenario.ts";
-import type { RunResult } from "../../run.ts";
-import { callMsOf } from "../../session/final.ts";
-import { workloadsOf } from "../../workload/index.ts";
+import { assert } from "../../core/index.ts";
+import { checkRun } from "../check/check-run.ts";
+import type { CheckResult } from "../check/verdict.ts";
+import { generatePlan } from "../generate/generate-plan.ts";
+import { compileHistory } from "../history/compile-history.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { callsOf } from "../history/workload-calls.ts";
+import type { Plan, PlannedClient, PlannedOperation } from "../plan/plan.ts";
+import type { Scenario } from "../plan/scenario.ts";
+import type { RunResult } from "../run.ts";
+import { callMsOf } from "../session/final.ts";
+import { workloadsOf } from "../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
 import { slownessMsOf } from "./limits.ts";
 import { compareAndSet, storeLoad } from "./search/store-load.ts";

@@ -1,11 +1,11 @@
 /*
  * How both worlds fit plans to a store file: it refuses a name that the file lacks, and knows the remedy for each loss.
  */
-import { isRole } from "../../plan/fault-fields.ts";
-import type { Fault } from "../../plan/faults.ts";
-import type { Pace } from "../../plan/profile.ts";
-import { didYouMean } from "../../similar-names.ts";
-import type { Fitting } from "../fit-plan.ts";
+import { isRole } from "../plan/fault-fields.ts";
+import type { Fault } from "../plan/faults.ts";
+import type { Pace } from "../plan/profile.ts";
+import type { Fitting } from "../server/fit-plan.ts";
+import { didYouMean } from "../similar-names.ts";
 import type { StoreFacts } from "./facts.ts";
 import { planOnStore, type RandomOf } from "./store-plan.ts";
 

@@ -2,19 +2,19 @@
  * Fits the load of a plan to the calls of a store. Fitting a fitted load changes nothing.
  */
 
-import { defaultMemberConfig, type Random } from "../../../core/index.ts";
-import { memberNames } from "../../generate/generate-plan.ts";
-import { firstDifference } from "../../model/first-difference.ts";
-import { checkNames } from "../../plan/checks.ts";
+import { defaultMemberConfig, type Random } from "../../core/index.ts";
+import { memberNames } from "../generate/generate-plan.ts";
+import { firstDifference } from "../model/first-difference.ts";
+import { checkNames } from "../plan/checks.ts";
 import {
   missingWorkloadOf,
   type Plan,
   type PlannedCall,
   type PlannedClient,
   type PlannedOperation,
-} from "../../plan/plan.ts";
-import type { Pace } from "../../plan/profile.ts";
-import { someOf } from "../../random-values.ts";
+} from "../plan/plan.ts";
+import type { Pace } from "../plan/profile.ts";
+import { someOf } from "../random-values.ts";
 import {
   isOffered,
   isOfStore,
@@ -22,8 +22,8 @@ import {
   storeWorkloadOf,
   storeWorkloads,
   workloadsOf,
-} from "../../workload/index.ts";
-import { readOf, registers } from "../../workload/registers/registers.ts";
+} from "../workload/index.ts";
+import { readOf, registers } from "../workload/registers/registers.ts";
 import type { StoreFacts } from "./facts.ts";
 import { callsPerSecond, compareAndSet, storeLoad } from "./search/store-load.ts";
 import { recoveryMsOf } from "./search/store-scenario.ts";

@@ -1,9 +1,9 @@
 /*
  * Calls a function of a store file with a time limit.
  */
-import { type Work, waitFor } from "../../drive/work.ts";
-import type { Later } from "../../later.ts";
-import type { Invocation } from "../../workload/workload.ts";
+import { type Work, waitFor } from "../drive/work.ts";
+import type { Later } from "../later.ts";
+import type { Invocation } from "../workload/workload.ts";
 import type { StoreCall, StoreResult } from "./store-calls.ts";
 import { plainError } from "./store-error.ts";
 import type { StoreMethod } from "./store-functions.ts";

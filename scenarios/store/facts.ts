@@ -2,10 +2,10 @@
  * Validates the default export of a store file, and derives the plain data that plans and checks need of it.
  */
 
-import { firstDifference } from "../../model/first-difference.ts";
-import { damageKinds, promisedFaults } from "../../plan/fault-fields.ts";
-import { fileSystemKinds } from "../../plan/hazards.ts";
-import type { Plan } from "../../plan/plan.ts";
+import { firstDifference } from "../model/first-difference.ts";
+import { damageKinds, promisedFaults } from "../plan/fault-fields.ts";
+import { fileSystemKinds } from "../plan/hazards.ts";
+import type { Plan } from "../plan/plan.ts";
 import {
   aFunction,
   describeValue,
@@ -20,7 +20,7 @@ import {
   type Shape,
   trueOrFalse,
   wholeNumber,
-} from "../../shape.ts";
+} from "../shape.ts";
 import {
   type WorkloadMethod,
   workloadFields,
@@ -28,8 +28,8 @@ import {
   workloadMethods,
   workloads,
   workloadsOf,
-} from "../../workload/index.ts";
-import type { Offer, Probes } from "../../workload/workload.ts";
+} from "../workload/index.ts";
+import type { Offer, Probes } from "../workload/workload.ts";
 import { type Settings, textsOfSettings, type VariedSettings } from "./settings.ts";
 import type { Store, StoreNode } from "./store.ts";
 

@@ -3,9 +3,9 @@
  * (chaos/drill/targets/store/README.md).
  */
 
-import type { DamageKind, PromisedFault } from "../../plan/fault-fields.ts";
-import type { WorkloadFile, WorkloadPromise } from "../../workload/index.ts";
-import type { Awaitable } from "../../workload/workload.ts";
+import type { DamageKind, PromisedFault } from "../plan/fault-fields.ts";
+import type { WorkloadFile, WorkloadPromise } from "../workload/index.ts";
+import type { Awaitable } from "../workload/workload.ts";
 
 /** One node of the store. Its addresses are the same for clients and for other nodes. */
 export interface StoreNode<Port extends string = string> {

@@ -1,17 +1,17 @@
 /*
  * The topics and the features of a store's search. They have only the faults that the store promises to survive.
  */
-import type { Random } from "../../../../core/index.ts";
-import { catchUps } from "../../../generate/catch-ups.ts";
+import type { Random } from "../../../core/index.ts";
+import { catchUps } from "../../generate/catch-ups.ts";
 import {
   type ClassRow,
   type ClassRows,
   classesOf,
   sequenceClasses,
   singleClasses,
-} from "../../../generate/fault-classes.ts";
-import { handovers } from "../../../generate/handovers.ts";
-import { briefStalls, laggingConnections, lastingStalls, rareStalls } from "../../../generate/host-faults.ts";
+} from "../../generate/fault-classes.ts";
+import { handovers } from "../../generate/handovers.ts";
+import { briefStalls, laggingConnections, lastingStalls, rareStalls } from "../../generate/host-faults.ts";
 import {
   bridges,
   commonestOutages,
@@ -22,17 +22,17 @@ import {
   overlapping,
   powerLossesAfterErrors,
   type Repertoire,
-} from "../../../generate/outages.ts";
-import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../../generate/recipe.ts";
-import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../../generate/sequence.ts";
-import { anyMember } from "../../../generate/swarm.ts";
-import type { Ability } from "../../../plan/abilities.ts";
-import type { DamageKind } from "../../../plan/fault-fields.ts";
-import type { PlannedFault } from "../../../plan/faults.ts";
-import type { WorldProfile } from "../../../plan/profile.ts";
-import type { GenerationContext } from "../../../plan/scenario.ts";
-import { at } from "../../../plan/timeline.ts";
-import { anyMagnitude, between, oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
+} from "../../generate/outages.ts";
+import { type Feature, type FeatureKinds, featuresOfClasses, type MainTopic, waits } from "../../generate/recipe.ts";
+import { electionMsOf, type FaultClass, inSuccession, withinAbilities } from "../../generate/sequence.ts";
+import { anyMember } from "../../generate/swarm.ts";
+import type { Ability } from "../../plan/abilities.ts";
+import type { DamageKind } from "../../plan/fault-fields.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
+import { anyMagnitude, between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import type { StoreFacts } from "../facts.ts";
 import type { StoreFault } from "../store.ts";
 

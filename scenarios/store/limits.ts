@@ -1,11 +1,11 @@
 /*
  * The time limits that a store must meet, and the fields of its file that raise them.
  */
-import type { Violation } from "../../check/verdict.ts";
-import { exitTakesMsMax, stopsWithinMs } from "../../drive/process-exit.ts";
-import type { HistoryEvent } from "../../history/history.ts";
-import { callMsOf } from "../../session/final.ts";
-import { provesProgress } from "../../workload/index.ts";
+import type { Violation } from "../check/verdict.ts";
+import { exitTakesMsMax, stopsWithinMs } from "../drive/process-exit.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { callMsOf } from "../session/final.ts";
+import { provesProgress } from "../workload/index.ts";
 import type { StoreFacts } from "./facts.ts";
 import { recoveryMsOf } from "./search/store-scenario.ts";
 

@@ -2,13 +2,13 @@
  * Calls that lie close to the faults of a run. Calls are most of the cost of a simulated run, and few of those in a steady
  * load meet a fault. So each fault gets a few clients of its own, which make some calls and end.
  */
-import type { Random } from "../../../../core/index.ts";
-import { gets } from "../../../generate/workload/register.ts";
-import type { PlannedCall, PlannedClient } from "../../../plan/plan.ts";
-import type { GenerationContext } from "../../../plan/scenario.ts";
-import { oneOf, shuffled, someOf, withProbability } from "../../../random-values.ts";
-import { isOffered, type StoreRequest, storeWorkloads } from "../../../workload/index.ts";
-import type { Encounter, Offer } from "../../../workload/workload.ts";
+import type { Random } from "../../../core/index.ts";
+import { gets } from "../../generate/workload/register.ts";
+import type { PlannedCall, PlannedClient } from "../../plan/plan.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { oneOf, shuffled, someOf, withProbability } from "../../random-values.ts";
+import { isOffered, type StoreRequest, storeWorkloads } from "../../workload/index.ts";
+import type { Encounter, Offer } from "../../workload/workload.ts";
 import {
   afterNews,
   around,

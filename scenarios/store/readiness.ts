@@ -2,9 +2,9 @@
  * Waits until the nodes of a store are set up and ready, and each function of its file has worked once.
  */
 
-import { sleep, type Work } from "../../drive/work.ts";
-import { callMsOf } from "../../session/final.ts";
-import type { Invocation } from "../../workload/workload.ts";
+import { sleep, type Work } from "../drive/work.ts";
+import { callMsOf } from "../session/final.ts";
+import type { Invocation } from "../workload/workload.ts";
 import { probeKey, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
 import { startMsOf } from "./limits.ts";
 import { errorText, plainError, type StoreSource } from "./store-error.ts";

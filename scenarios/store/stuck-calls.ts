@@ -3,10 +3,10 @@
  * in a variable. Both miss the time limits of a run, but only the second recovers in a new process.
  */
 
-import type { Work } from "../../drive/work.ts";
-import { callMsOf } from "../../session/final.ts";
-import type { WorkloadMethod } from "../../workload/index.ts";
-import type { Invocation } from "../../workload/workload.ts";
+import type { Work } from "../drive/work.ts";
+import { callMsOf } from "../session/final.ts";
+import type { WorkloadMethod } from "../workload/index.ts";
+import type { Invocation } from "../workload/workload.ts";
 import { probeKey, probesOf, type StoreFacts } from "./facts.ts";
 import type { StoreCall } from "./store-calls.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";

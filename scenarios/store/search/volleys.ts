@@ -2,10 +2,10 @@
  * Turns short series of calls into the clients of a plan. Each series has a client of its own, so a call that hangs delays no
  * other series.
  */
-import { positionOf } from "../../../generate/workload/mix.ts";
-import { keyNames, type OperationSource } from "../../../generate/workload/source.ts";
-import type { PlannedClient, PlannedOperation } from "../../../plan/plan.ts";
-import type { GenerationContext } from "../../../plan/scenario.ts";
+import { positionOf } from "../../generate/workload/mix.ts";
+import { keyNames, type OperationSource } from "../../generate/workload/source.ts";
+import type { PlannedClient, PlannedOperation } from "../../plan/plan.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
 import type { LoadShape } from "./store-load.ts";
 
 /** The calls of one client. */

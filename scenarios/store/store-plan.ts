@@ -4,14 +4,14 @@
  * plan stays as it is.
  */
 
-import type { Random } from "../../../core/index.ts";
-import { fileSteps } from "../../generate/fault-classes.ts";
-import { memberNames } from "../../generate/generate-plan.ts";
-import { type Fault, type FaultName, isRepair } from "../../plan/faults.ts";
-import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
-import type { CriticalMoment } from "../../plan/moments.ts";
-import type { Plan } from "../../plan/plan.ts";
-import { type Pace, profiles } from "../../plan/profile.ts";
+import type { Random } from "../../core/index.ts";
+import { fileSteps } from "../generate/fault-classes.ts";
+import { memberNames } from "../generate/generate-plan.ts";
+import { type Fault, type FaultName, isRepair } from "../plan/faults.ts";
+import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
+import type { CriticalMoment } from "../plan/moments.ts";
+import type { Plan } from "../plan/plan.ts";
+import { type Pace, profiles } from "../plan/profile.ts";
 import type { StoreFacts } from "./facts.ts";
 import { loadOnStore } from "./fit-load.ts";
 import { progressMsOf } from "./limits.ts";

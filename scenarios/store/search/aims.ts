@@ -1,12 +1,12 @@
 /*
  * The calls that suit the faults of one moment. Each aim looks for another kind of bug.
  */
-import { electionMsOf } from "../../../generate/sequence.ts";
-import { gets } from "../../../generate/workload/register.ts";
-import { keyNames } from "../../../generate/workload/source.ts";
-import { type FaultName, isRepair, type PlannedFault, repairOf } from "../../../plan/faults.ts";
-import type { GenerationContext } from "../../../plan/scenario.ts";
-import { between, oneOf, someOf, upTo, withProbability } from "../../../random-values.ts";
+import { electionMsOf } from "../../generate/sequence.ts";
+import { gets } from "../../generate/workload/register.ts";
+import { keyNames } from "../../generate/workload/source.ts";
+import { type FaultName, isRepair, type PlannedFault, repairOf } from "../../plan/faults.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import { type LoadShape, largeWrites, newKeys, writes } from "./store-load.ts";
 import type { Volley } from "./volleys.ts";
 

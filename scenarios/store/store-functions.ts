@@ -2,9 +2,9 @@
  * The functions of a store file that a world calls: how each is called, and which results it may have.
  */
 
-import { describeValue, requireShape } from "../../shape.ts";
-import { type WorkloadMethod, workloadFunctions, workloadMethods } from "../../workload/index.ts";
-import { notFalse, type Wait } from "../../workload/workload.ts";
+import { describeValue, requireShape } from "../shape.ts";
+import { type WorkloadMethod, workloadFunctions, workloadMethods } from "../workload/index.ts";
+import { notFalse, type Wait } from "../workload/workload.ts";
 import { commandShape } from "./facts.ts";
 import type { Store, StoreNode, StoreNodes } from "./store.ts";
 

@@ -1,10 +1,10 @@
 /*
  * Runs the operations that a store file defines, such as a snapshot or a change of members, in any world.
  */
-import { skipped } from "../../drive/fault-effect.ts";
-import type { Operations } from "../../drive/machines.ts";
-import { sleep, type Work } from "../../drive/work.ts";
-import { callMsOf } from "../../session/final.ts";
+import { skipped } from "../drive/fault-effect.ts";
+import type { Operations } from "../drive/machines.ts";
+import { sleep, type Work } from "../drive/work.ts";
+import { callMsOf } from "../session/final.ts";
 import type { StoreFacts } from "./facts.ts";
 import { progressMsOf } from "./limits.ts";
 import { retryMs } from "./readiness.ts";

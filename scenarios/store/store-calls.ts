@@ -3,9 +3,9 @@
  * unknown, and it must not send that call later.
  */
 
-import { assert } from "../../../core/index.ts";
-import type { Cancel } from "../../drive/clients/member-client.ts";
-import type { Wait } from "../../workload/workload.ts";
+import { assert } from "../../core/index.ts";
+import type { Cancel } from "../drive/clients/member-client.ts";
+import type { Wait } from "../workload/workload.ts";
 import { type Connection, Connections } from "./connections.ts";
 import type { Store, StoreNodes } from "./store.ts";
 import { errorOf, type StoreError } from "./store-error.ts";

@@ -2,11 +2,11 @@
  * Carries the calls of a plan to one node of a store.
  */
 
-import type { MemberClient, OperationResult } from "../../drive/clients/member-client.ts";
-import type { OperationAnswer } from "../../history/history.ts";
-import { isOfStore, workloadOf } from "../../workload/index.ts";
-import { isOfRegister } from "../../workload/registers/calls.ts";
-import type { Refusal } from "../../workload/workload.ts";
+import type { MemberClient, OperationResult } from "../drive/clients/member-client.ts";
+import type { OperationAnswer } from "../history/history.ts";
+import { isOfStore, workloadOf } from "../workload/index.ts";
+import { isOfRegister } from "../workload/registers/calls.ts";
+import type { Refusal } from "../workload/workload.ts";
 import type { StoreCall, StoreResult } from "./store-calls.ts";
 
 /** @param keyOf returns the store's name for a key or a list of the plan */

@@ -2,16 +2,16 @@
  * The nodes of a store file as a run sees them, in every world. It answers the run's questions with the file's functions.
  */
 
-import type { Random } from "../../../core/index.ts";
-import type { Violation } from "../../check/verdict.ts";
-import type { AuditedServer } from "../../drive/audits/audited.ts";
-import type { MemberClient } from "../../drive/clients/member-client.ts";
-import type { Operations } from "../../drive/machines.ts";
-import type { Server } from "../../drive/server.ts";
-import { all, type Work } from "../../drive/work.ts";
-import type { HistoryEvent } from "../../history/history.ts";
-import type { PlannedOperation } from "../../plan/plan.ts";
-import { callMsOf, type FinalReads } from "../../session/final.ts";
+import type { Random } from "../../core/index.ts";
+import type { Violation } from "../check/verdict.ts";
+import type { AuditedServer } from "../drive/checks/audited.ts";
+import type { MemberClient } from "../drive/clients/member-client.ts";
+import type { Operations } from "../drive/machines.ts";
+import type { Server } from "../drive/server.ts";
+import { all, type Work } from "../drive/work.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import type { PlannedOperation } from "../plan/plan.ts";
+import { callMsOf, type FinalReads } from "../session/final.ts";
 import { positionsByGroup, probeKey, probeReadOf, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
 import { progressWritesOf } from "./fit-load.ts";
 import { remedyFor } from "./limits.ts";

@@ -1,12 +1,12 @@
 /*
  * The loads that a store gets. Each has every kind of call, so that each check can get its evidence.
  */
-import { grouped } from "../../../generate/workload/groups.ts";
-import { gets } from "../../../generate/workload/register.ts";
-import { keyNames, type OperationSource, uniqueValue } from "../../../generate/workload/source.ts";
-import type { PlannedClient, PlannedCompare, PlannedOperation, PlannedTxn } from "../../../plan/plan.ts";
-import type { Workload } from "../../../plan/scenario.ts";
-import { oneOf } from "../../../random-values.ts";
+import { grouped } from "../../generate/workload/groups.ts";
+import { gets } from "../../generate/workload/register.ts";
+import { keyNames, type OperationSource, uniqueValue } from "../../generate/workload/source.ts";
+import type { PlannedClient, PlannedCompare, PlannedOperation, PlannedTxn } from "../../plan/plan.ts";
+import type { Workload } from "../../plan/scenario.ts";
+import { oneOf } from "../../random-values.ts";
 
 /** @param expected "absent": the key must not exist. "last-seen": it must be as its client last saw it */
 export function compareAndSet(key: string, expected: "absent" | "last-seen", value: string): PlannedTxn {

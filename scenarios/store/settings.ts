@@ -2,8 +2,8 @@
  * The values of the settings in one evaluation of a store file. They come from `--target FILE:name=value,name=value`, or
  * from the plan of a search.
  */
-import type { Plan } from "../../plan/plan.ts";
-import { describeValue, isRecord } from "../../shape.ts";
+import type { Plan } from "../plan/plan.ts";
+import { describeValue, isRecord } from "../shape.ts";
 
 /** Returns the value of `name` in `--target FILE:name=value,name=value`. Call it at the top level of a store file. */
 export interface Setting {
