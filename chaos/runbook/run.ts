@@ -21,7 +21,7 @@ import {
 } from "../../scenarios/runbooks/runbook.ts";
 import { type Site, workstationVariables } from "../../scenarios/runbooks/site.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
-import type { ProcessEnd } from "../cluster/process/supervisor.ts";
+import { type ProcessEnd, statusOf } from "../cluster/process/supervisor.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";
@@ -214,10 +214,13 @@ export class RunbookRun {
     this.#recorder.record({ type: "life", atMs: this.#nowMs(), member, event, detail });
   }
 
-  #handleEnd({ name, how, expected }: ProcessEnd): void {
+  #handleEnd(end: ProcessEnd): void {
+    const { name, how, expected } = end;
     this.#recordLife(name, "ended", how);
     if (expected) return;
-    this.crashes.push(crashViolation(name, { how, endedAtMs: this.#nowMs() }, this.#local.processes.lastLog(name)));
+    this.crashes.push(
+      crashViolation(name, { status: statusOf(end), endedAtMs: this.#nowMs() }, this.#local.processes.lastLog(name)),
+    );
   }
 
   /** Returns the checks of the history so far. After the last step, it ends the load with the final reads first. */

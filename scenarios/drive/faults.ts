@@ -6,6 +6,7 @@ import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
 import { damage } from "./disk-damage.ts";
+import { statusText } from "./exit.ts";
 import { type FaultResult, phaseEnded, skipped, terminateWithinMs } from "./fault-effect.ts";
 import { type FaultLog, skippedFault } from "./fault-log.ts";
 import {
@@ -361,9 +362,9 @@ export function shutdownResultOf(
 ): FaultResult {
   const result = (how: string) => ({ members: [name], detail: `SIGTERM${roleNote(target)}; ${how}` });
   if (end === undefined) return { ...result(`it was killed after ${withinMs} ms`), brokenRule: "shutdown-late" };
-  if (end.reason !== "errorAtStop" && !isCrash(end.reason)) return result(`it ended (${end.how})`);
+  if (end.reason !== "errorAtStop" && !isCrash(end.reason)) return result(`it ended (${statusText(end.status)})`);
   const reason = crashReasonIn(end.log) ?? "its log is empty";
-  return { ...result(`it ended (${end.how}): ${reason}`), brokenRule: "shutdown-error", end };
+  return { ...result(`it ended (${statusText(end.status)}): ${reason}`), brokenRule: "shutdown-error", end };
 }
 
 function* startDown(

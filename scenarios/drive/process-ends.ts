@@ -3,15 +3,14 @@
  * or has one of the excuses in process-exit.ts.
  */
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
+import type { Exit } from "./exit.ts";
 import { crashViolation } from "./logs/crash-log.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
 
 export const stayUpCheck = "members-stay-up";
 
 /** How a process has ended. */
-export interface End {
-  /** For example "exit code 1" or "SIGKILL". */
-  readonly how: string;
+export interface End extends Exit {
   readonly reason: ExitReason;
   /** It had got SIGTERM. */
   readonly wasAsked: boolean;
@@ -21,13 +20,17 @@ export interface End {
   readonly log: readonly string[];
 }
 
-export const killedBy = (how: string): End => ({ how, reason: "killed", wasAsked: false, log: [] });
+/** The end of a node that Faultline has killed. */
+export const killedBy = (cause: "SIGKILL" | "powerLoss"): End => ({
+  status: cause === "powerLoss" ? { type: cause } : { type: "signal", signal: cause, sender: "faultline" },
+  reason: "killed",
+  wasAsked: false,
+  log: [],
+});
 
 /** The violation of a process that has ended with an error after SIGTERM. */
-export function shutdownError(name: string, { how, log }: End, endedAtMs: number): Violation {
-  const crash = crashViolation(name, { how, endedAtMs }, log);
-  return { ...crash, rule: "shutdown-error", text: crash.text.replace("ended by itself", "failed after SIGTERM") };
-}
+export const shutdownError = (name: string, end: End, endedAtMs: number): Violation =>
+  crashViolation(name, { ...end, endedAtMs }, end.log);
 
 export class ProcessEnds {
   /** The nodes that have a process, according to the starts and ends so far. */
@@ -41,11 +44,11 @@ export class ProcessEnds {
   }
 
   ended(name: string, end: End, endedAtMs: number): void {
-    const { how, reason, wasAsked, log } = end;
+    const { reason, wasAsked, log } = end;
     this.running.delete(name);
     if (!isCrash(reason)) return;
     if (wasAsked) this.failedShutdowns.push(shutdownError(name, end, endedAtMs));
-    else this.#crashes.push({ ...crashViolation(name, { how, endedAtMs }, log), ...lateness[reason] });
+    else this.#crashes.push({ ...crashViolation(name, { ...end, endedAtMs }, log), ...lateness[reason] });
   }
 
   get hasCrashes(): boolean {

@@ -18,6 +18,7 @@ import { Recorder } from "../session/recorder.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
 import { MajorityAudit } from "./checks/majority.ts";
 import { RestartAudit } from "./checks/restarts.ts";
+import { statusText } from "./exit.ts";
 import { checkShutdowns, type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
 import { Faults, type TableWorld } from "./faults.ts";
@@ -152,7 +153,7 @@ export class Run {
       atMs,
       member,
       event: "ended",
-      detail: end.how,
+      detail: statusText(end.status),
       ...(byItself && { byItself }),
     } as const;
     if (this.#phase === "afterPlan" && isCrash(end.reason)) this.recorder.record(event);

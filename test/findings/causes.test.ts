@@ -358,7 +358,10 @@ test("crashes that differ only in numbers and paths have the same cause, in ever
 test("a recovered panic has the place of its origin, and its cause of version 2 still excuses it", () => {
   const frames = ["zap.Panic(0x1)", "panic({0x1, 0x2})", "mvcc.put(0x1)"].flatMap((it) => [it, "\ta.go:1"]);
   const log = ["panic: runtime error: nil [recovered]", "", "goroutine 7 [running]:", ...frames, ""];
-  const findings = findingsIn([], violated("members-stay-up", crashViolation("n1", { how: "", endedAtMs: 0 }, log)));
+  const findings = findingsIn(
+    [],
+    violated("members-stay-up", crashViolation("n1", { status: { type: "code", code: 2 }, endedAtMs: 0 }, log)),
+  );
   const causeAt = (place: string) => `members-stay-up: panic: runtime error: nil [recovered] at ${place}`;
   const record = { version: 2, cause: causeAt("zap.Panic"), plan: quietPlan([]) } as const;
   expect(findings.map((it) => [it.cause, excuses(record, it)])).toEqual([

@@ -26,7 +26,7 @@ function acceptedBy(name: string, ...checks: readonly CheckResult[]): boolean[] 
 }
 
 const crash = (...log: readonly string[]) =>
-  resultOf("members-stay-up", [crashViolation("n1", { how: "exit code 1", endedAtMs: 0 }, log)], 1, "");
+  resultOf("members-stay-up", [crashViolation("n1", { status: { type: "code", code: 1 }, endedAtMs: 0 }, log)], 1, "");
 
 test("a released assertion stays accepted after an edit, and hides no other of its line", () => {
   const assertions = new Assertions();

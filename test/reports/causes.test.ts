@@ -13,7 +13,7 @@ import { findingsOf } from "../../scenarios/findings/causes.ts";
 import { syntheticRun } from "./synthetic.ts";
 
 const stackOf = (...lines: readonly string[]) =>
-  crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, [...lines, ""]).stack;
+  crashViolation("n1", { status: { type: "code", code: 2 }, endedAtMs: 0 }, [...lines, ""]).stack;
 
 const panic = [
   "panic: nil pointer",
@@ -34,7 +34,7 @@ test("the stack of a crash is that of the failed goroutine, of a JSON field, or 
 test("each cause of a run has its own place on the page, and a panic shows its stack there", () => {
   const stayUp = resultOf(
     "members-stay-up",
-    [crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, panic)],
+    [crashViolation("n1", { status: { type: "code", code: 2 }, endedAtMs: 0 }, panic)],
     3,
     "",
   );

@@ -10,6 +10,7 @@ import { closeSync, openSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../core/text.ts";
+import { type ExitStatus, statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { ExitGuard } from "./exit-guard.ts";
 import { type ProcessIdentity, ProcessTree, sendSignal } from "./process-tree.ts";
 import { createTemporaryDirectory } from "./temporary-directory.ts";
@@ -38,6 +39,13 @@ export interface ProcessEnd {
   /** The last signal with which the supervisor has asked it to end. */
   readonly askedBy?: "SIGTERM" | "SIGKILL";
 }
+
+/** The end of a real process in the terms of all worlds. */
+export function statusOf({ exitCode, signal }: Pick<ProcessEnd, "exitCode" | "signal">): ExitStatus {
+  if (signal !== null) return { type: "signal", signal };
+  return exitCode === null ? { type: "unseen" } : statusOfCommand(exitCode);
+}
+
 export type ProcessState = "running" | "paused" | "down";
 
 interface ProcessRun {

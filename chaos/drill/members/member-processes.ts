@@ -23,7 +23,7 @@ import type { Command } from "../../cluster/link/links.ts";
 import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import { LocalMembers } from "../../cluster/local-members.ts";
 import type { InitialCluster, MemberAddresses } from "../../cluster/member-flags.ts";
-import type { ProcessEnd, ProcessStart } from "../../cluster/process/supervisor.ts";
+import { type ProcessEnd, type ProcessStart, statusOf } from "../../cluster/process/supervisor.ts";
 import type { Environment } from "../../cluster/programs.ts";
 import { failpointVariable } from "../../cluster/stock-etcd.ts";
 import { disguiseAsOriginal } from "../../member/bootstrap/original-mark.ts";
@@ -191,12 +191,17 @@ export class MemberProcesses extends LocalMembers {
 
   /** Says why the process has ended. The first call must come at its end. */
   endOf(ended: ProcessEnd): End {
-    const { name, how, signal, askedBy } = ended;
-    if (askedBy === "SIGKILL" && signal === "SIGKILL") return killedBy(how);
+    const { name, signal, askedBy } = ended;
+    if (askedBy === "SIGKILL" && signal === "SIGKILL") return killedBy("SIGKILL");
     const known = this.#ends.get(ended);
     if (known !== undefined) return known;
     const log = this.lastLog(name);
-    const end = { how, log, wasAsked: askedBy === "SIGTERM", reason: reasonOfExit(this.#factsOf(ended, log)) };
+    const end = {
+      status: statusOf(ended),
+      log,
+      wasAsked: askedBy === "SIGTERM",
+      reason: reasonOfExit(this.#factsOf(ended, log)),
+    };
     this.#ends.set(ended, end);
     return end;
   }

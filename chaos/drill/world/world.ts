@@ -213,7 +213,7 @@ class DrillWorld {
 
   noteEnd(ended: ProcessEnd): void {
     const [run, { cluster, processes }, { name }] = [this.run, this.#target, ended];
-    const end = processes?.endOf(ended) ?? killedBy(ended.how);
+    const end = processes?.endOf(ended) ?? killedBy("SIGKILL");
     // The server that has survived its kill still has the port, so the new process fails.
     const hasSurvived = ({ fault, result }: Outcome): boolean =>
       result.wasIgnored === true && fault.fault !== "pause" && result.members.includes(name);

@@ -8,6 +8,7 @@ import { entriesIn, type LogEntry } from "../../log/entries.ts";
 import { identityOf, printable } from "../../log/identity.ts";
 import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
 import { isAssertionLine } from "../assertions.ts";
+import { type Exit, statusText } from "../exit.ts";
 
 export const noSpaceLine = /no space left on device|disk quota exceeded|disk is full/i;
 
@@ -27,26 +28,28 @@ export const isRuntimeError = (log: readonly string[]): boolean =>
 /**
  * The violation of a member that ended by itself.
  *
- * @param end.how the exit code or the signal
+ * @param end.wasAsked it had got SIGTERM
  * @param written the last lines that its process wrote
  */
 export function crashViolation(
   member: string,
-  { how, endedAtMs }: { readonly how: string; readonly endedAtMs: number },
+  end: Exit & { readonly endedAtMs: number; readonly wasAsked?: boolean },
   written: readonly string[],
 ): Violation {
+  const { status, endedAtMs, wasAsked } = end;
+  const how = statusText(status);
   const log = ownLinesOf(written);
   const entries = entriesIn(log);
   const ofLog = endReasonOf(entries);
   // A signal gives a process no time to log, so an ordinary line before it explains nothing.
-  const found = how.startsWith("SIG") && ofLog?.isGuess ? undefined : ofLog;
+  const found = status.type === "signal" && ofLog?.isGuess ? undefined : ofLog;
   const last = entries.at(-1);
   const without = last === undefined ? "its log is empty" : `its log names no reason, and ends with: ${quoted(last)}`;
   const words = found === undefined ? without : wordsOf(found);
   const stack = found && stackFrom(found.reason.lines);
   return {
-    rule: "members-stay-up",
-    text: `${member} ended by itself at ${Math.round(endedAtMs)} ms (${how}); ${words}`,
+    rule: wasAsked ? "shutdown-error" : "members-stay-up",
+    text: `${member} ${wasAsked ? "failed after SIGTERM" : "ended by itself"} at ${Math.round(endedAtMs)} ms (${how}); ${words}`,
     calls: [],
     watches: [],
     member,

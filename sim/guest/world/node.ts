@@ -4,6 +4,7 @@
 
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
+import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
 import { type ExitReason, ProcessTimes, reasonOfExit, showsBug } from "../../../scenarios/drive/process-exit.ts";
 import { type Work, waitFor } from "../../../scenarios/drive/work.ts";
@@ -177,7 +178,7 @@ export abstract class GuestNode {
       onExit: (code) => {
         const wasAsked = this.#afterEnd !== undefined;
         this.#ended({
-          how: `exit code ${code}`,
+          status: statusOfCommand(code),
           reason: this.#reasonOfExit(code, wasAsked),
           wasAsked,
           showsBug: showsBug(code, this.#lines),
@@ -196,7 +197,7 @@ export abstract class GuestNode {
   kill({ powerLoss }: { readonly powerLoss: boolean }): string | undefined {
     if (this.process !== undefined) {
       this.process.kill(powerLoss);
-      this.#ended(killedBy(powerLoss ? "power lost" : "SIGKILL"));
+      this.#ended(killedBy(powerLoss ? "powerLoss" : "SIGKILL"));
     }
     if (!powerLoss) return undefined;
     this.stage.network.setPower(this.machine.ip, false);

@@ -4,6 +4,7 @@
 
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
+import { isSuccess, statusText } from "../../../scenarios/drive/exit.ts";
 import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
@@ -237,8 +238,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const limit = limitOf(name, end.log);
     if (limit !== undefined) this.obstacle = limit;
     else if (!this.run.hasBegun) {
-      const remedy = end.how === "exit code 0" ? "; if it has become a daemon, keep it in the foreground" : "";
-      this.obstacle = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${end.how})${remedy}`;
+      const remedy = isSuccess(end.status) ? "; if it has become a daemon, keep it in the foreground" : "";
+      this.obstacle = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${statusText(end.status)})${remedy}`;
       // The trial has shown that the file's commands work, so this crash is the server's own, and gets a history.
       if (end.showsBug && this.server.store !== undefined && !isTrial(this.plan))
         this.run.begin({ world: "sim", ...this.server.origin }, []);

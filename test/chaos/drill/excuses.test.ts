@@ -11,7 +11,8 @@ import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
 import { Recorder } from "../../check/history-kit.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
-const crash = (member: string, endedAtMs: number) => crashViolation(member, { how: "exit code 2", endedAtMs }, []);
+const crash = (member: string, endedAtMs: number) =>
+  crashViolation(member, { status: { type: "code", code: 2 }, endedAtMs }, []);
 const ofCall = (rule: string, id: number): Violation => ({ rule, text: "wrong", calls: [id], watches: [] });
 
 test.each([

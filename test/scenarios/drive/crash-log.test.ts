@@ -3,13 +3,19 @@
  */
 import { expect, test } from "vitest";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { crashReasonIn, crashViolation, isRuntimeError } from "../../../scenarios/drive/logs/crash-log.ts";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import { identityOf } from "../../../scenarios/log/identity.ts";
 import { loggers, type Run, runs, runtimes } from "../log/loggers.ts";
 
-function findingOf(log: readonly string[], how = "exit code 1") {
-  const check = resultOf("members-stay-up", [crashViolation("n1", { how, endedAtMs: 0 }, log)], 1, "");
+function findingOf(log: readonly string[], code = 1) {
+  const check = resultOf(
+    "members-stay-up",
+    [crashViolation("n1", { status: statusOfCommand(code), endedAtMs: 0 }, log)],
+    1,
+    "",
+  );
   return findingsOf({ history: [], checks: [check] })[0] ?? expect.unreachable();
 }
 
@@ -68,11 +74,11 @@ test("a panic through a helper has the cause of its caller", () => {
 });
 
 test.for([
-  [[], "exit code 3"],
-  [["2026/01/01 00:00:00 serving", "2026/01/01 00:00:09 server stopped"], "exit code 1"],
-  [["compacted 7 entries"], "SIGSEGV"],
-] as const)("the log %j gives no reason for %s, so its cause is vague", ([log, how]) => {
-  expect(findingOf(log, how)).toMatchObject({
+  [[], "exit code 3", 3],
+  [["2026/01/01 00:00:00 serving", "2026/01/01 00:00:09 server stopped"], "exit code 1", 1],
+  [["compacted 7 entries"], "SIGSEGV", 139],
+] as const)("the log %j gives no reason for %s, so its cause is vague", ([log, how, code]) => {
+  expect(findingOf(log, code)).toMatchObject({
     cause: `members-stay-up: ${how} without a logged reason`,
     isVague: true,
   });

@@ -71,7 +71,12 @@ test.for<[string, string[]]>([
 test("a panic that ends its process has only the cause of the crash", () => {
   const dump = [`panic: ${nilMap}`, "", "goroutine 9 [running]:", "main.put(0x1)", "\t/a/main.go:20 +0x1"];
   const log = [`recovered from panic: ${nilMap}`, ...stackOf("put"), ...dump];
-  const crash = resultOf("members-stay-up", [crashViolation("n1", { how: "exit code 2", endedAtMs: 0 }, log)], 1, "");
+  const crash = resultOf(
+    "members-stay-up",
+    [crashViolation("n1", { status: { type: "code", code: 2 }, endedAtMs: 0 }, log)],
+    1,
+    "",
+  );
   expect(causesOf(logsOf(dump))).toEqual([]);
   expect(causesOf({ checks: [crash, ...logsOf(log).checks] })).toEqual([
     `members-stay-up: panic: ${nilMap} at main.put`,

@@ -1,0 +1,84 @@
+/*
+ * What a world knows about the end of one process. WebAssembly, native guests and drills all use these names.
+ */
+import { unreachable } from "../../core/index.ts";
+
+/** The origin of a signal. "kernel" stands for a wrong instruction or address, and for a timer. */
+export type SignalSender = "kernel" | "itself" | "otherProcess" | "faultline";
+
+/** How a process has ended. */
+export type ExitStatus =
+  | { readonly type: "code"; readonly code: number }
+  /** `signal` is a name such as "SIGABRT". Only the simulator knows the sender. */
+  | { readonly type: "signal"; readonly signal: string; readonly sender?: SignalSender }
+  | { readonly type: "powerLoss" }
+  /** It ran in the background, where a drill gets no status. */
+  | { readonly type: "unseen" };
+
+/** One call in the stack of a native thread. */
+export interface StackFrame {
+  /** Absent if its module has no symbol for it. */
+  readonly function?: string;
+  /** The file name of its program or library. */
+  readonly module: string;
+  /** The address within that module. */
+  readonly offset: number;
+  /** It is the server's code, and not that of a system library or a language's runtime. */
+  readonly isOwn: boolean;
+}
+
+/** The end of one process of a node. */
+export interface Exit {
+  readonly status: ExitStatus;
+  /** The file name of its program. Absent if Faultline has killed the whole node, or if the node can only have one. */
+  readonly program?: string | undefined;
+  /** Another process of the node has started it, and the node goes on without it. */
+  readonly isChild?: boolean | undefined;
+  /** Of the thread that has crashed, innermost first. Only native guests have this field and the next two. */
+  readonly stack?: readonly StackFrame[] | undefined;
+  /** The instruction that has raised its signal, and the address that it has used. */
+  readonly fault?: { readonly instructionAt: number; readonly address: number } | undefined;
+  /** Its last system calls as strace prints them, oldest first. */
+  readonly lastCalls?: readonly string[] | undefined;
+}
+
+/** The signals that a shell reports as 128 plus their number, and that no usual program has as its own exit code. */
+const signalsOfCodes: { readonly [code: number]: string } = {
+  132: "SIGILL",
+  133: "SIGTRAP",
+  134: "SIGABRT",
+  135: "SIGBUS",
+  136: "SIGFPE",
+  137: "SIGKILL",
+  139: "SIGSEGV",
+  143: "SIGTERM",
+};
+
+/** The status of a command of a node. A wrapper such as `sh -c` turns the signal that has ended its server into a code. */
+export function statusOfCommand(code: number): ExitStatus {
+  const signal = signalsOfCodes[code];
+  return signal === undefined ? { type: "code", code } : { type: "signal", signal };
+}
+
+/** Whether the process has ended with exit code 0. */
+export const isSuccess = (status: ExitStatus): boolean => status.type === "code" && status.code === 0;
+
+/** Whether one of these signals has ended the process. */
+export const isSignal = (status: ExitStatus, ...names: readonly string[]): boolean =>
+  status.type === "signal" && names.includes(status.signal);
+
+/** For example "exit code 1" or "SIGABRT". */
+export function statusText(status: ExitStatus): string {
+  switch (status.type) {
+    case "code":
+      return `exit code ${status.code}`;
+    case "signal":
+      return status.signal;
+    case "powerLoss":
+      return "power lost";
+    case "unseen":
+      return "in the background";
+    default:
+      return unreachable(status);
+  }
+}
