@@ -19,7 +19,7 @@ const linesMax = 10;
 
 /** For a terminal. The checks that the user has not asked for share one line, because most runs have some. */
 export function linesOfUntested(untested: readonly Untested[]): string[] {
-  const isIdle = ({ kind, isRequired }: Untested): boolean => kind === "check" && isRequired !== true;
+  const isIdle = ({ kind, isRequired, isLasting }: Untested): boolean => kind === "check" && !isRequired && !isLasting;
   const idle = [...new Set(untested.filter(isIdle).map(({ name }) => name))];
   const others = untested.filter((entry) => !isIdle(entry));
   const sorted = [...others.filter(({ isRequired }) => isRequired), ...others.filter(({ isRequired }) => !isRequired)];
@@ -40,13 +40,13 @@ export function linesOfUntestedReasons(
   { verdict, untested, problems }: Pick<Judgement, "verdict" | "untested" | "problems">,
   isSearch = false,
 ): string[] {
-  const isOnlyCounted = ({ kind, isRequired }: Untested): boolean =>
-    isRequired !== true && (kind === "check" || (isSearch && (kind === "fault" || kind === "setting")));
+  const isOnlyCounted = ({ kind, isRequired, isLasting }: Untested): boolean =>
+    !isRequired && !isLasting && (kind === "check" || (isSearch && (kind === "fault" || kind === "setting")));
   const isProblem = ({ reason }: Untested): boolean => problems.some(({ text }) => text.endsWith(reason));
   return verdict === "violated" ? [] : linesOfUntested(untested.filter((it) => !isOnlyCounted(it) && !isProblem(it)));
 }
 
-const namesLengthMax = 50;
+const namesLengthMax = 100;
 
 /** The last line of a command, such as "untested 2 checks (leases, locks), 3 faults (kill)". None if all was tested. */
 export function linesOfUntestedCount(untested: readonly Untested[]): string[] {

@@ -1,5 +1,6 @@
 /*
- * The checks that no plan requests: a world or a command adds them to those of all.ts. `faultline list checks` prints them.
+ * Describes, for `faultline list checks`, the results that have no row in drive/checks/table.ts: those about the run
+ * itself, and those of the core's simulator, etcd's API, runbooks, programs and recorded histories.
  */
 
 /** "simulator": with Faultline's core. "server simulator": with a store file or a stock etcd. "etcd simulator": only with a stock etcd. */
@@ -19,52 +20,20 @@ interface FurtherCheck {
   readonly addedBy: readonly Checker[];
 }
 
-/** The checks that fail if nodes stop working without a crash. */
-export const haltChecks: readonly string[] = ["progress", "final-reads", "majority", "restarts"];
+/** The commands that make a check of the table too, apart from simulated servers and drills. */
+export const otherCheckers: { readonly [name: string]: readonly Checker[] } = {
+  "final-reads": ["simulator", "runbook", "check"],
+  "members-stay-up": ["runbook"],
+  assertions: ["program"],
+};
 
 export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
-  "final-reads": {
-    meaning: "Every member answers after all faults have ended.",
-    addedBy: ["simulator", "server simulator", "drill", "runbook", "check"],
-  },
   invariants: { meaning: "The internal state of the members satisfies Raft's invariants.", addedBy: ["simulator"] },
   crashes: { meaning: "No member crashes. It replaces invariants with --without-invariants.", addedBy: ["simulator"] },
   rules: { meaning: "No step of a small scope breaks one of its rules.", addedBy: ["simulator"] },
   repeatable: {
     meaning: "With --verify, two runs of a plan agree in every event.",
     addedBy: ["simulator", "server simulator"],
-  },
-  "members-stay-up": {
-    meaning: "No member ends by itself, for example with a panic.",
-    addedBy: ["server simulator", "drill", "runbook"],
-  },
-  "member-logs": {
-    meaning: "No member logs an error that no client sees, such as a survived panic or a loss of state.",
-    addedBy: ["server simulator", "drill"],
-  },
-  assertions: {
-    meaning: "A Go program breaks none of its own assertions, which it makes with Antithesis' SDK.",
-    addedBy: ["server simulator", "drill", "program"],
-  },
-  majority: {
-    meaning: "Connected nodes that no fault disturbs take writes, also before the healing.",
-    addedBy: ["server simulator", "drill"],
-  },
-  restarts: {
-    meaning: "After the healing, each node is ready again when it is killed and started.",
-    addedBy: ["server simulator", "drill"],
-  },
-  idle: {
-    meaning: "Without clients, each node becomes as quiet as it was before the faults.",
-    addedBy: ["server simulator"],
-  },
-  leaks: {
-    meaning: "No member gathers goroutines, open files, sockets or memory that outlive its clients and all timeouts.",
-    addedBy: ["server simulator"],
-  },
-  shutdowns: {
-    meaning: "A member that is shut down ends in time and without an error.",
-    addedBy: ["server simulator", "drill"],
   },
   faults: {
     meaning: "A planned fault had an observed effect, and none was ignored.",

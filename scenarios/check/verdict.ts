@@ -130,6 +130,8 @@ export interface CheckResult {
   readonly judged: number;
   /** The names of its parts that had evidence, such as assertions. A run lists the others as not tested. */
   readonly parts?: readonly string[];
+  /** Its row in the table of checks says so. Read it with {@link findsHangs}. */
+  readonly findsHangs?: true;
   /** The check is unknown only because the run tested too little. It hides no violation. */
   readonly lacksEvidence?: true;
   /** The check has judged nothing, because the run had no fault that tests it. That is no gap, even if it is required. */
@@ -246,6 +248,13 @@ export const unorderedResult = (name: string, judged: number, subjects: string):
   ...unknownResult(name, judged, `there is no verified order of writes to compare the ${subjects} with`),
   needs: "linearizable",
 });
+
+/** The results of released versions, and those of histories and of the core's simulator, lack the field `findsHangs`. */
+const unmarkedHangChecks = ["progress", "final-reads", "majority", "restarts"];
+
+/** Whether the check fails if nodes stop working without a crash. */
+export const findsHangs = (check: Pick<CheckResult, "name" | "findsHangs">): boolean =>
+  check.findsHangs ?? unmarkedHangChecks.includes(check.name);
 
 /** Whether the check has reached a verdict on something that could have broken it. */
 export const hasEvidence = ({ verdict, judged, meant }: CheckResult): boolean =>

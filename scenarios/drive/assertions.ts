@@ -46,6 +46,12 @@ const assertionLine = new RegExp(
 /** Faultline's code has written it, and not the server. */
 export const isAssertionLine = (line: string): boolean => line.includes(marker);
 
+/** Takes any line of a real process. Returns undefined unless it is a complete report of Faultline's code. */
+export function assertionIn(line: string): { readonly assertion: Assertion | undefined } | undefined {
+  const match = isAssertionLine(line) ? assertionLine.exec(line) : null;
+  return match === null ? undefined : { assertion: match[1] === undefined ? undefined : JSON.parse(match[1]) };
+}
+
 /** Collects the assertions of all processes of one run. */
 export class Assertions {
   #isInUse = false;
@@ -77,12 +83,6 @@ export class Assertions {
       this.#evaluated.add(name);
       if (!condition) this.#noteBroken(node, { ...assertion, kind }, circumstances);
     }
-  }
-
-  /** Takes any line of a real process. */
-  noteLine(node: string, line: string, circumstances: Circumstances): void {
-    const match = isAssertionLine(line) ? assertionLine.exec(line) : null;
-    if (match !== null) this.note(node, match[1] === undefined ? undefined : JSON.parse(match[1]), circumstances);
   }
 
   /** The points Sometimes and Reachable that the run has met, such as `Sometimes: a follower installs a snapshot`. */

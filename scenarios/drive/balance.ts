@@ -2,10 +2,12 @@
  * Asserts that a complete run has lost nothing on its way to the verdict. A path that forgets a fault, a check or the end
  * of a process would let a broken server hold, so it is an internal error.
  */
+
 import type { CheckResult } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
+import { nodeChecks } from "./checks/table.ts";
 
 /** What a run has done with its plan. */
 export interface Accounts {
@@ -23,6 +25,7 @@ export function assertBalance({ plan, checks, untested, openFaults, running }: A
   const isAccounted = (name: string): boolean => [...checks, ...untested].some((each) => each.name === name);
   const wanted = [
     ...plan.checks,
+    ...nodeChecks.map(({ name }) => name),
     ...(plan.requires ?? []),
     ...(plan.meant === undefined ? [] : [plan.meant.violated]),
     ...(plan.meets === undefined ? [] : ["situations"]),

@@ -3,12 +3,12 @@
  * about, so it must not pass. Repairs and preparations are no faults.
  */
 
-import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../check/verdict.ts";
+import { type CheckResult, lackingResult, unknownResult } from "../check/verdict.ts";
 import { countsAsFault } from "../findings/fault-tally.ts";
 import type { FaultEvent } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import { faultsWithoutEffect, losesPower, type MadeFault, type ObservedRun } from "./observed-effect.ts";
-import { type End, shutdownError } from "./process-ends.ts";
+import type { End } from "./process-ends.ts";
 
 /** etcd waits seven seconds for open watches, which would delay the next faults. */
 export const terminateWithinMs = 2_000;
@@ -127,24 +127,4 @@ function breaksNothing(fault: Fault): boolean {
       // The table knows the other repairs.
       return isRepair(fault);
   }
-}
-
-/**
- * Returns the check `shutdowns`, or nothing if it has nothing to judge. Only the fault `shutDown` demands a timely end
- * without an error.
- *
- * @param crashes after any SIGTERM
- */
-export function checkShutdowns(outcomes: readonly Outcome[], crashes: readonly Violation[]): readonly CheckResult[] {
-  const made = outcomes.filter(({ fault, result }) => fault.fault === "shutDown" && result.skipped !== true);
-  const disorderly = made.flatMap(({ result: { brokenRule: rule, members, detail, end }, atMs }): Violation[] => {
-    const [member = ""] = members;
-    if (end !== undefined) return end.reason === "errorAtStop" ? [shutdownError(member, end, atMs)] : [];
-    return rule === undefined
-      ? []
-      : [{ rule, text: `${member} did not end in order: ${detail}`, calls: [], watches: [] }];
-  });
-  const judged = made.length + crashes.length;
-  const holds = "each member that was shut down ended in time and in order";
-  return judged === 0 ? [] : [resultOf("shutdowns", [...crashes, ...disorderly], judged, holds)];
 }

@@ -2,7 +2,8 @@
  * Counts the starts and ends of all processes of a run, from its first start to its last check. Each end is a violation,
  * or has one of the excuses in process-exit.ts.
  */
-import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
+
+import type { Violation } from "../check/verdict.ts";
 import type { Exit } from "./exit.ts";
 import { crashViolation } from "./logs/crash-log.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
@@ -35,37 +36,23 @@ export const shutdownError = (name: string, end: End, endedAtMs: number): Violat
 export class ProcessEnds {
   /** The nodes that have a process, according to the starts and ends so far. */
   readonly running = new Set<string>();
-  /** The crashes after SIGTERM. */
-  readonly failedShutdowns: Violation[] = [];
-  readonly #crashes: Violation[] = [];
+  readonly #crashed = new Set<string>();
 
   started(name: string): void {
     this.running.add(name);
   }
 
-  ended(name: string, end: End, endedAtMs: number): void {
-    const { reason, wasAsked, log } = end;
+  ended(name: string, { reason, wasAsked }: End): void {
     this.running.delete(name);
-    if (!isCrash(reason)) return;
-    if (wasAsked) this.failedShutdowns.push(shutdownError(name, end, endedAtMs));
-    else this.#crashes.push({ ...crashViolation(name, { ...end, endedAtMs }, log), ...lateness[reason] });
+    if (isCrash(reason) && !wasAsked) this.#crashed.add(name);
   }
 
   get hasCrashes(): boolean {
-    return this.#crashes.length > 0;
+    return this.#crashed.size > 0;
   }
 
   /** Whether the node has crashed, and is still down. */
   hasCrashed(name: string): boolean {
-    return !this.running.has(name) && this.#crashes.some(({ member }) => member === name);
-  }
-
-  check(nodes: number): CheckResult {
-    return resultOf(stayUpCheck, this.#crashes, nodes, "no member's process ended by itself");
+    return !this.running.has(name) && this.#crashed.has(name);
   }
 }
-
-const lateness: { readonly [Reason in ExitReason]?: Pick<Violation, "isLate" | "followsDiskError"> } = {
-  slowExit: { followsDiskError: true, isLate: true },
-  lateExit: { followsDiskError: true },
-};

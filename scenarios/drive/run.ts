@@ -6,20 +6,20 @@
  */
 
 import { checkFlags } from "../check/flags.ts";
-import { type CheckResult, resultOf } from "../check/verdict.ts";
+import type { CheckResult } from "../check/verdict.ts";
 import { verdictOfRun } from "../findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../findings/situations.ts";
-import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
 import { Recorder } from "../session/recorder.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
-import { MajorityAudit } from "./checks/majority.ts";
-import { RestartAudit } from "./checks/restarts.ts";
+import type { Offers, RunEnd } from "./checks/row.ts";
+import { RunChecks } from "./checks/run-checks.ts";
+import type { NodeEvent } from "./events.ts";
 import { statusText } from "./exit.ts";
-import { checkShutdowns, type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
+import { type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
 import { Faults, type TableWorld } from "./faults.ts";
 import { News } from "./logs/news.ts";
@@ -28,8 +28,9 @@ import type { Machines } from "./machines.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
 import { type End, ProcessEnds } from "./process-ends.ts";
 import { isCrash } from "./process-exit.ts";
+import type { OnMissedLimit } from "./run-on.ts";
 import type { BesideLoad, MakeFault, Server } from "./server.ts";
-import { atOnce, ready, Signal, type Work, waitFor } from "./work.ts";
+import { atOnce, Signal, type Work, waitFor } from "./work.ts";
 
 export interface RunWorld
   extends Pick<TableWorld, "nowMs" | "later" | "launch">,
@@ -47,14 +48,11 @@ export interface RunWorld
   aroundFault?(fault: Fault, making: Work): Work;
   /** Runs a fault that begins beside those of the plan, in a world whose healing must wait for it. */
   track?(making: Work<unknown>): Work<unknown>;
-  /** Looks into the nodes after the plan, if all of them serve and none has failed. */
-  readonly inspection?: Inspection | undefined;
-}
-
-export interface Inspection {
-  /** Runs in place of `afterPlan` if further work restarts the nodes. */
-  beforeRestarts(): Work | undefined;
-  afterPlan(): Work | undefined;
+  readonly offers: Pick<Offers, "activity" | "holdings">;
+  /** Runs the work of the checks after the plan, if all nodes serve and none has failed. Absent: it is left out. */
+  readonly inspect?: ((work: Work) => Work) | undefined;
+  /** Absent: the run goes on at once. */
+  readonly missed?: OnMissedLimit | undefined;
 }
 
 /** The first event of the history, without what the run knows itself. */
@@ -66,7 +64,6 @@ export interface WorldFindings {
   readonly ofHistory: readonly CheckResult[];
   /** The checks that only this world has. They must include `run-complete` unless the run is complete. */
   readonly ofWorld: readonly CheckResult[];
-  readonly untested?: readonly Untested[];
   /** Returns the functions in which a node is blocked. Only the simulator knows them. */
   readonly blockedIn?: (name: string) => readonly string[];
   readonly installedSnapshots?: number | undefined;
@@ -87,13 +84,12 @@ export class Run {
   readonly #world: RunWorld;
   readonly #machines: Machines | undefined;
   readonly #make: (fault: Fault) => Work<FaultResult | undefined>;
+  readonly #checks: RunChecks;
   readonly #interruption = new Signal();
   /** The history has the events of the second phase only, and the crashes of the third. */
   #phase: "start" | "plan" | "afterPlan" = "start";
   #runner: PlanRunner | undefined;
   #areFaultsOver = false;
-  #majority: MajorityAudit | undefined;
-  #restarts: RestartAudit | undefined;
   #beside: BesideLoad | undefined;
   #faultChecks: readonly CheckResult[] = [];
 
@@ -112,6 +108,7 @@ export class Run {
       this.#machines = faults;
       this.#make = (fault) => table.make(fault);
     }
+    this.#checks = this.#beginChecks();
   }
 
   get hasBegun(): boolean {
@@ -127,6 +124,16 @@ export class Run {
   readonly record = (event: HistoryEvent): void => {
     if (this.#phase === "plan") this.recorder.record(event);
   };
+
+  /** Passes an event on to the checks. */
+  note(event: NodeEvent): void {
+    this.#checks.note(event);
+  }
+
+  /** Lets the checks measure the nodes before any call or fault. Call it before `begin`. */
+  beforePlan(): Work {
+    return this.#checks.enter("beforePlan");
+  }
 
   /** Begins the history. @param running the nodes that serve */
   begin(origin: Origin, running: readonly string[]): void {
@@ -158,12 +165,13 @@ export class Run {
     } as const;
     if (this.#phase === "afterPlan" && isCrash(end.reason)) this.recorder.record(event);
     else this.record(event);
-    this.ends.ended(member, end, atMs);
+    this.ends.ended(member, end);
+    this.note({ type: "ended", node: member, end, atMs });
     this.table?.noticeEnd(member, end.reason);
   }
 
   readonly makeFault: MakeFault = (fault) => {
-    const making = this.#majority?.around(this.#makeAsAble(fault)) ?? this.#makeAsAble(fault);
+    const making = this.#checks.aroundFault(this.#makeAsAble(fault));
     return this.#world.aroundFault?.(fault, making) ?? making;
   };
 
@@ -172,11 +180,10 @@ export class Run {
 
   /** @param plan replaces the run's own, after a program has made the calls and faults of the first phase */
   *carryOut(plan = this.plan): Work {
-    const { inspection, nowMs, signs } = this.#world;
+    const { inspect, nowMs, signs } = this.#world;
     const faults = this.log.expect(plan);
     const beside = this.#server.besideLoad?.(this.makeFault, 0);
     this.#beside = beside;
-    this.#beginAudits(plan);
     if (plan.clients.some(({ followsLog }) => followsLog)) this.#followLogs();
     const outcome = yield* this.#drive({ plan: { ...plan, faults }, recorder: this.recorder, nowMs }, beside);
     this.#machines?.recordIdleFaults?.();
@@ -184,10 +191,10 @@ export class Run {
     this.#faultChecks = this.log.conclude({ history: this.recorder.history, signs: yield* signs(), isDurable });
     this.#phase = "afterPlan";
     const isHealthy = !outcome.interrupted && outcome.missing.length === 0;
-    const inspect = (step: keyof Inspection): Work => this.#inspect(isHealthy ? inspection?.[step]() : undefined);
-    if (beside !== undefined) yield* beside.end({ isHealthy, beforeRestarts: inspect("beforeRestarts") });
+    const beforeRestarts = this.#unlessFailed(isHealthy ? this.#checks.enter("beforeRestarts") : undefined);
+    if (beside !== undefined) yield* beside.end({ isHealthy, beforeRestarts });
     this.outcome = outcome;
-    yield* inspect("afterPlan");
+    yield* this.#unlessFailed(isHealthy ? inspect?.(this.#checks.afterPlan(this.#end)) : undefined);
   }
 
   /** Runs a plan on the nodes as they are, without a history. Repetitions count from 1. */
@@ -207,20 +214,24 @@ export class Run {
 
   /** @throws Error if a complete run has lost track of a part of its plan */
   result(found: WorldFindings): Omit<RunResult, "world" | "target" | "wallMs"> {
-    const { plan, outcome, isComplete } = this;
+    const { plan, isComplete } = this;
     const { history } = this.recorder;
     const situations = situationsOf(history, found.installedSnapshots);
+    const { logs } = this.#world;
+    logs?.close();
+    const ofNodes = this.#checks.results(this.#end);
     const all = [
-      ...found.ofHistory,
-      ...this.#ownChecks(),
+      ...found.ofHistory.filter(this.#checks.isWanted),
+      ...ofNodes.checks,
+      ...(this.#beside?.checks() ?? []),
+      ...(isComplete ? this.#faultChecks : []),
       ...found.ofWorld,
       ...checkFlags(history),
       ...(plan.meets === undefined || !isComplete ? [] : [checkSituations(plan.meets, situations)]),
     ].map(this.#withRemedies);
-    const { logs } = this.#world;
     const explained = logs?.explainHalts(all, found.blockedIn) ?? all;
     const checks = found.revise?.(explained) ?? explained;
-    const untested = [this.#server, logs, this.#beside, outcome, found].flatMap((each) => each?.untested ?? []);
+    const untested = [this.#server, ofNodes, this.#beside].flatMap((each) => each?.untested ?? []);
     const leftOut = [...(plan.leftOut ?? []), ...(isComplete ? [] : checksCutOff(plan, checks))];
     const verdict = verdictOfRun({
       ...{ checks, history, plan: { ...plan, leftOut } },
@@ -239,7 +250,7 @@ export class Run {
     const { later, launch, broken } = this.#world;
     const [server, table] = [this.#server, this.table];
     const members = server.calledNames ?? server.names;
-    const isAudited = this.#phase === "plan" && (this.#majority ?? this.#restarts) !== undefined;
+    const isAudited = this.#phase === "plan";
     return waitFor((ended) => {
       const runner = new PlanRunner({
         ...{ ...load, finalReads: server.finalReads, members, later, ended, broken },
@@ -248,7 +259,7 @@ export class Run {
         isDamaged: (name) => table?.isDamaged(name) === true,
         progressWrite: server.progressWrite,
         makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
-        afterFinalReads: isAudited ? (answer) => launch(this.#afterFinalReads(), answer) : undefined,
+        afterFinalReads: isAudited ? (answer) => launch(this.#checks.afterFinalReads(), answer) : undefined,
         skipFault: this.log.skip,
         faultsEnded: () => {
           this.#areFaultsOver = true;
@@ -278,32 +289,38 @@ export class Run {
     };
   }
 
-  #beginAudits({ audits = [], phases }: Plan): void {
-    const [{ audited: server }, machines] = [this.#server, this.#machines];
-    if (server === undefined || machines === undefined) return;
-    const isDamaged = (name: string): boolean => this.table?.isDamaged(name) === true;
-    const world = {
-      ...this.#world,
-      server,
-      machines,
-      isDamaged,
-      boundMs: phases.progressBoundMs,
-      makeFault: this.makeFault,
+  #beginChecks(): RunChecks {
+    const { nowMs, later, launch, logs, missed = () => atOnce() } = this.#world;
+    const { names, audited, exceptions = [] } = this.#server;
+    const { audits = [], phases } = this.plan;
+    const offers: Offers = {
+      machines: this.#machines ?? { lack: "Faultline has not started these nodes, so it cannot see their processes" },
+      logs: logs ?? { lack: "Faultline cannot read the logs of these nodes" },
+      server: audited ?? { lack: "Faultline cannot ask this server for its leader and for a write of its own" },
+      ...this.#world.offers,
     };
-    if (audits.includes("majority")) this.#majority = new MajorityAudit(world, () => this.log.outcomes);
-    if (audits.includes("restarts")) this.#restarts = new RestartAudit(world);
+    const run = {
+      names,
+      boundMs: phases.progressBoundMs,
+      nowMs,
+      later,
+      launch,
+      missed,
+      makeFault: this.makeFault,
+      outcomes: () => this.log.outcomes,
+      isDamaged: (name: string) => this.table?.isDamaged(name) === true,
+    };
+    return new RunChecks(run, { offers, audits, exceptions });
   }
 
-  /** Returns the nodes that it has restarted. A restart could cure a follower, so the followers come first. */
-  *#afterFinalReads(): Work<readonly string[]> {
-    if (this.#majority !== undefined) yield* this.#majority.needEachFollower();
-    return this.#restarts === undefined ? [] : yield* this.#restarts.nextRound();
+  get #end(): RunEnd {
+    return { history: this.recorder.history, outcome: this.isComplete ? this.outcome : undefined };
   }
 
   /** Makes a fault of the plan, or its healing. */
   *#makeInTurn(fault: Fault): Work {
-    const mayGoOn = (yield* this.#majority?.mayGoOn() ?? ready(true)) || isRepair(fault);
-    if (this.#areFaultsOver) this.#majority?.end();
+    const mayGoOn = (yield* this.#checks.mayGoOn()) || isRepair(fault);
+    if (this.#areFaultsOver) this.#checks.beforeHealing();
     if (mayGoOn) yield* this.makeFault(fault);
     else this.log.skip(fault, "the cluster had stopped taking writes before its turn");
   }
@@ -320,24 +337,9 @@ export class Run {
   }
 
   /** The calls of a node that does not serve pile up, which is no leak. A failed exercise may leave it in any state. */
-  *#inspect(work: Work | undefined): Work {
+  *#unlessFailed(work: Work | undefined): Work {
     const hasFailed = this.ends.hasCrashes || this.#beside?.checks().some(({ verdict }) => verdict === "violated");
     if (work !== undefined && !hasFailed) yield* work;
-  }
-
-  /** The checks of what no client sees, and of the final reads. */
-  #ownChecks(): CheckResult[] {
-    const { names, calledNames = names } = this.#server;
-    const { missing = [] } = this.outcome ?? {};
-    const final = resultOf("final-reads", missing, calledNames.length * 2, "every member answered the final reads");
-    return [
-      ...(this.table === undefined ? [] : [this.ends.check(names.length)]),
-      ...(this.#world.logs?.checks ?? []),
-      ...[this.#majority, this.#restarts].flatMap((audit) => audit?.checks ?? []),
-      ...(this.#beside?.checks() ?? []),
-      ...(this.isComplete ? [final, ...this.#faultChecks] : []),
-      ...checkShutdowns(this.log.outcomes, this.ends.failedShutdowns),
-    ];
   }
 
   readonly #withRemedies = (check: CheckResult): CheckResult => {

@@ -27,6 +27,8 @@ export interface Server {
   readonly finalReads?: FinalReads | undefined;
   /** What the server's build lacks, or what of the plan it leaves out. */
   readonly untested?: readonly Untested[] | undefined;
+  /** The checks and faults that its user has excluded, each with the reason. */
+  readonly exceptions?: readonly Untested[] | undefined;
   /** Absent: a plan's audits leave it alone. */
   readonly audited?: AuditedServer | undefined;
   /** One for each called node, in their order. */

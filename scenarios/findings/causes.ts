@@ -1,13 +1,4 @@
-/*
- * The causes of failed runs, in every world. Runs with the same cause are taken to show the same bug.
- *
- * A cause is a broken rule with its evidence, because many bugs break the same rule. One bug also breaks many rules: a
- * member that lost a write gives wrong reads and events. A violation has no cause of its own only if the history shows
- * that it is such a consequence. A further harm to the stored data keeps its cause, because it needs an excuse of its
- * own, but reports tell it with the cause that it follows.
- */
-import { haltChecks } from "../check/further-checks.ts";
-import { type CheckResult, type Violation, withoutValues } from "../check/verdict.ts";
+import { type CheckResult, findsHangs, type Violation, withoutValues } from "../check/verdict.ts";
 import { printable } from "../log/identity.ts";
 import type { RunCause } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
@@ -129,7 +120,10 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   // The kill that ends a hanging shutdown leaves no sign of where it hung.
   if (violation.rule === "shutdown-late") return { circumstance: "", isVague: true };
   const [lastCall] = violation.calls;
-  if (haltChecks.includes(check) && (check !== "final-reads" || lastCall === undefined)) {
+  if (
+    run.checks.some((it) => it.name === check && findsHangs(it)) &&
+    (check !== "final-reads" || lastCall === undefined)
+  ) {
     return { ...haltEvidenceOf(run.history, violation), earlierCircumstance: "" };
   }
   if (check !== "final-reads" || lastCall === undefined) return { circumstance: "" };

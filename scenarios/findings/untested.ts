@@ -15,6 +15,8 @@ export interface Untested {
   readonly count?: number;
   /** The user asked for it, or a store promises it. So the verdict cannot be "holds". */
   readonly isRequired?: true;
+  /** A longer search would not test it, for example because the store file excludes it. The terminal shows its reason. */
+  readonly isLasting?: true;
 }
 
 /** The checks that judged nothing, or reached no verdict. */

@@ -16,7 +16,6 @@ import { nativeProgramsOf } from "../guest/servers/store/native-programs.ts";
 import type { PreparedNode } from "../guest/servers/store/preparation.ts";
 import { whyNotWebAssembly } from "../guest/servers/store/programs.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
-import { leaksCheck } from "../guest/world/inspection/leaks.ts";
 import type { Build } from "../guest/world/target.ts";
 import { buildEach, nativeBuildsOf } from "./store-builds.ts";
 
@@ -41,11 +40,6 @@ interface StoreGuests {
 }
 
 const versionMsMax = 10_000;
-const untestedLeaks: Untested = {
-  kind: "check",
-  name: leaksCheck,
-  reason: "the simulator cannot count the goroutines or the memory of a native program",
-};
 
 const buildOf = ({ source, command, version, hash }: Required<Build>): Build => ({ source, command, version, hash });
 
@@ -92,7 +86,7 @@ async function nativeGuests({ target, name, facts, nodes }: StoreOrder, why?: st
   const version = versionOf(name, facts, builds);
   return {
     builds,
-    untested: [untestedLeaks],
+    untested: [],
     native: { ...nativeProgramsOf(nodes, builds, name), ...(version && { version }) },
   };
 }

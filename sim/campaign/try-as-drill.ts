@@ -2,6 +2,7 @@
  * Tries the failure of a simulated Go server on real processes of the same source, to show whether it needs the simulation.
  * The drill is a command of its own, because the simulator knows nothing of real processes.
  */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -13,13 +14,13 @@ import type { Progress } from "../../reports/cli/command.ts";
 import type { DrillTrial } from "../../reports/explain/drill-trial.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
+import { isInspection } from "../../scenarios/drive/checks/table.ts";
 import { causeOf, symptomsOf } from "../../scenarios/findings/causes.ts";
 import type { PlannedBuild } from "../../scenarios/plan/plan.ts";
 import { isCommandOf } from "../guest/compile/build-command.ts";
 import { isSourceOf } from "../guest/compile/build-etcd.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
 import { type EtcdSource, etcdSourceOf } from "../guest/compile/sources/etcd-source.ts";
-import { leaksCheck } from "../guest/world/inspection/leaks.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { buildObservers } from "./compiling.ts";
 import { buildNativeEtcds } from "./etcd-builds.ts";
@@ -41,7 +42,8 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
   if (plan.store === undefined && plan.builds.filter(({ members }) => members.length > 0).length > 1) {
     return { problem: "a drill starts all members with one release" };
   }
-  if (causeOf(failed)?.startsWith(`${leaksCheck}:`)) return { problem: "a drill does not look for leaks" };
+  const check = failed.checks.find(({ verdict }) => verdict === "violated")?.name;
+  if (isInspection(check)) return { problem: `a drill lacks the check ${check}` };
   try {
     if (plan.store !== undefined) requireSameCode(plan.store.target, plan.builds);
     const sources = plan.store === undefined ? plan.builds.map(sameSourceOf) : [];

@@ -12,7 +12,9 @@ import { scenarios } from "../../scenarios/catalog/index.ts";
 import { searchScenarios } from "../../scenarios/catalog/search/index.ts";
 import { smallScenarios } from "../../scenarios/catalog/small/index.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
-import { furtherChecks } from "../../scenarios/check/further-checks.ts";
+import { furtherChecks, otherCheckers } from "../../scenarios/check/further-checks.ts";
+import type { NodeCheck } from "../../scenarios/drive/checks/row.ts";
+import { isInspection, nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { drilledOn, type FaultName, faultNames, faultTable } from "../../scenarios/plan/faults.ts";
 import type { Scenario } from "../../scenarios/plan/scenario.ts";
 import { situations } from "../../scenarios/program/aim/situations.ts";
@@ -59,7 +61,7 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
   ],
   checks: () => [
     ...allChecks().map(({ name, meaning }) => ({ name, meaning, more: { of: "plans" } })),
-    ...Object.entries(furtherChecks).map(([name, { meaning, addedBy }]) => ({
+    ...[...nodeChecks.map(entryOfCheck), ...Object.entries(furtherChecks)].map(([name, { meaning, addedBy }]) => ({
       name,
       meaning,
       note: addedBy.join(", "),
@@ -69,6 +71,11 @@ const kinds: { readonly [kind: string]: () => readonly Row[] } = {
   ],
   bugs: () => plantedModule<{ bugRows(): Row[] }>("bug-rows")?.bugRows() ?? [],
 };
+
+function entryOfCheck({ name, meaning }: NodeCheck) {
+  const drill = isInspection(name) ? [] : ["drill"];
+  return [name, { meaning, addedBy: ["server simulator", ...drill, ...(otherCheckers[name] ?? [])] }] as const;
+}
 
 function rowOfScenario(
   { name, why, worlds, worldsWhy, ownMembersWhy, checks }: Scenario,

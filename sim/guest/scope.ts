@@ -2,6 +2,8 @@
  * The scope of simulated servers: runs, explains and shrinks their plans.
  */
 
+import { resultsOf } from "../../scenarios/drive/checks/conclusion.ts";
+import { leaks } from "../../scenarios/drive/checks/table.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
@@ -14,7 +16,7 @@ import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
 import { NativeGuest } from "./native/guest.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";
-import { leaksCheck } from "./world/inspection/leaks.ts";
+import { growthPart } from "./world/inspection/leaks.ts";
 import { checkRepetition, Effects } from "./world/repetition.ts";
 import { resultOfWorld } from "./world/result.ts";
 import { shrinkOnGuests } from "./world/shrink.ts";
@@ -38,7 +40,7 @@ export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = def
     { untilMs, ...(verify && { onEffect: first.add }) },
     (world) => ({
       landmarks: world.server.nodes.flatMap(({ landmarks }) => landmarks?.all ?? []).sort((a, b) => a.atMs - b.atMs),
-      points: world.logs.assertions.met,
+      points: world.assertions.met,
     }),
   );
   if (!verify) return { result, reached };
@@ -85,14 +87,14 @@ async function checkedRunOf<Seen>(
   look: (world: GuestWorld, result: Pick<RunResult, "checks" | "history">) => Seen,
 ) {
   const startedMs = performance.now();
-  const findsLeaks = options.untilMs === undefined;
+  const inspects = options.untilMs === undefined;
   let printed: readonly string[] | undefined;
   const onPrinted = (lines: readonly string[]): void => {
     printed = lines;
   };
-  const first = await withWorld(plan, { ...options, findsLeaks, onPrinted }, (world) => {
+  const first = await withWorld(plan, { ...options, inspects, onPrinted }, (world) => {
     const result = { ...resultOfWorld(world), ...(printed && { printed }) };
-    return { result, seen: look(world, result), isUndecided: world.leaks?.isUndecided };
+    return { result, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
   });
   const result = first.isUndecided ? await withLeaksDecided(plan, first.result) : first.result;
   return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen: first.seen };
@@ -101,10 +103,14 @@ async function checkedRunOf<Seen>(
 /** Takes the check `leaks` from a run without the procedures, which is the same run until they begin. */
 async function withLeaksDecided(plan: Plan, result: Omit<RunResult, "wallMs">): Promise<typeof result> {
   const shorter = { ...plan, ...(plan.exercises && { exercises: { ...plan.exercises, procedures: [] } }) };
-  const leaks = await withWorld(shorter, { findsLeaks: true }, (world) => world.leaks);
-  if (leaks === undefined) return result;
-  const checks = result.checks.map((check) => (check.name === leaksCheck ? leaks.check : check));
-  const untested = [...(result.untested ?? []).filter(({ name }) => name !== leaksCheck), ...leaks.untested];
+  const conclusion = await withWorld(shorter, { inspects: true }, (world) => world.leaks?.conclude());
+  if (conclusion === undefined) return result;
+  const decided = resultsOf(leaks.name, conclusion);
+  const others = result.untested?.filter(({ name }) => name !== leaks.name && name !== growthPart) ?? [];
+  const [checks, untested] = [
+    [...result.checks, ...decided.checks],
+    [...others, ...decided.untested],
+  ];
   return { ...result, ...verdictOfRun({ ...result, plan, checks, untested }) };
 }
 

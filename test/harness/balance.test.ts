@@ -1,12 +1,14 @@
 /*
  * A run loses no part of its scenario, and no limit of ours accuses a server.
  */
+
 import { describe, expect, test } from "vitest";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { type ScenarioOptions, scenario } from "../../scenarios/authoring/define-scenario.ts";
 import { workload } from "../../scenarios/authoring/workload.ts";
 import { assertBalance } from "../../scenarios/drive/balance.ts";
+import { nodeChecks } from "../../scenarios/drive/checks/table.ts";
 import { atOnce } from "../../scenarios/drive/work.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
@@ -44,16 +46,18 @@ describe("the balance of a run", () => {
     const plan = fitted({});
     const contenders = { service: "lock", clients: 2 } as const;
     const { untested } = await run({ ...plan, faults: [...plan.faults, at(9_000).pause("n1")], contenders });
-    expect(untested?.map(({ name }) => name)).toEqual(["pause", "lock-service"]);
+    expect(untested?.flatMap(({ kind, name }) => (kind === "check" ? [] : name))).toEqual(["pause", "lock-service"]);
   });
 
   test.each([
     [{ running: { counted: ["n1"], seen: [] } }, "a process of n1 has ended without a reason"],
+    [{ untested: [] }, "the check idle has no result"],
     [{ checks: [] }, "the check durable has no result"],
   ])("fails with %j", (change, error) => {
     const checks = [{ name: "durable", verdict: "holds", detail: "", violations: [], judged: 1 }] as const;
     const plan = { ...fitted({}), checks: ["durable"], requires: [] };
-    const accounts = { plan, checks, untested: [], openFaults: [], running: { counted: [], seen: [] } };
+    const untested = nodeChecks.map(({ name }) => ({ kind: "check" as const, name, reason: "" }));
+    const accounts = { plan, checks, untested, openFaults: [], running: { counted: [], seen: [] } };
     assertBalance(accounts);
     expect(() => assertBalance({ ...accounts, ...change })).toThrow(error);
   });

@@ -6,6 +6,7 @@
 import { setImmediate as promisesSettled } from "node:timers/promises";
 import { seededRandom } from "../../chaos/member/random.ts";
 import { checkRun } from "../../scenarios/check/check-run.ts";
+import { lacksInRealTime } from "../../scenarios/drive/checks/row.ts";
 import { type FaultResult, skipped } from "../../scenarios/drive/fault-effect.ts";
 import type { Signs } from "../../scenarios/drive/observed-effect.ts";
 import { Run, type RunWorld } from "../../scenarios/drive/run.ts";
@@ -64,6 +65,7 @@ export async function drillInVirtualTime(
   });
   const run = new Run(plan, server, {
     ...{ ...circumstances, nowMs, later, launch },
+    offers: lacksInRealTime,
     signs: () => waitFor((done) => done(node.signs)),
     faultsOf: () => (fault) => waitFor((done) => done(node.make(fault))),
   });

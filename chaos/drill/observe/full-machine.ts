@@ -2,14 +2,15 @@
  * A member that stops because this machine has no space left shows no bug. Without this rule, a search would report
  * the full disk of a CI runner as a new cause, and store it among the known ones.
  */
-import { haltChecks } from "../../../scenarios/check/further-checks.ts";
+
 import type { CheckResult } from "../../../scenarios/check/verdict.ts";
+import { findsHangs } from "../../../scenarios/check/verdict.ts";
 import type { Ability } from "../../../scenarios/plan/abilities.ts";
 
 /** With these, the plan itself can make a write fail for lack of space. */
 const fillingAbilities: readonly Ability[] = ["fullDisk", "fileCalls"];
 /** A member that cannot write violates these checks. A wrong answer stays, as does the crash of another member. */
-const stoppedChecks = ["members-stay-up", ...haltChecks];
+const showsStop = (check: CheckResult): boolean => check.name === "members-stay-up" || findsHangs(check);
 
 /**
  * Turns the violations that a full disk of this machine explains into undecided checks.
@@ -24,7 +25,7 @@ export function excuseFullDisk(
   if (members.length === 0 || fillingAbilities.some((ability) => needs.has(ability))) return checks;
   const reason = `${members.join(", ")} had no space left on this machine; free some space in TMPDIR, or set it to another directory`;
   return checks.map((check) => {
-    if (check.verdict !== "violated" || !stoppedChecks.includes(check.name)) return check;
+    if (check.verdict !== "violated" || !showsStop(check)) return check;
     const crashes = check.violations.filter(
       ({ member = "", endedAtMs }) => endedAtMs !== undefined && !members.includes(member),
     );

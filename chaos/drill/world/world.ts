@@ -5,6 +5,7 @@
 
 import type { Random } from "../../../core/index.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { lacksInRealTime } from "../../../scenarios/drive/checks/row.ts";
 import { type Outcome, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { killedBy, stayUpCheck } from "../../../scenarios/drive/process-ends.ts";
@@ -143,7 +144,7 @@ class DrillWorld {
   readonly #timers = new Timers();
   readonly #closing = new AbortController();
   readonly #logs: MemberLogs | undefined;
-  readonly #lines = new NodeLogs();
+  readonly #lines = new NodeLogs((event) => this.run.note(event));
   #operator: EtcdOperator | undefined;
   #beside: BesideLoad | undefined;
   #roles: RoleObserver | undefined;
@@ -167,6 +168,7 @@ class DrillWorld {
         logs: this.#logs && this.#lines,
         whyNoPowerLoss: whyNot(options.capabilities.powerLoss),
       },
+      offers: lacksInRealTime,
       signs: () => workOf(async () => target.processes?.signs()),
       faultsOf: (run) => this.#faultsOf(run),
       aroundFault: (fault, making) => this.#aroundFault(fault, making),
@@ -190,6 +192,7 @@ class DrillWorld {
     const members = cluster.names.filter(cluster.isMember);
     // Reading the waits of members costs time, so it begins with the first limit that needs them.
     if (pids && plan.faults.some(({ fault }) => fault.fault === "shutDown")) this.#observed.lostTime.observe(pids);
+    await this.#background.settled(run.beforePlan());
     run.begin(origin, members);
     this.#recordSettings();
     const observed = { cluster, nowMs: this.#nowMs, record: run.record };

@@ -2,10 +2,8 @@
  * What the audits of a run ask of a server and of the run. An audit looks for harm that the plan's clients do not meet,
  * because they mostly reach the leader, and because a later fault often cures a stuck cluster.
  */
-import type { Later } from "../../later.ts";
-import type { Fault } from "../../plan/faults.ts";
-import type { Machines } from "../machines.ts";
-import type { Work } from "../work.ts";
+import { patience } from "../run-on.ts";
+import { all, type Work } from "../work.ts";
 
 export interface AuditedServer {
   /** About how long it needs to replace a failed node. */
@@ -20,25 +18,43 @@ export interface AuditedServer {
   writersAmong(calm: readonly string[]): readonly string[];
   /** Returns the remedy for a server that takes no write while these nodes are away. Absent: there is none. */
   remedyWithout?(away: readonly string[]): string;
-  /** Writes a key that no plan uses, at the node with that position. Returns the error, or undefined after a success. */
-  writeAt(node: number): Work<string | undefined>;
+  /**
+   * Writes a key that no plan uses, at the node with that position. Returns the error, or undefined after a success.
+   *
+   * @param timeFactor the call may take this many times as long as usual
+   */
+  writeAt(node: number, timeFactor?: number): Work<string | undefined>;
+  /** Why no key exists for `writeAt`, which must not be called then. Absent: there is one. */
+  readonly whyNoWrite?: string | undefined;
+  /** Writes again, and returns the other nodes that the client calls before this one has answered. Absent: it calls none. */
+  detoursOf?(node: number): Work<readonly string[]>;
   /** Returns the reason, or undefined if the node is ready. */
   whyNotReady(node: number): Work<string | undefined>;
   /** Returns the position of a running node that believes that it leads. */
   leader(): Work<number | undefined>;
 }
 
-export interface AuditWorld {
-  readonly server: AuditedServer;
-  readonly machines: Pick<Machines, "names" | "stateOf" | "pause" | "resume">;
-  readonly isDamaged: (name: string) => boolean;
-  /** The time limit for progress. */
-  readonly boundMs: number;
-  readonly nowMs: () => number;
-  readonly later: Later;
-  readonly launch: (work: Work) => void;
-  readonly makeFault: (fault: Fault) => Work<unknown>;
+/** The work of a node that others can see. */
+export interface Activity {
+  /** Calls that send bytes or change a file. */
+  writes: number;
+  lines: number;
+}
+
+/** Counts the work of the nodes. */
+export interface ActivityMeter {
+  /** Since the beginning of the run. */
+  of(node: string): Readonly<Activity>;
+  /** The end of its log. */
+  linesOf(node: string): readonly string[];
+  /** No client reaches a node during that work. */
+  withoutClients<Result>(work: Work<Result>): Work<Result>;
 }
 
 /** The pause before an audit asks again. */
 export const askAgainMs = 200;
+
+/** Whether one of the nodes at these positions takes a write, if the call may be very slow. */
+export function* takesWrite(server: AuditedServer, nodes: readonly number[]): Work<boolean> {
+  return (yield* all(nodes.map((node) => server.writeAt(node, patience)))).includes(undefined);
+}

@@ -2,9 +2,11 @@
  * Follows the faults of a run, to find a majority of nodes that no fault disturbs. It errs towards none: the other nodes
  * must be down, paused or isolated, because a slow or half-connected node may legally hold a cluster back.
  */
+
 import { type Fault, isRepair, repairOf } from "../../plan/faults.ts";
 import type { Outcome } from "../fault-effect.ts";
-import type { AuditedServer, AuditWorld } from "./audited.ts";
+import type { AuditedServer } from "./audited.ts";
+import type { AuditWorld } from "./row.ts";
 
 /** Returns the largest group of running nodes that reach each other and no others, if no fault is active in it. */
 export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): readonly string[] {

@@ -3,13 +3,28 @@
  * when they have had some time. While that fails, the next fault waits, because it could cure the cluster by chance. At the
  * end it writes once more for each follower, with a majority that needs that follower.
  */
-import { type CheckResult, resultOf, type Violation } from "../../check/verdict.ts";
-import type { Outcome } from "../fault-effect.ts";
-import { Signal, sleep, type Work, waitFor } from "../work.ts";
-import { type AuditWorld, askAgainMs } from "./audited.ts";
-import { calmNodesOf } from "./calm-nodes.ts";
 
-export const majorityCheck = "majority";
+import type { Violation } from "../../check/verdict.ts";
+import type { Untested } from "../../findings/untested.ts";
+import { Signal, sleep, type Work, waitFor } from "../work.ts";
+import { askAgainMs, takesWrite } from "./audited.ts";
+import { calmNodesOf } from "./calm-nodes.ts";
+import { type Conclusion, conclusionOf, notTested } from "./conclusion.ts";
+import type { AuditWorld, NodeCheck, Observer } from "./row.ts";
+
+/** Without its part `failover`, it writes only while all nodes are connected. */
+export const majority: NodeCheck<"machines" | "server"> = {
+  name: "majority",
+  meaning: "Connected nodes that no fault disturbs take writes, also before the healing.",
+  parts: { failover: "A majority of each group takes writes while the other nodes are away." },
+  needs: ["machines", "server"],
+  isAudit: true,
+  findsHangs: true,
+  begin(world) {
+    const { whyNoWrite } = world.server;
+    return whyNoWrite === undefined ? new MajorityAudit(world) : { conclude: () => notTested(whyNoWrite) };
+  },
+};
 
 /** A time in which these nodes must take a write. */
 interface Period {
@@ -21,28 +36,31 @@ interface Period {
   readonly paused: readonly string[];
 }
 
-export class MajorityAudit {
+export class MajorityAudit implements Observer {
   readonly #world: AuditWorld;
-  readonly #outcomes: () => readonly Outcome[];
   /** The number of faults that have begun, and of those that are still being made. */
   readonly #faults = { begun: 0, open: 0 };
   /** Set while the writes fail or hang. */
   #stuck: Signal | undefined;
   #violation: Violation | undefined;
+  /** Set once the client has called a node that was away. From then on, the check writes only with all nodes. */
+  #gap: Untested | undefined;
   #judged = 0;
   #isOver = false;
   #hasNeededFollowers = false;
 
-  constructor(world: AuditWorld, outcomes: () => readonly Outcome[]) {
+  constructor(world: AuditWorld) {
     this.#world = world;
-    this.#outcomes = outcomes;
   }
 
-  /** Empty if it has had no occasion to write. */
-  get checks(): readonly CheckResult[] {
-    const holds = `connected nodes took a write in each of ${this.#judged} periods without a fault`;
-    const violations = this.#violation === undefined ? [] : [this.#violation];
-    return this.#judged === 0 ? [] : [resultOf(majorityCheck, violations, this.#judged, holds)];
+  conclude(): Conclusion {
+    const conclusion = conclusionOf({
+      violations: this.#violation === undefined ? [] : [this.#violation],
+      judged: this.#judged,
+      evidence: `connected nodes took a write in each of ${this.#judged} periods without a fault`,
+      lack: "no period between two faults was long enough for a write",
+    });
+    return { ...conclusion, gaps: this.#gap === undefined ? [] : [this.#gap] };
   }
 
   /** Waits while the writes fail. Returns false if they have failed for the whole time limit. */
@@ -53,7 +71,7 @@ export class MajorityAudit {
   }
 
   /** Each fault and repair ends one period, and begins the next. */
-  *around(making: Work): Work {
+  *aroundFault(making: Work): Work {
     const faults = this.#faults;
     faults.begun += 1;
     faults.open += 1;
@@ -63,18 +81,23 @@ export class MajorityAudit {
   }
 
   /** The healing begins, after which the check `progress` takes over. */
-  end(): void {
+  beforeHealing(): void {
     this.#isOver = true;
   }
 
+  *afterFinalReads(): Work<readonly string[]> {
+    yield* this.#needEachFollower();
+    return [];
+  }
+
   /**
-   * Call it after the final reads. A follower that stays behind still passes calls on to the leader, so clients miss it
+   * A follower that stays behind still passes calls on to the leader, so clients miss it
    * only when the other followers are away. The history does not record these pauses, and they cause no election.
    */
-  *needEachFollower(): Work {
+  *#needEachFollower(): Work {
     const { server, machines, nowMs } = this.#world;
     const { names } = machines;
-    const isWhole = calmNodesOf(this.#outcomes(), this.#world).length === names.length;
+    const isWhole = calmNodesOf(this.#world.outcomes(), this.#world).length === names.length;
     if (this.#hasNeededFollowers || !isWhole || !server.needsOnlyMajority || !server.survivesPauses) return;
     this.#hasNeededFollowers = true;
     const leader = names[(yield* server.leader()) ?? -1];
@@ -93,16 +116,16 @@ export class MajorityAudit {
     const sinceMs = nowMs();
     const goesOn = (): boolean => period === this.#faults.begun && !this.#isOver && this.#violation === undefined;
     yield* sleep(later, 2 * server.failoverMs);
-    const nodes = goesOn() ? calmNodesOf(this.#outcomes(), this.#world) : [];
+    const nodes = goesOn() ? calmNodesOf(this.#world.outcomes(), this.#world) : [];
     // A stall or an operation may begin later than its turn, and a node may end because of an earlier fault.
-    const isCalm = (): boolean => goesOn() && calmNodesOf(this.#outcomes(), this.#world).length === nodes.length;
+    const isCalm = (): boolean => goesOn() && calmNodesOf(this.#world.outcomes(), this.#world).length === nodes.length;
     yield* this.#write({ nodes, sinceMs, isCalm, paused: [] });
   }
 
   *#write(period: Period): Work {
     const { server, machines, nowMs, later, boundMs } = this.#world;
     const writers = server.writersAmong(period.nodes);
-    if (writers.length === 0) return;
+    if (writers.length === 0 || (this.#gap !== undefined && period.nodes.length < machines.names.length)) return;
     const stuck = new Signal();
     // Writes that hang would fail too late to hold the next fault back.
     later(server.failoverMs, () => {
@@ -112,8 +135,8 @@ export class MajorityAudit {
       const error = yield* server.writeAt(machines.names.indexOf(writers[turn % writers.length] ?? ""));
       if (!period.isCalm()) break;
       if (error === undefined || nowMs() > period.sinceMs + boundMs) {
-        this.#judged += 1;
-        if (error !== undefined) this.#violation = violationOf(period, error, this.#world);
+        if (error === undefined) this.#judged += 1;
+        else yield* this.#blame(period, error);
         break;
       }
       if (turn + 1 < writers.length) continue;
@@ -122,6 +145,30 @@ export class MajorityAudit {
     }
     if (this.#stuck === stuck) this.#stuck = undefined;
     stuck.abort();
+  }
+
+  /** A client that tries n1, n2 and n3 in turn waits for a paused n2 for ever, although the leader n3 would answer. */
+  *#blame(period: Period, error: string): Work {
+    const { server, machines, boundMs: limitMs, missed } = this.#world;
+    const violation = violationOf(period, error, this.#world);
+    const writers = server.writersAmong(period.nodes);
+    for (const name of period.nodes.length < machines.names.length ? writers : []) {
+      const detours = server.detoursOf ? yield* server.detoursOf(machines.names.indexOf(name)) : [];
+      const away = detours.find((other) => !period.nodes.includes(other));
+      if (away === undefined) continue;
+      const reason = `a call went to a node that was paused, down or cut off, before its own node had answered; let the client of connect(node) call that node first`;
+      this.#gap = { kind: "check", name: "failover", reason, isLasting: true };
+      return;
+    }
+    this.#judged += 1;
+    this.#violation = violation;
+    const positions = writers.map((name) => machines.names.indexOf(name));
+    yield* missed({
+      rule: violation.rule,
+      sinceMs: period.sinceMs,
+      limitMs,
+      attempt: () => takesWrite(server, positions),
+    });
   }
 }
 

@@ -2,16 +2,29 @@
  * The check `restarts`. After the first final reads, each node is killed and started, the leader first, and the final
  * reads are repeated under each new leader. Otherwise damage on the disk or in the state of a follower would stay unseen.
  */
-import { type CheckResult, resultOf, type Violation } from "../../check/verdict.ts";
+
+import type { Violation } from "../../check/verdict.ts";
 import { sleep, type Work } from "../work.ts";
-import { type AuditWorld, askAgainMs } from "./audited.ts";
+import { askAgainMs } from "./audited.ts";
+import { type Conclusion, conclusionOf, notTested } from "./conclusion.ts";
+import type { AuditWorld, NodeCheck, Observer } from "./row.ts";
 
 /** An election gets this many times `failoverMs`. A store without one keeps its leader. */
 const electionFactor = 4;
 /** How often the audit kills a restarted leader again, so that the remaining nodes can lead before their own restart. */
 const depositionsMax = 2;
 
-export class RestartAudit {
+/** It judges each node that has become ready, or has used up its time. */
+export const restarts: NodeCheck<"machines" | "server"> = {
+  name: "restarts",
+  meaning: "After the healing, each node is ready again when it is killed and started.",
+  needs: ["machines", "server"],
+  isAudit: true,
+  findsHangs: true,
+  begin: (world) => new RestartAudit(world),
+};
+
+export class RestartAudit implements Observer {
   readonly #world: AuditWorld;
   readonly #restarted = new Set<number>();
   readonly #violations: Violation[] = [];
@@ -22,16 +35,18 @@ export class RestartAudit {
     this.#world = world;
   }
 
-  /** Empty unless a restarted node has become ready, or has used up its time. */
-  get checks(): readonly CheckResult[] {
-    const judged = this.#ready + this.#violations.length;
-    return judged === 0
-      ? []
-      : [resultOf("restarts", this.#violations, judged, "each node was ready again after a restart")];
+  conclude(): Conclusion {
+    if (!this.#world.server.survivesKills) return notTested("the server need not survive a kill");
+    return conclusionOf({
+      violations: this.#violations,
+      judged: this.#ready + this.#violations.length,
+      evidence: "each node was ready again after a restart",
+      lack: "the run did not end with a cluster whose nodes all serve",
+    });
   }
 
   /** Restarts nodes up to the next change of the leader. Returns them, unless further final reads can show nothing new. */
-  *nextRound(): Work<readonly string[]> {
+  *afterFinalReads(): Work<readonly string[]> {
     const { machines, server, isDamaged } = this.#world;
     // A damaged node may refuse to start, or to count for a majority.
     const isWhole = (name: string): boolean => machines.stateOf(name) === "running" && !isDamaged(name);
@@ -62,7 +77,7 @@ export class RestartAudit {
 
   /** Returns whether the node is ready again. */
   *#restart(node: number, leads: boolean): Work<boolean> {
-    const { machines, server, makeFault, nowMs, later, boundMs } = this.#world;
+    const { machines, server, makeFault, nowMs, later, boundMs, missed } = this.#world;
     const member = machines.names[node] ?? "";
     this.#restarted.add(node);
     yield* makeFault({ fault: "kill", target: member, powerLoss: false });
@@ -76,6 +91,14 @@ export class RestartAudit {
       if (nowMs() < untilMs) continue;
       const text = `${member} was killed and started again after the healing, and is not ready after ${boundMs} ms: ${reason}`;
       this.#violations.push({ rule: "not-ready", text, calls: [], watches: [], member, atMs: nowMs(), isLate: true });
+      yield* missed({
+        rule: "not-ready",
+        sinceMs: untilMs - boundMs,
+        limitMs: boundMs,
+        *attempt() {
+          return (yield* server.whyNotReady(node)) === undefined;
+        },
+      });
       break;
     }
     return false;

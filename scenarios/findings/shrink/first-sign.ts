@@ -4,8 +4,8 @@
  */
 
 import { checkRun, prefixBudget } from "../../check/check-run.ts";
-import { haltChecks } from "../../check/further-checks.ts";
 import type { Violation } from "../../check/verdict.ts";
+import { findsHangs } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import type { RunResult } from "../../run.ts";
 import { findingsOf } from "../causes.ts";
@@ -19,7 +19,7 @@ export function failureOf(run: RunResult): Failure {
   const check = run.checks.find(({ verdict }) => verdict === "violated");
   const violation = check?.violations[0];
   const shownMs = violation?.endedAtMs ?? firstSignMs(run);
-  const isHalt = check !== undefined && haltChecks.includes(check.name) && violation?.calls.length === 0;
+  const isHalt = check !== undefined && findsHangs(check) && violation?.calls.length === 0;
   return { history: run.history, violation, shownMs, haltedMs: isHalt ? haltedMsOf(run, violation) : undefined };
 }
 

@@ -3,6 +3,7 @@
  */
 
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
+import type { Activity } from "../../../scenarios/drive/checks/audited.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
@@ -30,13 +31,6 @@ interface Place {
 
 /** More than the stacks of all goroutines. */
 const linesMax = 4_000;
-
-/** The work of a node that others can see. */
-export interface Activity {
-  /** Calls that send bytes or change a file. */
-  writes: number;
-  lines: number;
-}
 
 export abstract class GuestNode {
   readonly name: string;
@@ -173,7 +167,7 @@ export abstract class GuestNode {
       },
       onAssertion: (assertion) => {
         if (assertion !== undefined) this.reach({ kind: "line", name: `${assertion.message}: ${assertion.condition}` });
-        stage.logs.assertions.note(name, assertion, circumstances());
+        stage.emit({ type: "assertion", node: name, assertion, ...circumstances() });
       },
       onExit: (code) => {
         const wasAsked = this.#afterEnd !== undefined;

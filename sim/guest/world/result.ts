@@ -9,13 +9,11 @@ import { blockedFunctionsOf } from "./goroutines.ts";
 import type { GuestWorld } from "./world.ts";
 
 export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
-  const { run, server, ending, calm, leaks, obstacle = "the run ended early" } = world;
+  const { run, server, ending, calm, obstacle = "the run ended early" } = world;
   const { target, tested } = server.origin;
-  const afterPlan = run.isComplete ? (leaks?.check ?? []) : unknownResult(runCompleteCheck, 0, obstacle);
   const result = run.result({
     ofHistory: checksOfHistory(world),
-    ofWorld: (world.idle?.checks ?? []).concat(afterPlan),
-    untested: leaks?.untested ?? [],
+    ofWorld: run.isComplete ? [] : [unknownResult(runCompleteCheck, 0, obstacle)],
     blockedIn: (name) => {
       const node = server.nodes.find((each) => each.name === name);
       const process = node && { name, isOwn: node.isOwn, goroutines: node.goroutines() };

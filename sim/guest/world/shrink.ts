@@ -14,6 +14,7 @@
  * failure is a leak. A whole run confirms the result.
  */
 
+import { isInspection } from "../../../scenarios/drive/checks/table.ts";
 import { BulkWrites } from "../../../scenarios/findings/shrink/bulk-writes.ts";
 import {
   fewerExercises,
@@ -49,8 +50,6 @@ import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { provesProgress } from "../../../scenarios/workload/index.ts";
-import { idleCheck } from "./inspection/idle.ts";
-import { leaksCheck } from "./inspection/leaks.ts";
 
 /** The expected gain of the last cut of each kind, in calls. */
 const gainMin = { large: 4, medium: 1, small: 0.2 };
@@ -104,7 +103,7 @@ class GuestShrinking {
     this.#check = failedRun().checks.find(({ verdict }) => verdict === "violated")?.name;
     const { violation } = this.#failure();
     const isAfterPlan = (violation?.endedAtMs ?? violation?.atMs ?? 0) >= (failedRun().simulatedMs ?? Infinity);
-    this.#needsInspection = isAfterPlan || this.#check === leaksCheck || this.#check === idleCheck;
+    this.#needsInspection = isAfterPlan || isInspection(this.#check);
     this.#bulk = new BulkWrites(smallest.plan, this.#probes);
     this.#cuts = new LikelyCuts(smallest, this.#failure, this.#probes);
   }
@@ -298,7 +297,7 @@ class GuestShrinking {
     // The later exercises follow the history, so they can only fail themselves, leak, or end a member.
     const needsLater =
       this.#check === "exercises" ||
-      this.#check === leaksCheck ||
+      isInspection(this.#check) ||
       (this.#check === "members-stay-up" && endMs > safetyMs);
     const early = keepingExercises(plan, (_, list) => list === "during" || needsLater);
     const used = withoutParts(early, new Set(unused.map(({ id }) => id)));

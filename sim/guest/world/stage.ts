@@ -5,6 +5,7 @@
 import type { Random } from "../../../core/index.ts";
 import type { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUses } from "../../../scenarios/disk/disk-use.ts";
+import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import type { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
@@ -22,6 +23,7 @@ export interface Stage {
   /** Its times are those of the timeline. */
   readonly diskUses: DiskUses;
   readonly logs: NodeLogs;
+  readonly emit: (event: NodeEvent) => void;
   /** The time of the history, which begins when all initial nodes serve. */
   readonly nowMs: () => number;
   /** Drops the events before the history's beginning. */

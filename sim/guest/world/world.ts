@@ -4,6 +4,8 @@
 
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../scenarios/disk/disk-use.ts";
+import { Assertions } from "../../../scenarios/drive/assertions.ts";
+import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import { isSuccess, statusText } from "../../../scenarios/drive/exit.ts";
 import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
@@ -20,8 +22,8 @@ import { Network } from "../machine/net/network.ts";
 import type { Address } from "../machine/net/socket.ts";
 import { Timeline } from "../machine/timeline.ts";
 import type { StuckProcess } from "./goroutines.ts";
-import { IdleAudit } from "./inspection/idle.ts";
-import { LeakSearch } from "./inspection/leaks.ts";
+import { activityMeterOf } from "./inspection/activity.ts";
+import { LeakSearch, type LeakWorld } from "./inspection/leaks.ts";
 import { limitOf } from "./limits.ts";
 import { settingsOf } from "./links.ts";
 import { withHistoryTime } from "./log-time.ts";
@@ -36,7 +38,7 @@ export interface WorldOptions {
   /** The world keeps a trace of the logs and the messages. */
   readonly isRecorded?: boolean;
   /** The world goes on after the plan, for the checks `idle` and `leaks`. */
-  readonly findsLeaks?: boolean;
+  readonly inspects?: boolean;
   /** The time of the history at which the world stops. */
   readonly untilMs?: number | undefined;
   /** Receives all that enters the digest, with the time of the history. */
@@ -62,11 +64,13 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly timeline = new Timeline();
   readonly run: Run;
   readonly server: Described;
-  /** Only if the plan has that audit. */
-  readonly idle: IdleAudit | undefined;
+  /** Undefined for native guests. */
+  readonly leaks: LeakSearch | undefined;
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
-  readonly logs = new NodeLogs();
+  readonly logs = new NodeLogs((event) => this.#emit(event));
+  /** Those that the run meets guide the search. */
+  readonly assertions = new Assertions();
   /** The goroutines of each node before the first call. */
   readonly calm = new Map<GuestNode, readonly Goroutine[]>();
   /** Why the run cannot give a verdict. */
@@ -76,24 +80,21 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   /** It has reached `untilMs`. */
   isStopped = false;
   readonly #untilMs: number | undefined;
-  readonly #findsLeaks: boolean;
   readonly #stage: Stage;
   #machines: GuestMachines | undefined;
-  /** Set while and after it looks for leaks. That time is in no trace and in no digest. */
+  /** Set when the checks after the plan begin. That time is in no trace and in no digest. */
   #ending: Ending | undefined;
-  #leaks: LeakSearch | undefined;
   #hasEnded = false;
   readonly #hostCalls = { atMs: 0, count: 0 };
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
 
   constructor(plan: Plan, kind: ServerKind<Described>, options: WorldOptions = {}) {
-    const { isRecorded, findsLeaks = false, untilMs, onEffect } = options;
+    const { isRecorded, inspects = false, untilMs, onEffect } = options;
     const { timeline, nowMs } = this;
     timeline.onNote = onEffect && ((effect, bytes) => onEffect(nowMs(), effect, bytes));
     this.plan = plan;
     this.#untilMs = untilMs;
-    this.#findsLeaks = findsLeaks;
     const historyLength = (): number => this.run.recorder.history.length;
     this.trace = isRecorded ? new TraceRecorder(() => ({ atMs: nowMs(), historyLength: historyLength() })) : undefined;
     const random = new SimRandom(plan.seed).fork(kind.name);
@@ -113,6 +114,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const stage: Stage = {
       ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs },
       ...{ log: this.#log, notice: this.#notice, ended: this.#noteEnd },
+      emit: (event) => this.#emit(event),
       hostCalls: () => this.#hostCalls.count,
       record: (event) => this.run.record(event),
       started: (name) => this.run.started(name),
@@ -122,24 +124,30 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     };
     this.#stage = stage;
     this.server = kind.create(stage);
-    const { nodes, audited } = this.server;
-    this.idle = audited && plan.audits?.includes("idle") ? new IdleAudit(stage, nodes, audited.failoverMs) : undefined;
+    const { nodes, store } = this.server;
+    const leakWorld: LeakWorld = {
+      ...stage,
+      nodes,
+      mayGrow: store && (store.mayGrow ?? {}),
+      calm: this.calm,
+      run: (again, repetition) => this.run.repeat(again, repetition),
+    };
+    this.leaks = plan.store?.native === undefined ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs },
       signs: () => ready(this.#machines?.signs()),
       faultsOf: (run) => (this.#machines = new GuestMachines(stage, this.server, run)),
-      inspection: { beforeRestarts: () => this.#leaks?.countOnly(), afterPlan: () => this.#inspect() },
+      offers: {
+        activity: activityMeterOf(nodes, network),
+        holdings: this.leaks ?? { lack: "the simulator cannot count the goroutines or the memory of a native program" },
+      },
+      inspect: inspects ? (work) => this.#inspect(work) : undefined,
     });
   }
 
   /** The time of the history. It is 0 while the cluster starts. */
   readonly nowMs = (): number =>
     Math.round((this.timeline.nowMs - (this.#zeroMs ?? this.timeline.nowMs)) * 1_000) / 1_000;
-
-  /** With `findsLeaks`, once the history has begun. */
-  get leaks(): LeakSearch | undefined {
-    return this.#findsLeaks ? this.#leaks : undefined;
-  }
 
   get isOver(): boolean {
     return this.#hasEnded || this.obstacle !== undefined || this.isStopped;
@@ -193,16 +201,18 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   /** Returns the problem of a cluster that does not serve. */
   *#start(): Work<string | undefined> {
     const problem = yield* this.server.start();
-    if (problem === undefined && this.idle !== undefined) yield* this.idle.measureCalm();
+    if (problem === undefined) yield* this.run.beforePlan();
     return problem;
   }
 
-  *#inspect(): Work {
-    if (this.leaks === undefined || this.leaks.hasCounted) return;
+  *#inspect(work: Work): Work {
     this.#ending = this.ending;
-    if (this.idle !== undefined) yield* this.idle.examine();
-    // A loop may also gather resources, and would make the search for leaks slow.
-    if (!this.idle?.checks.some(({ verdict }) => verdict === "violated")) yield* this.leaks.examine();
+    yield* work;
+  }
+
+  #emit(event: NodeEvent): void {
+    if (event.type === "assertion") this.assertions.note(event.node, event.assertion);
+    this.run.note(event);
   }
 
   /** Frees the instances of the nodes for the next run. */
@@ -223,15 +233,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     if (plan.notesLandmarks) for (const node of server.nodes) node.noteLandmarks();
     server.begin();
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
-    // The count before the procedures changes the schedule, so a trace of the same plan needs it too.
-    if (!this.#findsLeaks && plan.exercises === undefined) return;
-    this.#leaks = new LeakSearch({
-      ...this.#stage,
-      nodes: server.nodes,
-      mayGrow: server.store && (server.store.mayGrow ?? {}),
-      calm: this.calm,
-      run: (again, repetition) => run.repeat(again, repetition),
-    });
+    this.leaks?.countCalm();
   }
 
   readonly #noteEnd = (name: string, end: End): void => {

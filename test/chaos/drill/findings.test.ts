@@ -10,12 +10,15 @@ import { MemberLogs } from "../../../chaos/drill/observe/member-logs.ts";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { reduce } from "../../../chaos/drill/search/reduce.ts";
 import { searchScenarios } from "../../../scenarios/catalog/search/index.ts";
+import { exceptions } from "../../../scenarios/drive/checks/exceptions.ts";
+import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { checkSituations, situationsOf } from "../../../scenarios/findings/situations.ts";
 import type { HistoryEvent, Operation } from "../../../scenarios/history/history.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan, parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import { judgedBy } from "../../scenarios/drive/judged-events.ts";
 import { drillPlanOf } from "./drill-plan.ts";
 
 const fault = (name: string, detail = ""): HistoryEvent => {
@@ -66,9 +69,13 @@ describe("logs of members", () => {
     appendFileSync(file, inCalm);
     logs.endCalm();
     appendFileSync(file, afterFault);
-    const lines = new NodeLogs();
+    const events: NodeEvent[] = [];
+    const lines = new NodeLogs((event) => events.push(event));
     logs.readInto(lines, { isEtcd: true, mayLoseState, hasDiskFailed: () => false });
-    expect(lines.checks.flatMap(({ violations }) => violations.map(({ rule }) => rule))).toEqual(rules);
+    lines.close();
+    expect(judgedBy(exceptions, events).checks.flatMap(({ violations }) => violations.map(({ rule }) => rule))).toEqual(
+      rules,
+    );
   });
 });
 

@@ -18,8 +18,11 @@ test.each<[string, string, Ability[], string]>([
   const logs = new MemberLogs(new Map([["n1", join(temporaryFolder({ "n1.log": log }), "n1.log")]]));
   const checks = [violated("members-stay-up"), violated("durable")];
   const excused = excuseFullDisk(checks, {
-    members: logs.readInto(new NodeLogs(), { isEtcd: true, mayLoseState: false, hasDiskFailed: () => false })
-      .withoutSpace,
+    members: logs.readInto(new NodeLogs(() => undefined), {
+      isEtcd: true,
+      mayLoseState: false,
+      hasDiskFailed: () => false,
+    }).withoutSpace,
     needs: new Set(needs),
   });
   expect(excused).toMatchObject([{ verdict }, { verdict: "violated" }]);

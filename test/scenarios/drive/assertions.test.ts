@@ -1,8 +1,9 @@
 /*
  * The check of a Go program's own assertions.
  */
+
 import { expect, test } from "vitest";
-import { type Assertion, Assertions } from "../../../scenarios/drive/assertions.ts";
+import { type Assertion, Assertions, assertionIn } from "../../../scenarios/drive/assertions.ts";
 import { symptomsOf } from "../../../scenarios/findings/causes.ts";
 import { judge } from "../../../scenarios/findings/judgement.ts";
 
@@ -76,6 +77,7 @@ test.for([
 test("the log of a real process gives its broken assertions, but for a line that a kill has cut", () => {
   const assertions = new Assertions();
   const line = `faultline: assertion ${JSON.stringify({ ...broken, details: '{"a":"\\"}"}' })}`;
-  for (const each of ["started", line.slice(0, -9), `unfinished ${line}`]) assertions.noteLine("n1", each, {});
+  for (const each of ["started", line.slice(0, -9), `unfinished ${line}`])
+    assertions.note("n1", assertionIn(each)?.assertion);
   expect(assertions.checks).toMatchObject([{ violations: [{ member: "n1", place: "kv/log.go:7" }] }]);
 });

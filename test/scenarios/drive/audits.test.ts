@@ -1,11 +1,14 @@
 /*
  * The audits of a run, on a fake cluster of three nodes in virtual time.
  */
+
 import { describe, expect, test } from "vitest";
-import type { AuditedServer, AuditWorld } from "../../../scenarios/drive/checks/audited.ts";
+import type { AuditedServer } from "../../../scenarios/drive/checks/audited.ts";
 import { calmNodesOf } from "../../../scenarios/drive/checks/calm-nodes.ts";
+import { resultsOf } from "../../../scenarios/drive/checks/conclusion.ts";
 import { MajorityAudit } from "../../../scenarios/drive/checks/majority.ts";
 import { RestartAudit } from "../../../scenarios/drive/checks/restarts.ts";
+import type { AuditWorld } from "../../../scenarios/drive/checks/row.ts";
 import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import { atOnce, launch, ready, sleep, type Work } from "../../../scenarios/drive/work.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
@@ -39,6 +42,9 @@ function clusterOf(changes: Partial<AuditedServer> = {}) {
   };
   const world: AuditWorld = {
     ...{ server, nowMs: clock.nowMs, later: clock.later, launch, boundMs: 20_000, isDamaged: () => false },
+    names,
+    outcomes: () => [],
+    missed: () => atOnce(),
     machines: {
       names,
       stateOf: (name) => (down.has(name) ? "down" : paused.has(name) ? "paused" : "running"),
@@ -91,10 +97,10 @@ describe("the audit of each follower", () => {
     const helps = (name: string): boolean => !paused.has(name) && !behind.includes(name);
     const writeAt = () => ready(["n1", "n3"].some(helps) ? undefined : "timeout");
     const { world, clock, paused } = clusterOf({ writeAt, ...changes });
-    const audited = new MajorityAudit(world, () => []);
-    launch(audited.needEachFollower());
+    const audited = new MajorityAudit(world);
+    launch(audited.afterFinalReads());
     clock.run();
-    return { checks: audited.checks, paused: [...paused] };
+    return { checks: resultsOf("audit", audited.conclude()).checks, paused: [...paused] };
   }
 
   test("holds after one write with each", () => {
@@ -124,7 +130,7 @@ describe("the audit of each follower", () => {
     const rounds: string[] = [];
     const writeAt = () => ready(void rounds.push([...paused].join()));
     const { world, clock, paused } = clusterOf({ writersAmong, writeAt });
-    launch(new MajorityAudit({ ...world, machines: { ...world.machines, names: all } }, () => []).needEachFollower());
+    launch(new MajorityAudit({ ...world, machines: { ...world.machines, names: all } }).afterFinalReads());
     clock.run();
     expect(rounds).toEqual(expected);
   });
@@ -142,16 +148,16 @@ describe("the audit of a majority", () => {
       return clock.nowMs() < worksFromMs ? "no leader" : undefined;
     }
     const { world, clock, down } = clusterOf({ writeAt, ...changes });
-    const audited = new MajorityAudit(world, () => []);
+    const audited = new MajorityAudit(world);
     let next: { readonly atMs: number; readonly isMade: boolean } | undefined;
     function* plan(): Work {
-      yield* audited.around(atOnce(() => down.add("n3")));
+      yield* audited.aroundFault(atOnce(() => down.add("n3")));
       yield* sleep(clock.later, 3_000);
       next = { isMade: yield* audited.mayGoOn(), atMs: clock.nowMs() };
     }
     launch(plan());
     clock.run();
-    return { next, checks: audited.checks };
+    return { next, checks: resultsOf("audit", audited.conclude()).checks };
   }
 
   test("does not delay the faults of a cluster that works", () => {
@@ -194,12 +200,15 @@ describe("the audit of restarts", () => {
     const { world, clock, made } = clusterOf(changes);
     const audited = new RestartAudit(world);
     function* rounds(): Work {
-      for (let nodes = yield* audited.nextRound(); nodes.length > 0; nodes = yield* audited.nextRound())
+      for (let nodes = yield* audited.afterFinalReads(); nodes.length > 0; nodes = yield* audited.afterFinalReads())
         made.push(`reads at ${nodes}`);
     }
     launch(rounds());
     clock.run();
-    return { made: made.filter((step) => !step.startsWith("restart")), checks: audited.checks };
+    return {
+      made: made.filter((step) => !step.startsWith("restart")),
+      checks: resultsOf("audit", audited.conclude()).checks,
+    };
   }
 
   test("kills each leader in turn, and reads under its successor", () => {
@@ -224,9 +233,9 @@ describe("the audit of restarts", () => {
   test("does not hold for a node that ends at its start", () => {
     const { world, clock, down } = clusterOf();
     const audited = new RestartAudit({ ...world, makeFault: () => atOnce(() => down.add("n2")) });
-    launch(audited.nextRound());
+    launch(audited.afterFinalReads());
     clock.run();
-    expect(audited.checks).toEqual([]);
+    expect(resultsOf("audit", audited.conclude()).checks).toEqual([]);
   });
 
   test("spares a store that need not survive a kill", () => {

@@ -3,7 +3,8 @@
  */
 
 import { describe, expect, test } from "vitest";
-import { checkShutdowns, phaseEnded } from "../../../scenarios/drive/fault-effect.ts";
+import { disordersOf } from "../../../scenarios/drive/checks/shutdowns.ts";
+import { phaseEnded } from "../../../scenarios/drive/fault-effect.ts";
 import { FaultLog } from "../../../scenarios/drive/fault-log.ts";
 import { Faults } from "../../../scenarios/drive/faults.ts";
 import type { Occasion } from "../../../scenarios/drive/interrupts.ts";
@@ -201,9 +202,7 @@ describe.each([0, 5])("on machines that answer after %i ms", (latencyMs) => {
     const { make, log, calls } = worldOf();
     make(now.shutDown("n1", { withinMs: 100 }));
     expect(calls).toEqual(["shutDown n1 120"]);
-    expect(checkShutdowns(log.outcomes, [])).toMatchObject([
-      { name: "shutdowns", violations: [{ rule: "shutdown-late" }] },
-    ]);
+    expect(log.outcomes.flatMap(disordersOf)).toMatchObject([{ rule: "shutdown-late" }]);
   });
 
   test("healing a quorum frees every disk, and repairs only its members", () => {

@@ -4,21 +4,26 @@
 
 import { expect, test } from "vitest";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { exceptions } from "../../../scenarios/drive/checks/exceptions.ts";
+import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
 import { News } from "../../../scenarios/drive/logs/news.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import { findingsOf, sameBugIn, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { Recorder } from "../../check/history-kit.ts";
+import { judgedBy } from "./judged-events.ts";
 
-function logsOf(lines: readonly string[], hasDiskFailed = false): NodeLogs {
-  const logs = new NodeLogs();
+function logsOf(lines: readonly string[], hasDiskFailed = false) {
+  const events: NodeEvent[] = [];
+  const logs = new NodeLogs((event) => events.push(event));
   logs.started("n1");
   for (const line of lines) logs.read("n1", line, { atMs: 7, hasDiskFailed });
-  return logs;
+  logs.close();
+  return { ...judgedBy(exceptions, events), reader: logs };
 }
 
-const causesOf = ({ checks }: Pick<NodeLogs, "checks">) =>
+const causesOf = ({ checks }: Pick<ReturnType<typeof logsOf>, "checks">) =>
   findingsOf({ history: [], checks }).map(({ cause }) => cause);
 const nilMap = "assignment to entry in nil map";
 const stackOf = (name: string): string[] => [
@@ -127,7 +132,7 @@ function haltedRun({
   const silent = { rule: "final-reads", text: "", calls: [], watches: [], member: "n1", message: error };
   return {
     history,
-    checks: logsOf(log).explainHalts([progress, resultOf("final-reads", [silent], 1, "")], () => blocked),
+    checks: logsOf(log).reader.explainHalts([progress, resultOf("final-reads", [silent], 1, "")], () => blocked),
   };
 }
 
@@ -152,7 +157,8 @@ test("the errors of clients are no evidence for a node that is not ready, if the
 
 /** A final read through n1 fails, while n2 is blocked in these functions. */
 function forwardedRead(message: string, ...blocked: string[]) {
-  const logs = logsOf([]);
+  const logs = new NodeLogs(() => undefined);
+  logs.started("n1");
   logs.started("n2");
   const read = resultOf(
     "final-reads",

@@ -141,7 +141,7 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     world.server.nodes[0]?.process?.signal(sigabrt);
     while (world.step());
     world.close();
-    expect(world.run.ends.check(1).violations.map(({ member }) => member)).toEqual(["n1"]);
+    expect(world.server.names.filter((name) => world.run.ends.hasCrashed(name))).toEqual(["n1"]);
   });
 
   test("a removal that the operator does not know of excuses the end of that member alone", () => {
@@ -155,7 +155,7 @@ describe.skipIf(noGo !== undefined)(`etcd 3.5.2${noGo === undefined ? "" : `: ${
     while (world.step());
     world.close();
     expect(states).toEqual(["now false", "now false", "now true"]);
-    expect([world.server.nodes[2]?.process, world.run.ends.check(3).verdict]).toEqual([undefined, "holds"]);
+    expect([world.server.nodes[2]?.process, world.run.ends.hasCrashes]).toEqual([undefined, false]);
   });
 
   test("a known plan of another release runs on the target, and its command to repeat names that target", async () => {

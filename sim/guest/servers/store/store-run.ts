@@ -85,8 +85,7 @@ export class StoreRun {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
       return new GuestStore(stage, parts);
     };
-    const findsLeaks = options.findsLeaks === true && this.#plan.store?.native === undefined;
-    const world = new GuestWorld(this.#plan, { name: "store", create }, { ...options, findsLeaks });
+    const world = new GuestWorld(this.#plan, { name: "store", create }, options);
     this.#world = world;
     return world;
   }

@@ -9,7 +9,8 @@
  * procedures that restart its members. If it has procedures and a surplus, a second run without them takes the other
  * steps.
  */
-import { type CheckResult, resultOf, untestedResult } from "../../../../scenarios/check/verdict.ts";
+import { type Conclusion, conclusionOf, notTested } from "../../../../scenarios/drive/checks/conclusion.ts";
+import type { Observer } from "../../../../scenarios/drive/checks/row.ts";
 import { crashReasonIn } from "../../../../scenarios/drive/logs/crash-log.ts";
 import { sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
@@ -23,7 +24,8 @@ import { limitOf, type MayGrow } from "./growth-limits.ts";
 import { type Holding, type Holdings, holdingsOf, keyOf, memoryHolding, textOf } from "./holdings.ts";
 import { growthText, type Leak, violationsOf } from "./leak-violations.ts";
 
-export const leaksCheck = "leaks";
+/** The part of the check that a run can leave open, although it has counted all nodes. */
+export const growthPart = "leaks: growth";
 
 export interface LeakWorld extends Pick<Stage, "plan" | "timeline" | "network"> {
   readonly nodes: readonly GuestNode[];
@@ -81,7 +83,7 @@ interface Suspect {
   readonly counts: number[];
 }
 
-export class LeakSearch {
+export class LeakSearch implements Observer {
   readonly #world: LeakWorld;
   /** The highest count of any node, because their roles change. */
   readonly #calm = new Map<string, number>();
@@ -91,12 +93,15 @@ export class LeakSearch {
   #judged = 0;
   #lack: string | undefined = "the run did not end with a cluster that serves";
 
-  /** Call it in the calm cluster. */
   constructor(world: LeakWorld) {
     this.#world = world;
     const calls = world.plan.clients.reduce((sum, client) => sum + client.calls.length, 0);
     this.#heapSlackKib = heapSlackKib.perRun + heapSlackKib.perCall * calls;
-    for (const [node, goroutines] of world.calm) {
+  }
+
+  /** Call it before the first call of the plan. */
+  countCalm(): void {
+    for (const [node, goroutines] of this.#world.calm) {
       const { process } = node;
       // A collection would change the run, so the calm heap includes the garbage of the start.
       const memory = process?.heap ? [memoryHolding(process.heap.allocatedBytes, process)] : [];
@@ -105,31 +110,25 @@ export class LeakSearch {
       }
       if (process === undefined || process.heap !== undefined || this.#untested.length > 0) continue;
       const reason = "memory is not compared: the host cannot find the heap of this build; link it without -s";
-      this.#untested.push({ kind: "check", name: leaksCheck, reason });
+      this.#untested.push({ kind: "check", name: growthPart, reason });
     }
   }
 
-  get untested(): readonly Untested[] {
-    return this.#untested;
+  conclude(): Conclusion {
+    const gaps = this.#untested;
+    if (this.#lack !== undefined) return { ...notTested(this.#lack), gaps };
+    const violations = violationsOf(this.#suspects.map(this.#leakOf));
+    const evidence = "no process gathers goroutines, open files, sockets or memory";
+    return { ...conclusionOf({ violations, judged: this.#judged, evidence, lack: "no node ran at the end" }), gaps };
   }
 
-  get check(): CheckResult {
-    if (this.#lack !== undefined) return untestedResult(leaksCheck, this.#lack);
-    const holds = "no process gathers goroutines, open files, sockets or memory";
-    return resultOf(leaksCheck, violationsOf(this.#suspects.map(this.#leakOf)), this.#judged, holds);
-  }
-
-  get hasCounted(): boolean {
-    return this.#judged > 0;
-  }
-
-  /** `countOnly` has found a surplus. Only a run without the restarts can tell whether it is a leak. */
+  /** `beforeRestarts` has found a surplus. Only a run without the restarts can tell whether it is a leak. */
   get isUndecided(): boolean {
     return this.#lack === endedByRestart;
   }
 
-  /** Replaces `examine` in a run that goes on. Skipped time and repetitions would break the expectations of that run. */
-  *countOnly(): Work {
+  /** Replaces `afterPlan` in a run that goes on. Skipped time and repetitions would break the expectations of that run. */
+  *beforeRestarts(): Work {
     yield* this.#findSuspects();
     this.#lack = this.#suspects.some(({ holding }) => !holding.mayBeData) ? endedByRestart : undefined;
     this.#suspects = [];
@@ -144,8 +143,8 @@ export class LeakSearch {
     this.#suspects = suspects.sort(byWeight);
   }
 
-  /** Call it when the plan has ended. */
-  *examine(): Work {
+  *afterPlan(): Work {
+    if (this.#judged > 0) return;
     yield* this.#findSuspects();
     yield* this.#settle(shortWaits, this.#hasSurplus);
     let turn = 0;
@@ -338,7 +337,7 @@ export class LeakSearch {
 
   #note(reason: string): void {
     if (!this.#untested.some((it) => it.reason === reason))
-      this.#untested.push({ kind: "check", name: leaksCheck, reason });
+      this.#untested.push({ kind: "check", name: growthPart, reason });
   }
 }
 

@@ -1,0 +1,107 @@
+/*
+ * Takes the rows of the table through the phases of one run, and collects one conclusion from each.
+ */
+import { assert } from "../../../core/index.ts";
+import type { Untested } from "../../findings/untested.ts";
+import type { NodeEvent } from "../events.ts";
+import type { Work } from "../work.ts";
+import { notTested, type Results, resultsOf } from "./conclusion.ts";
+import type { CheckedRun, Means, NodeCheck, Observer, Offers, RunEnd } from "./row.ts";
+import { nodeChecks } from "./table.ts";
+
+/** What decides whether a row takes place. */
+export interface Conditions {
+  readonly offers: Offers;
+  /** Those of the plan. */
+  readonly audits: readonly string[];
+  /** The checks and faults that the user has excluded. */
+  readonly exceptions: readonly Untested[];
+}
+
+/** Has the methods of an `Observer`, for all rows together. */
+export class RunChecks {
+  readonly #observers: ReadonlyMap<NodeCheck, Observer>;
+  readonly #exceptions: readonly Untested[];
+
+  constructor(run: CheckedRun, conditions: Conditions) {
+    this.#exceptions = conditions.exceptions;
+    this.#observers = new Map(nodeChecks.filter(this.isWanted).map((row) => [row, observerOf(row, run, conditions)]));
+  }
+
+  /** False for a check that the user has excluded. */
+  readonly isWanted = ({ name }: { readonly name: string }): boolean =>
+    !this.#exceptions.some((entry) => entry.kind === "check" && entry.name === name);
+
+  note(event: NodeEvent): void {
+    for (const observer of this.#observers.values()) observer.note?.(event);
+  }
+
+  *enter(phase: "beforePlan" | "beforeRestarts"): Work {
+    for (const observer of this.#observers.values()) if (observer[phase]) yield* observer[phase]();
+  }
+
+  *mayGoOn(): Work<boolean> {
+    for (const observer of this.#observers.values()) if (observer.mayGoOn && !(yield* observer.mayGoOn())) return false;
+    return true;
+  }
+
+  aroundFault(making: Work): Work {
+    return [...this.#observers.values()].reduce((inner, observer) => observer.aroundFault?.(inner) ?? inner, making);
+  }
+
+  beforeHealing(): void {
+    for (const observer of this.#observers.values()) observer.beforeHealing?.();
+  }
+
+  *afterFinalReads(): Work<readonly string[]> {
+    for (const observer of this.#observers.values()) {
+      const restarted = observer.afterFinalReads ? yield* observer.afterFinalReads() : [];
+      if (restarted.length > 0) return restarted;
+    }
+    return [];
+  }
+
+  /** Ends with the first violation, because the later rows would measure its effects. */
+  *afterPlan(end: RunEnd): Work {
+    for (const observer of this.#observers.values()) {
+      if (observer.afterPlan === undefined) continue;
+      yield* observer.afterPlan();
+      if (observer.conclude(end).type === "violated") return;
+    }
+  }
+
+  /** Each row of the table has an entry among them. */
+  results(end: RunEnd): Results {
+    const all = [...this.#observers].map(([{ name, findsHangs }, observer]) => {
+      const { checks, untested } = resultsOf(name, observer.conclude(end));
+      return { untested, checks: findsHangs ? checks.map((check) => ({ ...check, findsHangs })) : checks };
+    });
+    return {
+      checks: all.flatMap(({ checks }) => checks),
+      untested: [...this.#exceptions, ...all.flatMap(({ untested }) => untested)],
+    };
+  }
+}
+
+function observerOf<Needed extends keyof Means>(
+  { name, needs, isAudit, begin }: NodeCheck<Needed>,
+  run: CheckedRun,
+  { offers, audits }: Conditions,
+): Observer {
+  const absent = (reason: string): Observer => ({ conclude: () => notTested(reason) });
+  if (!hasAll(offers, needs)) {
+    const [lack] = lacksOf(offers, needs);
+    assert(lack !== undefined, "a world gives the reason for each of the means that it lacks");
+    return absent(lack);
+  }
+  if (isAudit && !audits.includes(name)) return absent("only some runs of a search have this check; search longer");
+  return begin({ ...run, ...offers });
+}
+
+const lacksOf = (offers: Offers, needs: readonly (keyof Means)[]): string[] =>
+  needs.map((name) => offers[name]).flatMap((offer) => ("lack" in offer ? offer.lack : []));
+
+const hasAll = <Needed extends keyof Means>(
+  offers: Offers,
+  needs: readonly Needed[],
+): offers is Offers & Pick<Means, Needed> => lacksOf(offers, needs).length === 0;

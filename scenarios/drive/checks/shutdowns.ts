@@ -1,0 +1,51 @@
+/*
+ * The check `shutdowns`. No process may crash after SIGTERM. Only the fault `shutDown` also demands a timely end without
+ * an error.
+ */
+import type { Violation } from "../../check/verdict.ts";
+import type { Outcome } from "../fault-effect.ts";
+import { shutdownError } from "../process-ends.ts";
+import { isCrash } from "../process-exit.ts";
+import { conclusionOf } from "./conclusion.ts";
+import type { NodeCheck } from "./row.ts";
+
+/** It judges each end after SIGTERM. */
+export const shutdowns: NodeCheck<"machines"> = {
+  name: "shutdowns",
+  meaning: "A member that is shut down ends in time and without an error.",
+  needs: ["machines"],
+  isOfServer: true,
+  begin({ outcomes }) {
+    const crashes: Violation[] = [];
+    let ends = 0;
+    return {
+      note(event) {
+        if (event.type !== "ended" || !event.end.wasAsked) return;
+        ends += 1;
+        if (isCrash(event.end.reason)) crashes.push(shutdownError(event.node, event.end, event.atMs));
+      },
+      conclude() {
+        const orderly = outcomes().filter(({ fault, result }) => fault.fault === "shutDown" && result.skipped !== true);
+        return conclusionOf({
+          violations: [...crashes, ...orderly.flatMap(disordersOf)],
+          judged: Math.max(ends, orderly.length),
+          evidence:
+            orderly.length > 0
+              ? "each member that was shut down ended in time and in order"
+              : "no member crashed after SIGTERM",
+          lack: "no node ended after SIGTERM",
+        });
+      },
+    };
+  },
+};
+
+/** Returns the violation of a node that has answered the fault `shutDown` with an error, or too late. */
+export function disordersOf({ result: { brokenRule: rule, members, detail, end }, atMs }: Outcome): Violation[] {
+  return members.flatMap((member) => {
+    if (end !== undefined) return end.reason === "errorAtStop" ? shutdownError(member, end, atMs) : [];
+    return rule === undefined
+      ? []
+      : { rule, text: `${member} did not end in order: ${detail}`, calls: [], watches: [] };
+  });
+}

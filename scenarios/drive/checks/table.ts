@@ -1,0 +1,62 @@
+/*
+ * All checks of a run on real programs, in the simulator and in drills. The run, `except` of store files, the baseline
+ * run and `faultline list checks` follow from this table. test/harness/checks/ demands subjects for each row.
+ */
+import { allChecks } from "../../check/all.ts";
+import type { CheckName } from "../../plan/checks.ts";
+import { assertions } from "./assertions.ts";
+import { crashes } from "./crashes.ts";
+import { exceptions } from "./exceptions.ts";
+import { finalReads } from "./final-reads.ts";
+import { idle } from "./idle.ts";
+import { majority } from "./majority.ts";
+import { restarts } from "./restarts.ts";
+import { type CheckFacts, lacksInRealTime, type NodeCheck } from "./row.ts";
+import { shutdowns } from "./shutdowns.ts";
+
+/** Its work is in sim/guest/world/inspection. */
+export const leaks: NodeCheck<"holdings"> = {
+  name: "leaks",
+  meaning: "No member gathers goroutines, open files, sockets or memory that outlive its clients and all timeouts.",
+  needs: ["holdings"],
+  isOfServer: true,
+  begin: ({ holdings }) => holdings,
+};
+
+/**
+ * In each phase, the rows act in this order. A restart could cure a follower, so `majority` stands before `restarts`. A
+ * busy loop would make the search for leaks slow, so `idle` stands before `leaks`.
+ */
+export const nodeChecks: readonly NodeCheck[] = [
+  crashes,
+  assertions,
+  exceptions,
+  majority,
+  restarts,
+  finalReads,
+  shutdowns,
+  idle,
+  leaks,
+];
+
+const partsOfHistoryChecks = new Map<string, NonNullable<CheckFacts["parts"]>>([
+  [
+    "progress" satisfies CheckName,
+    { "disk-recovery": "A node works again after an error of its disk, without a restart." },
+  ],
+]);
+
+/** The checks that read only the history. A plan names those that apply, and balance.ts demands their results. */
+export const historyChecks: readonly CheckFacts[] = allChecks().map(({ name, meaning }) => ({
+  name,
+  meaning,
+  parts: partsOfHistoryChecks.get(name) ?? {},
+}));
+
+/** Returns undefined for a result that is about the run itself, such as `run-complete`. */
+export const checkNamed = (name: string): CheckFacts | undefined =>
+  [...historyChecks, ...nodeChecks].find((row) => row.name === name);
+
+/** Whether the check looks into simulated nodes after their plan, which no drill can. */
+export const isInspection = (name: string | undefined): boolean =>
+  nodeChecks.some((row) => row.name === name && row.needs.some((need) => need in lacksInRealTime));

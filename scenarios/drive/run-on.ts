@@ -1,0 +1,45 @@
+/*
+ * Tells a slow server from a stuck one. The simulator repeats a run that has missed a time limit, and at that moment
+ * keeps asking instead of going on with the plan. So the run itself, with its history and its digest, stays as it is.
+ */
+import type { Later } from "../later.ts";
+import { sleep, type Work } from "./work.ts";
+
+/** The simulator waits up to this many times a limit. */
+export const patience = 10;
+
+/** A time limit that has just passed. */
+export interface MissedLimit {
+  /** The rule that the run breaks with it. */
+  readonly rule: string;
+  readonly sinceMs: number;
+  readonly limitMs: number;
+  /** Asks once more. Returns whether the server has now done what the limit was for. */
+  readonly attempt: () => Work<boolean>;
+}
+
+/** The caller waits for it before any step that could cure the server. In an ordinary run it ends at once. */
+export type OnMissedLimit = (missed: MissedLimit) => Work;
+
+/** What came after a missed limit. */
+export interface Overrun {
+  readonly rule: string;
+  readonly limitMs: number;
+  /** From the beginning of the limit to the success, or to the last attempt. */
+  readonly waitedMs: number;
+  readonly hasRecovered: boolean;
+}
+
+const attemptsPerLimit = 20;
+
+/** Repeats the attempt until it succeeds, or until `patience` times the limit have passed. */
+export function* runOn(
+  { rule, sinceMs, limitMs, attempt }: MissedLimit,
+  { nowMs, later }: { readonly nowMs: () => number; readonly later: Later },
+): Work<Overrun> {
+  for (; ; yield* sleep(later, Math.ceil(limitMs / attemptsPerLimit))) {
+    const hasRecovered = yield* attempt();
+    const waitedMs = Math.ceil(nowMs() - sinceMs);
+    if (hasRecovered || waitedMs >= patience * limitMs) return { rule, limitMs, waitedMs, hasRecovered };
+  }
+}

@@ -1,0 +1,28 @@
+/*
+ * Lets rows of the table of checks judge events, without a run.
+ */
+import { type Results, resultsOf } from "../../../scenarios/drive/checks/conclusion.ts";
+import type { CheckedRun, Means, NodeCheck } from "../../../scenarios/drive/checks/row.ts";
+import type { NodeEvent } from "../../../scenarios/drive/events.ts";
+import { atOnce, launch } from "../../../scenarios/drive/work.ts";
+import { virtualClock } from "./virtual-clock.ts";
+
+/** The run has the sole node n1, and no fault. */
+export function judgedBy(row: NodeCheck<"logs" | "machines">, events: readonly NodeEvent[]): Results {
+  const names = ["n1"];
+  const run: CheckedRun & Pick<Means, "logs" | "machines"> = {
+    ...virtualClock(),
+    names,
+    boundMs: 20_000,
+    launch,
+    makeFault: () => atOnce(),
+    missed: () => atOnce(),
+    outcomes: () => [],
+    isDamaged: () => false,
+    logs: {},
+    machines: { names, stateOf: () => "running", pause: () => false, resume: () => false },
+  };
+  const observer = row.begin(run);
+  for (const event of events) observer.note?.(event);
+  return resultsOf(row.name, observer.conclude({ history: [], outcome: undefined }));
+}
