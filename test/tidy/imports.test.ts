@@ -24,6 +24,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^fast-check$/,
       /^piscina$/,
       /^koffi$/,
+      /^gecko-profiler-demangle\//,
       /^esbuild$/,
       /^@sinonjs\/fake-timers$/,
       /^@bufbuild\/protobuf\/wire$/,

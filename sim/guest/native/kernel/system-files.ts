@@ -184,21 +184,23 @@ export interface RealMapping {
   /** Such as "r-xp". */
   readonly rights: string;
   readonly offset: number;
+  readonly inode: number;
   readonly path: string;
 }
 
 /** The mappings that the simulator has placed. */
 export function realMappingsOf({ tracee }: Thread): readonly RealMapping[] {
   const lines = readFileSync(`/proc/${tracee.realId}/maps`, "utf8").matchAll(
-    /^(\w+)-(\w+) (\S+) (\w+) \S+ \S+ *(.*)$/gm,
+    /^(\w+)-(\w+) (\S+) (\w+) \S+ (\d+) *(.*)$/gm,
   );
   const number = (hex = ""): number => Number.parseInt(hex, 16);
   return [...lines]
-    .map(([, at, end, rights = "", offset, path = ""]) => ({
+    .map(([, at, end, rights = "", offset, inode, path = ""]) => ({
       at: number(at),
       end: number(end),
       rights,
       offset: number(offset),
+      inode: Number(inode),
       path,
     }))
     .filter(({ end, path }) => end <= layout.randomFrom && !path.startsWith("["));

@@ -95,6 +95,11 @@ const contextRegisters = [
   ...[reg.r8, reg.r9, reg.r10, reg.r11, reg.r12, reg.r13, reg.r14, reg.r15, reg.rdi, reg.rsi, reg.rbp, reg.rbx],
   ...[reg.rdx, reg.rax, reg.rcx, reg.rsp, reg.rip, reg.flags],
 ];
+/** The order in which DWARF numbers the registers. */
+const dwarfRegisters = [
+  ...[reg.rax, reg.rdx, reg.rcx, reg.rbx, reg.rsi, reg.rdi, reg.rbp, reg.rsp],
+  ...[reg.r8, reg.r9, reg.r10, reg.r11, reg.r12, reg.r13, reg.r14, reg.r15, reg.rip],
+];
 /** The size of `user_regs_struct`. */
 export const registerBytes = 216;
 /** NT_X86_XSTATE: the registers of floating point and vectors. */
@@ -103,6 +108,9 @@ export const extendedRegisterSet = 0x202;
 /** The offsets in `ucontext_t`. The frame of a signal has the return address, this context, and then `siginfo_t`. */
 const context = { stack: 16, registers: 40, extendedAt: 224, mask: 296, size: 304 } as const;
 const [redZoneBytes, signalInfoBytes, legacyStateBytes, directionFlag] = [128, 128, 512, 0x400];
+
+/** The offset of a signal's number from the top of the stack, when its handler has returned. */
+export const handledSignalOffset = context.size;
 
 /** What a handler of a signal finds on its stack. */
 interface SignalFrame {
@@ -146,6 +154,11 @@ export class Registers {
 
   set threadPointer(at: number) {
     this.#set(reg.fs, at);
+  }
+
+  /** A copy of the values, by the numbers that DWARF gives the registers. */
+  get numbered(): readonly number[] {
+    return dwarfRegisters.map((register) => this.#get(register));
   }
 
   /** Equal for two stops only if all general registers are equal. */
