@@ -23,6 +23,7 @@ import type { Failure, TrialRequest, TrialResult } from "../../scenarios/program
 import type { Users } from "../../scenarios/program/users.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
+import { asOnlyRun } from "../sandbox/run-scope.ts";
 import { followPromises } from "./client/call-origins.ts";
 import { SimulationFailure } from "./errors.ts";
 import { describeThrown } from "./failure.ts";
@@ -169,7 +170,9 @@ export class SimulationRunner<Result> {
     const { withServices, release } = environment;
     signal?.throwIfAborted();
     const trial = { ...code, ...request, limitMs, signal, withServices };
-    const done = await (real === undefined ? runSimulated(trial, release) : runReal(trial, real.world));
+    const done = await asOnlyRun(() =>
+      real === undefined ? runSimulated(trial, release) : runReal(trial, real.world),
+    );
     signal?.throwIfAborted();
     const error = "error" in done.outcome ? done.outcome.error : undefined;
     if (error instanceof HostError) throw error;

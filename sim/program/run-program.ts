@@ -122,10 +122,11 @@ export class ProgramRun<Result> {
     return { ...observed, outcome: this.#outcome, made, endedMs: this.#endedMs, run };
   }
 
-  start(): void {
+  /** @param isOfRun whether the running code belongs to this run. By default, each uncaught error fails the run */
+  start(isOfRun?: () => boolean): void {
     const { limitMs, signal } = this.#trial;
     signal?.throwIfAborted();
-    this.#restoreHandlers = catchUncaught((error) => (currentIncarnation()?.crash ?? this.fail)(error));
+    this.#restoreHandlers = catchUncaught((error) => (currentIncarnation()?.crash ?? this.fail)(error), isOfRun);
     signal?.addEventListener("abort", this.fail);
     const remedy = "end its loops, give its calls a deadline, import its modules before simulate(), or raise limitMs";
     setTimeout(() => this.fail(new Error(`the program did not end within ${limitMs} ms; ${remedy}`)), limitMs);

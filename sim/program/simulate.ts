@@ -4,6 +4,7 @@
 
 import { messageOf } from "../../core/text.ts";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
+import { isInRun } from "../sandbox/run-scope.ts";
 import { assertRealTimers } from "../sandbox/virtual-time.ts";
 import { redirectGrpcChannels } from "./client/channel.ts";
 import { compileEtcd } from "./go/packages.ts";
@@ -11,9 +12,6 @@ import { onBuilds, type SimulateOptions, settingsOf } from "./options.ts";
 import { type Environment, type SimulatedRuns, SimulationRunner } from "./run-campaign.ts";
 import type { Trial } from "./run-program.ts";
 import type { Program, Simulation } from "./simulation.ts";
-
-/** A simulation owns the timers and the error handlers of the process. */
-let isRunning = false;
 
 /** Further runs lose their history, unless the option `seeds` asks for them. A long search would fill the memory. */
 const historiesMax = 1_000;
@@ -27,26 +25,19 @@ export async function simulateIn<Result, Fixture>(
     throw new MisuseError("the program is missing; write simulate({ seeds: 100 }, async ({ connect }) => { … })");
   }
   const given = settingsOf(options);
-  if (isRunning) {
-    throw new MisuseError(
-      "another simulation is running in this thread; await each simulate(), and do not use test.concurrent. If an earlier test timed out, raise its timeout or pass its signal as options.signal",
-    );
+  if (isInRun()) {
+    throw new MisuseError("simulate() is called inside a simulated program; call it before or after that simulation");
   }
   assertRealTimers();
-  isRunning = true;
-  try {
-    redirectGrpcChannels();
-    const { users, seeds = 0, signal } = options;
-    const { etcdSource } = given;
-    const settings = etcdSource === undefined ? given : onBuilds(given, [await compileEtcd(etcdSource, signal)]);
-    const userRequests = users === undefined ? [] : await environment.userRequests(users).catch(refuseUsers);
-    const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
-    const real = settings.isSimulated ? undefined : await environment.realWorld(settings);
-    const code = { userRequests, prepare: preparationOf(options, program) };
-    return await new SimulationRunner({ environment, settings, code, real, histories }).run();
-  } finally {
-    isRunning = false;
-  }
+  redirectGrpcChannels();
+  const { users, seeds = 0, signal } = options;
+  const { etcdSource } = given;
+  const settings = etcdSource === undefined ? given : onBuilds(given, [await compileEtcd(etcdSource, signal)]);
+  const userRequests = users === undefined ? [] : await environment.userRequests(users).catch(refuseUsers);
+  const histories = Math.max(historiesMax, typeof seeds === "number" ? seeds : seeds.length);
+  const real = settings.isSimulated ? undefined : await environment.realWorld(settings);
+  const code = { userRequests, prepare: preparationOf(options, program) };
+  return await new SimulationRunner({ environment, settings, code, real, histories }).run();
 }
 
 function refuseUsers(error: unknown): never {

@@ -6,6 +6,7 @@
 import type { TrialResult } from "../../scenarios/program/trial.ts";
 import type { Release } from "../cluster/clients/simulated-transport.ts";
 import { detectEscapes } from "../sandbox/escapes.ts";
+import { isInRun } from "../sandbox/run-scope.ts";
 import { ThreadPool } from "../sandbox/thread-pool.ts";
 import { Turns } from "../sandbox/turns.ts";
 import { VirtualTime } from "../sandbox/virtual-time.ts";
@@ -14,7 +15,7 @@ import { ownTimers } from "./process/owned-timers.ts";
 import { ProgramRun, type Trial } from "./run-program.ts";
 import { Stage } from "./virtual/stage.ts";
 
-/** Starts the cluster, runs the program, heals the cluster, and checks the history. */
+/** Starts the cluster, runs the program, heals the cluster, and checks the history. Call it in `asOnlyRun`. */
 export async function runSimulated<Result>(trial: Trial<Result>, release: Release): Promise<TrialResult<Result>> {
   const stage = new Stage(trial.plan, release);
   const run = await drive(trial, stage);
@@ -26,10 +27,12 @@ async function drive<Result>(trial: Trial<Result>, stage: Stage): Promise<Progra
   const run: ProgramRun<Result> = new ProgramRun(trial, stage.cluster, () => [ownTimers(time.timers)], stage);
   const [turns, pool] = [new Turns(), new ThreadPool()];
   await turns.next();
-  const time = new VirtualTime(trial.plan.seed, processView, run.fail);
-  const stopDetecting = detectEscapes(run.fail, turns.isInTurn, (type, resource) => pool.adopt(type, resource));
+  const time = new VirtualTime(trial.plan.seed, processView, run.fail, isInRun);
+  const isProgramRunning = (): boolean => turns.isInTurn() && isInRun();
+  const stopDetecting = detectEscapes(run.fail, isProgramRunning, (type, resource) => pool.adopt(type, resource));
   try {
-    run.start();
+    // Node reports the error of a microtask without its context.
+    run.start(() => isInRun() || turns.isInTurn());
     for (;;) {
       await turns.next();
       if (pool.isBusy) {

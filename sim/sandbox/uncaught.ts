@@ -1,24 +1,31 @@
 /*
- * Makes an uncaught error of the program the failure of its run. The handlers of the test runner are suspended
- * meanwhile: they would report the error again for each run of the shrinking.
+ * Makes an uncaught error of the program the failure of its run. The handlers of the test runner do not get
+ * it: they would report the error again for each run of the shrinking.
  */
+
 import type { EventEmitter } from "node:events";
 import { runInThisContext } from "node:vm";
+import { replace } from "./replace.ts";
 
 /** Jest gives each test file a copy of `process`, on which Node emits nothing. */
 const realProcess: EventEmitter = runInThisContext("process");
 
-/** @returns a function that restores the previous handlers */
-export function catchUncaught(fail: (error: unknown) => void): () => void {
-  const saved = ["uncaughtException", "unhandledRejection"].map((event) => {
-    const listeners = realProcess.rawListeners(event);
-    realProcess.removeAllListeners(event).on(event, fail);
-    return { event, listeners };
-  });
-  return () => {
-    for (const { event, listeners } of saved) {
-      realProcess.off(event, fail);
-      for (const listener of listeners) Reflect.apply(realProcess.on, realProcess, [event, listener]);
+const events = ["uncaughtException", "unhandledRejection"];
+
+/**
+ * @param isOfRun false for an error of other code, which takes its usual way
+ * @returns a function that ends the catching
+ */
+export function catchUncaught(fail: (error: unknown) => void, isOfRun = (): boolean => true): () => void {
+  const earlierHandlers = new Set(events.flatMap((event) => realProcess.rawListeners(event)));
+  const realEmit = realProcess.emit.bind(realProcess);
+  const emit = (event: string, ...values: unknown[]): boolean => {
+    if (!events.includes(event) || !isOfRun()) return realEmit(event, ...values);
+    fail(values[0]);
+    for (const handler of realProcess.rawListeners(event)) {
+      if (!earlierHandlers.has(handler)) Reflect.apply(handler, realProcess, values);
     }
+    return true;
   };
+  return replace(realProcess, { emit });
 }

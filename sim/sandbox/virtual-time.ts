@@ -2,11 +2,13 @@
  * Replaces the clocks, timers and random numbers of this process while a program is simulated, and restores them
  * afterwards. Time 0 is a fixed date, so dates are the same in every run.
  */
+
 import { syncBuiltinESMExports } from "node:module";
 import FakeTimers from "@sinonjs/fake-timers";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { callersOf, placeOf } from "./escapes.ts";
 import { seedRandomSources } from "./random-sources.ts";
+import { RealGlobals } from "./real-globals.ts";
 import { replace } from "./replace.ts";
 import { replaceWallClock } from "./wall-clock.ts";
 
@@ -37,8 +39,12 @@ export class VirtualTime {
   readonly #restorers: readonly (() => void)[];
   #clockReads = 0;
 
-  /** @param fail receives the errors that timers throw */
-  constructor(seed: number, view: ProcessView, fail: (error: unknown) => void) {
+  /**
+   * @param fail receives the errors that timers throw
+   * @param isInRun false for code that keeps the real time. Absent if the run has its thread to itself
+   */
+  constructor(seed: number, view: ProcessView, fail: (error: unknown) => void, isInRun?: () => boolean) {
+    const real = new RealGlobals();
     this.#fail = fail;
     this.#clock = FakeTimers.install({
       now: epochMs,
@@ -61,6 +67,7 @@ export class VirtualTime {
       replace(process, { uptime: () => (performance.now() - view.startMs()) / 1_000 }),
       ...seedRandomSources(seed),
       replace(AbortSignal, { timeout: timeoutSignal }),
+      ...(isInRun === undefined ? [] : real.keepUnless(isInRun)),
     ];
     // Updates named imports, for example `setTimeout` of node:timers/promises.
     syncBuiltinESMExports();
@@ -95,7 +102,7 @@ export class VirtualTime {
 
   restore(): void {
     // `uninstall` needs the clock's own functions.
-    for (const restore of this.#restorers) restore();
+    for (const restore of this.#restorers.toReversed()) restore();
     this.#clock.uninstall();
     syncBuiltinESMExports();
   }

@@ -35,6 +35,7 @@ const thrower = (): never => {
 test.each<[string, Program]>([
   ["a timer", () => new Promise(() => setTimeout(thrower, 10))],
   ["a tick", () => new Promise(() => process.nextTick(thrower))],
+  ["a microtask", () => new Promise(() => queueMicrotask(thrower))],
   ["a promise that is not awaited", () => void Promise.resolve().then(thrower)],
 ])("an error in %s fails the seed, and the process is restored", async (_where, program) => {
   const state = () => [
@@ -91,12 +92,6 @@ test("a loop that polls the clock is named with its place", async () => {
 test.each([{}, { auth: { username: "user", password: "word" } }])("a client %j fails after its run", async (more) => {
   const [run] = await simulate(one, ({ connect }) => new Etcd3({ ...connect("late"), ...more }));
   await expect(run?.result.get("key").exec()).rejects.toThrow('"late" belongs to a simulation that has ended');
-});
-
-test("a second simulation is refused, and the first goes on", async () => {
-  const first = simulate(one, ({ sleep }) => sleep(100));
-  await expect(simulate(one, () => {})).rejects.toThrow("another simulation is running");
-  expect(await first).toHaveLength(1);
 });
 
 test("the fake timers of vitest are refused, and work after a simulation", async () => {
