@@ -8,7 +8,7 @@ import type { FaultCounts, Latency } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { Tested } from "./history/tested.ts";
 import type { TraceEvent } from "./history/trace.ts";
-import type { Plan } from "./plan/plan.ts";
+import type { Baseline, Plan } from "./plan/plan.ts";
 import type { SituationCounts } from "./plan/situations.ts";
 import type { SmallScopeName } from "./plan/step-plan.ts";
 
@@ -81,10 +81,23 @@ export interface RunResult<Kind = Plan> {
   readonly trace?: readonly TraceEvent[];
   /** The blocked goroutines of the simulated Go servers that stopped answering. Only the run that a page draws has them. */
   readonly goroutines?: string;
+  /** For a simulated store that has missed a time limit. Only a replay and the run that a page draws have it. */
+  readonly overrun?: Overrun;
+  /** What the trial of a store has learned. Absent: nothing. */
+  readonly baseline?: Baseline;
   /** The last lines that a simulated store file has printed. */
   readonly printed?: readonly string[];
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
+}
+
+/** What came after a missed limit. */
+export interface Overrun {
+  readonly rule: string;
+  readonly limitMs: number;
+  /** From the beginning of the limit to the success, or to the last attempt. */
+  readonly waitedMs: number;
+  readonly hasRecovered: boolean;
 }
 
 export interface TestResult {

@@ -77,6 +77,8 @@ export interface RunMode {
   readonly invariants: boolean;
   /** A run on a Go server ends at this time. It can show a violation, but it cannot hold. */
   readonly untilMs?: number | undefined;
+  /** Only the cause of a failure matters, so the simulator does not run on after a missed time limit. */
+  readonly isAttempt?: true;
 }
 export const defaultMode: RunMode = { verify: false, invariants: true };
 

@@ -1,6 +1,7 @@
 /*
  * What a user can do about a violation, if its rule or its history suggests something.
  */
+import { remediesOf } from "../../scenarios/check/remedies.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -11,7 +12,9 @@ import { secondsText } from "../html.ts";
 /** Undefined if there is no advice. */
 export function adviceOf(violation: Violation, history: readonly HistoryEvent[]): string | undefined {
   const ofProgram = Object.entries(programRules).find(([rule]) => rule === violation.rule)?.[1];
-  return ofProgram === undefined ? restartAdviceOf(violation, history) : `The usual repair: ${ofProgram.repair}`;
+  if (ofProgram !== undefined) return `The usual repair: ${ofProgram.repair}`;
+  const remedies = remediesOf(violation).map((text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`);
+  return [restartAdviceOf(violation, history) ?? [], remedies].flat().join(" ") || undefined;
 }
 
 /** Some servers stay up after an error of their disk, and work again only after a restart. */
@@ -28,7 +31,7 @@ function restartAdviceOf({ rule, member, logged = [] }: Violation, history: read
   const name = suspects.find((it) => failedMs.has(it));
   if (name === undefined) return undefined;
   const since = `${name} has not been restarted since its disk failed at ${secondsText(failedMs.get(name) ?? 0)}`;
-  return `${since}. If your server needs a restart after such an error, set needsRestartAfterDiskError in its store file.`;
+  return `${since}. If your server needs a restart after such an error, name "disk-recovery" in except of its store file.`;
 }
 
 const failsCalls = (fault: string): boolean =>

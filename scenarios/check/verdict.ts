@@ -61,6 +61,10 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels">
   readonly missed?: { readonly type: "put" | "delete"; readonly beforeProgress?: true };
   /** Only for the first lost write of an episode (guarantees/lost-writes.ts). */
   readonly losses?: Losses;
+  /** How the user can change the store file, if the server is correct. */
+  readonly remedy?: string;
+  /** For a missed time limit: whether a longer one would help, and how to state it. */
+  readonly limitRemedy?: string;
   /** For a failed final read: a slow machine can cause its error. */
   readonly isLate?: true;
   /** For a crash: an error of the disk would excuse it, if the process had ended sooner. */

@@ -2,6 +2,7 @@
  * The one table that makes faults on real programs, in the simulator and in drills. A row finds the members, skips a
  * fault that would change nothing, calls one method of the world's `Machines`, and describes the result.
  */
+
 import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
@@ -23,12 +24,15 @@ import { crashReasonIn } from "./logs/crash-log.ts";
 import { type Link, linksBetween, type Machines, type Operator } from "./machines.ts";
 import type { End } from "./process-ends.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
+import type { OnMissedLimit } from "./run-on.ts";
 import { atOnce, ready, Turns, type Work } from "./work.ts";
 
 /** What the table needs for the faults that it begins itself. */
 export interface TableWorld extends Pick<InterruptWorld, "nowMs" | "later"> {
   /** It must lead to `Faults.make`. */
   readonly makeFault: (fault: Fault) => Work<unknown>;
+  /** Absent: the run goes on at once after a missed time limit. */
+  readonly missed?: OnMissedLimit | undefined;
   /** Starts the work beside the faults of the plan. Its error ends the run. */
   readonly launch: <Result>(work: Work<Result>, done?: (result: Result) => void) => void;
 }
@@ -170,7 +174,7 @@ const shutDown = onMember<FaultOf<"terminate" | "shutDown">>(function* (name, fa
   const withinMs =
     fault.fault === "shutDown" ? fault.withinMs + peersMs : Math.max(terminateWithinMs, machines.stopMs ?? 0);
   run.healed.delete(name);
-  const end = yield* machines.shutDown(name, withinMs);
+  const end = yield* machines.shutDown(name, withinMs, fault.fault === "shutDown" ? run.world.missed : undefined);
   // A healing does not wait for the shutdown of an interrupt.
   restartIfHealed(name, run);
   return yield* ifSilent(shutdownResultOf(name, end, { withinMs, target: fault.target }), machines);

@@ -2,6 +2,7 @@
  * What the table of faults asks of a world with real programs: the simulator of Go servers, or a drill. A method changes
  * the machines. It chooses no target and records nothing.
  */
+
 import type { Random } from "../../core/index.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../plan/faults.ts";
 import type { MemberChange } from "../session/operator.ts";
@@ -10,6 +11,7 @@ import type { FaultResult } from "./fault-effect.ts";
 import type { Roster } from "./fault-targets.ts";
 import type { Occasion } from "./interrupts.ts";
 import type { End } from "./process-ends.ts";
+import type { OnMissedLimit } from "./run-on.ts";
 import type { Work } from "./work.ts";
 
 /** One direction between two members. */
@@ -41,8 +43,12 @@ export interface Machines extends Roster {
   readonly keepsUnsyncedData: boolean;
   /** Kills those that run. Returns the loss of each, as a phrase. */
   losePower(names: readonly string[]): Work<readonly string[]>;
-  /** Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time. */
-  shutDown(name: string, withinMs: number): Work<End | undefined>;
+  /**
+   * Sends SIGTERM to a member that is not down. Returns undefined if it had to be killed after that time.
+   *
+   * @param missed only the simulator gets it, and calls it before that kill
+   */
+  shutDown(name: string, withinMs: number, missed?: OnMissedLimit): Work<End | undefined>;
   /** Starts members that are down. Returns a remark on each one that needed more than a start. */
   start(names: readonly string[], how: { readonly isHealing: boolean }): Work<readonly string[]>;
   /** Returns false if it is down or paused already. */

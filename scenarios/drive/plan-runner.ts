@@ -14,6 +14,8 @@ import { ClientLinks, type LinkOptions } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/sessions.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
 import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
+import type { OnMissedLimit } from "./run-on.ts";
+import { launch, type Work, waitFor } from "./work.ts";
 
 export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "clientsOf"> {
   /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */
@@ -26,6 +28,10 @@ export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "c
   readonly faultsEnded?: () => void;
   /** Runs after the final reads, and answers with the nodes that it has restarted. If there are any, the reads are repeated. */
   readonly afterFinalReads?: ((answer: (restarted: readonly string[]) => void) => void) | undefined;
+  /** Gets the limits for progress and for the final reads. Absent: the run goes on at once. */
+  readonly missed?: OnMissedLimit | undefined;
+  /** Makes a write that the history does not record. Only `missed` needs it. */
+  readonly takesWrite?: (() => Work<boolean>) | undefined;
   /** Called once. The runner has ended its calls, and its remaining timers do nothing. */
   readonly ended: (outcome: PlanOutcome) => void;
   /** Receives an error that the runner's own code threw. Absent: the caller of a timer or handler gets it. */
@@ -38,6 +44,11 @@ export interface PlanOutcome {
   readonly interrupted: boolean;
   /** The damaged members that gave no final reads. Absent: there are none. */
   readonly untested?: readonly Untested[];
+}
+
+interface EndOfReads {
+  readonly hasGaps: boolean;
+  readonly isStale: boolean;
 }
 
 /** Interval of the checks for calls in flight and for watches that catch up. */
@@ -59,6 +70,7 @@ export class PlanRunner {
   readonly #jobs: ((done: () => void) => void)[] = [];
   #missing: readonly Violation[] = [];
   #untested: readonly Untested[] = [];
+  #onFinalReads: ((end: EndOfReads) => void) | undefined;
   #isOpen = true;
   /** Infinite once that client has begun. */
   #patientWriterAfterMs: number;
@@ -84,12 +96,7 @@ export class PlanRunner {
         wakeAt: (caller, atMs) => this.#later(atMs - nowMs(), () => this.#sessions.wake(caller)),
         finalFinished: (missing, isStale) => {
           this.#noteFinalReads(missing);
-          // Watches have nothing to catch up with at a member that is broken.
-          const end = () => this.#endAfterWatches(missing.length === 0 ? recorder.revisions.newest : 0, nowMs());
-          const goOn = (restarted: readonly string[]) => (restarted.length > 0 ? this.#beginFinal(restarted) : end());
-          // Each further series of reads would wait for the same answer until its time limit.
-          if (missing.length > 0 || isStale || world.afterFinalReads === undefined) end();
-          else world.afterFinalReads((restarted) => this.#handle(() => goOn(restarted)));
+          this.#onFinalReads?.({ hasGaps: missing.length > 0, isStale: isStale === true });
         },
       },
     });
@@ -191,8 +198,53 @@ export class PlanRunner {
     this.#sessions.startClient(patientWriter(this.#world));
   };
 
+  *#finalPhase(): Work {
+    const { plan, recorder, nowMs, missed, takesWrite, afterFinalReads } = this.#world;
+    const { progressAfterMs, repairedAtMs } = this.#schedule;
+    if (missed && takesWrite && progressAfterMs === undefined) {
+      yield* missed({
+        rule: "no-progress",
+        sinceMs: repairedAtMs,
+        limitMs: plan.phases.progressBoundMs,
+        attempt: takesWrite,
+      });
+    }
+    let reads = yield* this.#readInTime();
+    // Each further series of reads would wait for the same answer until its time limit.
+    while (afterFinalReads !== undefined && !reads.hasGaps && !reads.isStale) {
+      const restarted = yield* waitFor<readonly string[]>((done) =>
+        afterFinalReads((nodes) => this.#handle(() => done(nodes))),
+      );
+      if (restarted.length === 0) break;
+      reads = yield* this.#readInTime(restarted);
+    }
+    // Watches have nothing to catch up with at a member that is broken.
+    this.#endAfterWatches(reads.hasGaps ? 0 : recorder.revisions.newest, nowMs());
+  }
+
+  *#readInTime(restarted?: readonly string[]): Work<EndOfReads> {
+    const { plan, nowMs, missed } = this.#world;
+    const sinceMs = nowMs();
+    const reads = yield* this.#read(restarted);
+    const [first] = this.#missing;
+    if (missed && first) {
+      yield* missed({
+        rule: first.rule,
+        sinceMs,
+        limitMs: plan.phases.progressBoundMs,
+        attempt: () => this.#readsAll(),
+      });
+    }
+    return reads;
+  }
+
+  *#readsAll(): Work<boolean> {
+    const { isStale } = yield* this.#read();
+    return this.#missing.length === 0 && !isStale;
+  }
+
   /** Another store may need as long for each of its nodes as for its first write. */
-  #beginFinal(restarted?: readonly string[]): void {
+  #read(restarted?: readonly string[]): Work<EndOfReads> {
     const world = this.#world;
     const mustAgree = world.plan.audits?.includes("agreement");
     // Any member may forward its calls to a node that serves no clients, so all are read after such a restart.
@@ -203,7 +255,10 @@ export class PlanRunner {
       ...(world.plan.audits === undefined && { likelyLeader: undefined }),
       ...{ mustAgree, restarted: positions?.includes(-1) ? undefined : positions },
     };
-    this.#sessions.beginFinal(how, how.keyByKey && world.plan.phases.progressBoundMs);
+    return waitFor((done) => {
+      this.#onFinalReads = done;
+      this.#sessions.beginFinal(how, how.keyByKey && world.plan.phases.progressBoundMs);
+    });
   }
 
   #carryOut(outputs: readonly PhaseOutput[]): void {
@@ -225,7 +280,7 @@ export class PlanRunner {
           break;
         case "beginFinal":
           // Wait for the faults: a membership change can take long, and healing follows it.
-          this.#inTurn(() => this.#beginFinal());
+          this.#inTurn(() => launch(this.#finalPhase()));
           break;
         case "endRun":
           this.#end({ interrupted: false });

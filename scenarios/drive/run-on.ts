@@ -2,7 +2,9 @@
  * Tells a slow server from a stuck one. The simulator repeats a run that has missed a time limit, and at that moment
  * keeps asking instead of going on with the plan. So the run itself, with its history and its digest, stays as it is.
  */
+
 import type { Later } from "../later.ts";
+import type { Overrun } from "../run.ts";
 import { sleep, type Work } from "./work.ts";
 
 /** The simulator waits up to this many times a limit. */
@@ -20,15 +22,6 @@ export interface MissedLimit {
 
 /** The caller waits for it before any step that could cure the server. In an ordinary run it ends at once. */
 export type OnMissedLimit = (missed: MissedLimit) => Work;
-
-/** What came after a missed limit. */
-export interface Overrun {
-  readonly rule: string;
-  readonly limitMs: number;
-  /** From the beginning of the limit to the success, or to the last attempt. */
-  readonly waitedMs: number;
-  readonly hasRecovered: boolean;
-}
 
 const attemptsPerLimit = 20;
 

@@ -6,6 +6,7 @@
  */
 
 import { checkFlags } from "../check/flags.ts";
+import { withRemedies } from "../check/remedies.ts";
 import type { CheckResult } from "../check/verdict.ts";
 import { verdictOfRun } from "../findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../findings/situations.ts";
@@ -15,6 +16,7 @@ import type { LeftOut, Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
 import { Recorder } from "../session/recorder.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
+import { takesWrite } from "./checks/audited.ts";
 import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
 import type { NodeEvent } from "./events.ts";
@@ -28,12 +30,11 @@ import type { Machines } from "./machines.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
 import { type End, ProcessEnds } from "./process-ends.ts";
 import { isCrash } from "./process-exit.ts";
-import type { OnMissedLimit } from "./run-on.ts";
 import type { BesideLoad, MakeFault, Server } from "./server.ts";
 import { atOnce, Signal, type Work, waitFor } from "./work.ts";
 
 export interface RunWorld
-  extends Pick<TableWorld, "nowMs" | "later" | "launch">,
+  extends Pick<TableWorld, "nowMs" | "later" | "launch" | "missed">,
     Pick<LogWorld, "signs">,
     Pick<PlanWorld, "broken"> {
   /** The world passes the lines of the nodes on to it. Absent: it cannot read them. */
@@ -51,8 +52,6 @@ export interface RunWorld
   readonly offers: Pick<Offers, "activity" | "holdings">;
   /** Runs the work of the checks after the plan, if all nodes serve and none has failed. Absent: it is left out. */
   readonly inspect?: ((work: Work) => Work) | undefined;
-  /** Absent: the run goes on at once. */
-  readonly missed?: OnMissedLimit | undefined;
 }
 
 /** The first event of the history, without what the run knows itself. */
@@ -195,6 +194,7 @@ export class Run {
     if (beside !== undefined) yield* beside.end({ isHealthy, beforeRestarts });
     this.outcome = outcome;
     yield* this.#unlessFailed(isHealthy ? inspect?.(this.#checks.afterPlan(this.#end)) : undefined);
+    yield* this.#unlessFailed(isHealthy ? this.#machines && this.#server.study?.(plan, this.#machines) : undefined);
   }
 
   /** Runs a plan on the nodes as they are, without a history. Repetitions count from 1. */
@@ -242,6 +242,7 @@ export class Run {
     if (isComplete) assertBalance({ plan, ...verdict, openFaults: this.log.open, running });
     return {
       ...{ scenario: plan.scenario, seed: plan.seed, plan, history, ...verdict, situations },
+      ...(this.#server.baseline && { baseline: this.#server.baseline }),
       operations: history.filter(({ type }) => type === "call").length,
     };
   }
@@ -260,6 +261,8 @@ export class Run {
         progressWrite: server.progressWrite,
         makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
         afterFinalReads: isAudited ? (answer) => launch(this.#checks.afterFinalReads(), answer) : undefined,
+        missed: isAudited ? this.#world.missed : undefined,
+        takesWrite: this.#writeAtAll(members),
         skipFault: this.log.skip,
         faultsEnded: () => {
           this.#areFaultsOver = true;
@@ -272,6 +275,17 @@ export class Run {
       runner.begin();
       this.#interruption.listen(() => runner.interrupt());
     });
+  }
+
+  /** Undefined if the server has no write outside the history. */
+  #writeAtAll(members: readonly string[]): PlanWorld["takesWrite"] {
+    const { audited, names } = this.#server;
+    if (audited === undefined || audited.whyNoWrite !== undefined) return undefined;
+    return () =>
+      takesWrite(
+        audited,
+        members.map((name) => names.indexOf(name)),
+      );
   }
 
   /** Whether the final reads include that node. Those of a crashed node would only delay the verdict. */
@@ -342,16 +356,11 @@ export class Run {
     if (work !== undefined && !hasFailed) yield* work;
   }
 
-  readonly #withRemedies = (check: CheckResult): CheckResult => {
-    const violations = check.violations.map((violation) => {
-      const remedy = this.#server.remedyFor?.(violation, this.recorder.history);
-      return remedy === undefined ? violation : { ...violation, text: `${violation.text}; ${remedy}` };
-    });
-    const [before, after] = [check.violations[0]?.text, violations[0]?.text];
-    const detail =
-      before === undefined || after === undefined ? check.detail : check.detail.replace(before, () => after);
-    return { ...check, detail, violations };
-  };
+  readonly #withRemedies = (check: CheckResult): CheckResult =>
+    withRemedies(
+      check,
+      (violation) => this.#server.advised?.(check.name, violation, this.recorder.history) ?? violation,
+    );
 }
 
 const checksCutOff = (plan: Plan, made: readonly CheckResult[]): LeftOut[] =>

@@ -6,10 +6,11 @@ import type { CheckResult, Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import type { Fault } from "../plan/faults.ts";
-import type { PlannedOperation } from "../plan/plan.ts";
+import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
 import type { AuditedServer } from "./checks/audited.ts";
 import type { MemberClient } from "./clients/member-client.ts";
+import type { Machines } from "./machines.ts";
 import type { Work } from "./work.ts";
 
 /** Ends when the result of the fault is in the history. */
@@ -41,8 +42,12 @@ export interface Server {
   readonly progressWrite?: (callId: number) => PlannedOperation;
   /** The load begins. `repetition` is 0 for the plan itself. A later one stops no node, and is not checked. */
   besideLoad?(makeFault: MakeFault, repetition: number): BesideLoad | undefined;
-  /** Returns the remedy for a violation that depends on a time limit, if the user can raise that limit. */
-  remedyFor?(violation: Violation, history: readonly HistoryEvent[]): string | undefined;
+  /** Returns the violation of that check with its remedies, if the user can raise a limit or exclude the check. */
+  advised?(check: string, violation: Violation, history: readonly HistoryEvent[]): Violation;
+  /** Lets the description learn about its nodes after a run in which none has failed. It may pause them. */
+  study?(plan: Plan, machines: Machines): Work;
+  /** What it has learned in this run. */
+  readonly baseline?: Baseline | undefined;
 }
 
 /** Calls that the history does not record, and their checks. */

@@ -49,7 +49,10 @@ export function sumUntested(all: readonly Untested[]): Untested[] {
   for (const entry of all) {
     const key = keyOfUntested(entry);
     const sum = sums.get(key);
-    sums.set(key, sum === undefined ? entry : { ...sum, ...entry, count: (sum.count ?? 1) + (entry.count ?? 1) });
+    sums.set(
+      key,
+      sum === undefined || entry.isLasting ? entry : { ...sum, ...entry, count: (sum.count ?? 1) + (entry.count ?? 1) },
+    );
   }
   return [...sums.values()];
 }

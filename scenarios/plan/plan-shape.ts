@@ -241,6 +241,10 @@ export const planShape = objectOf(
     store: objectOf(
       { target: name, hash: name },
       {
+        baseline: objectOf(
+          {},
+          { startMs: number, callMs: number, withoutFailover: oneOfTexts(["nonVoters", "detours"]) },
+        ),
         fetch: oneOfTexts(["node"]),
         native: objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },

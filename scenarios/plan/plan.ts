@@ -166,6 +166,16 @@ export interface PlannedStore {
   readonly fetch?: "node";
   /** Absent: the nodes run as WebAssembly. */
   readonly native?: NativePrograms;
+  readonly baseline?: Baseline;
+}
+
+/** What the run without faults has learned about a store, where its file is silent. */
+export interface Baseline {
+  /** They take the place of the defaults, which the store has missed. */
+  readonly startMs?: number;
+  readonly callMs?: number;
+  /** Why no write can be demanded while a node is away: some nodes do not vote, or the client calls the absent one. */
+  readonly withoutFailover?: "nonVoters" | "detours";
 }
 
 /** What a run of native guests depends on, beside its builds. Only the same values repeat it exactly. */

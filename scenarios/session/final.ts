@@ -52,7 +52,7 @@ export interface FinalReads {
 }
 
 /** A client that gives a call up sooner proves no lack of progress. */
-export const callMsOf = ({ callMs = 2_000 }: Pick<FinalReads, "callMs">): number => callMs;
+export const callMsOf = ({ callMs = 2_000 }: Pick<FinalReads, "callMs"> = {}): number => callMs;
 
 export type FinalOutput =
   | ClientOutput

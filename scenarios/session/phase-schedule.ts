@@ -80,6 +80,11 @@ export class PhaseSchedule {
     return this.#progressAfterMs;
   }
 
+  /** The beginning of the time limit for progress. */
+  get repairedAtMs(): number {
+    return this.#repairedAtMs;
+  }
+
   /** The time since the repairs. It is not positive before them, and after a successful write. */
   withoutProgressMs(nowMs: number): number {
     return this.#phase === "liveness" ? nowMs - this.#repairedAtMs : 0;

@@ -3,9 +3,9 @@
  */
 
 import { firstDifference } from "../model/first-difference.ts";
-import { damageKinds, promisedFaults } from "../plan/fault-fields.ts";
+import { damageKinds } from "../plan/fault-fields.ts";
 import { fileSystemKinds } from "../plan/hazards.ts";
-import type { Plan } from "../plan/plan.ts";
+import type { Baseline, Plan } from "../plan/plan.ts";
 import {
   aFunction,
   describeValue,
@@ -18,7 +18,6 @@ import {
   objectOf,
   oneOfTexts,
   type Shape,
-  trueOrFalse,
   wholeNumber,
 } from "../shape.ts";
 import {
@@ -30,8 +29,9 @@ import {
   workloadsOf,
 } from "../workload/index.ts";
 import type { Offer, Probes } from "../workload/workload.ts";
+import { contractFields, contractOf, contractProblemOf, excepts } from "./contract.ts";
 import { type Settings, textsOfSettings, type VariedSettings } from "./settings.ts";
-import type { Store, StoreNode } from "./store.ts";
+import type { ReleasedSwitches, Store, StoreNode } from "./store.ts";
 
 const storeFunctions = [
   ...([
@@ -51,7 +51,9 @@ const storeFunctions = [
 export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable"];
 
 /** The data of a store, and the names of its optional functions. */
-export interface StoreFacts extends Omit<Store, "nodes" | "connect" | "operations" | (typeof storeFunctions)[number]> {
+export interface StoreFacts
+  extends Omit<Store, "nodes" | "connect" | "operations" | keyof ReleasedSwitches | (typeof storeFunctions)[number]>,
+    Pick<Baseline, "withoutFailover"> {
   /** Of all groups together. */
   readonly nodes: number;
   /** The group of each node. Absent: the file names none. */
@@ -64,8 +66,6 @@ export interface StoreFacts extends Omit<Store, "nodes" | "connect" | "operation
 
 const word: Shape = (value, place) => (typeof value === "number" || value === "" ? undefined : name(value, place));
 export const commandShape = listOf(word);
-const milliseconds = wholeNumber({ min: 100, max: 600_000 });
-const growth = wholeNumber({ min: 0, max: 1_000_000 });
 const nodesMax = 9;
 const nodeCount = wholeNumber({ min: 1, max: nodesMax });
 const goPackages: Shape = (value, place) => {
@@ -98,25 +98,17 @@ const storeShape = objectOf(
   },
   {
     clientsAt: listOf(name),
-    needsAllNodes: trueOrFalse,
-    worksWhenIdle: trueOrFalse,
-    valueBytesMax: wholeNumber({ min: 1_024, max: Number.MAX_SAFE_INTEGER }),
-    needsRestartAfterDiskError: trueOrFalse,
     fileSystem: oneOfTexts(fileSystemKinds),
     readsAt: oneOfTexts(["each", "leader", "forwarded"]),
-    exceptFaults: listOf(oneOfTexts(promisedFaults)),
     survivesDamage: listOf(oneOfTexts(damageKinds)),
     operations: namedOf(aFunction),
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
-    startMs: milliseconds,
-    mayGrow: objectOf({}, { goroutines: growth, descriptors: growth, memoryMb: growth }),
-    callMs: milliseconds,
-    stopMs: milliseconds,
     version: commandShape,
     install: name,
     go: goPackages,
     ...Object.fromEntries(storeFunctions.filter(isOfFile).map((each) => [each, aFunction])),
     ...workloadFields,
+    ...contractFields,
   },
 );
 
@@ -153,7 +145,7 @@ function problemOf(described: Store): string | undefined {
     return 'store.ports: give each port one name, such as ["client", "peer"]';
   }
   const facts = factsOf(described);
-  return groupProblemOf(facts) ?? faultProblemOf(facts) ?? workloadProblemOf(facts);
+  return contractProblemOf(described) ?? groupProblemOf(facts) ?? faultProblemOf(facts) ?? workloadProblemOf(facts);
 }
 
 function groupProblemOf({ nodes, groups, clientsAt }: StoreFacts): string | undefined {
@@ -167,7 +159,7 @@ function groupProblemOf({ nodes, groups, clientsAt }: StoreFacts): string | unde
 }
 
 function faultProblemOf(store: StoreFacts): string | undefined {
-  const { has, operations, promises, survivesDamage = [], exceptFaults = [] } = store;
+  const { has, operations, promises, survivesDamage = [] } = store;
   if (has.includes("restore") && !operations)
     return "store.restore: no operation needs it; add operations, or remove it";
   if (survivesDamage.length === 0) return undefined;
@@ -175,8 +167,8 @@ function faultProblemOf(store: StoreFacts): string | undefined {
     return `store.survivesDamage: only a minority is damaged, so it needs three nodes${store.groups ? " in each group" : ""}`;
   }
   if (!promises.includes("durable")) return 'store.survivesDamage: no check would show a loss; also promise "durable"';
-  return exceptFaults.includes("kill")
-    ? 'store.survivesDamage: a node is killed for its damage; remove "kill" from exceptFaults'
+  return excepts(store, "kill")
+    ? 'store.survivesDamage: a node is killed for its damage; remove "kill" from except'
     : undefined;
 }
 
@@ -217,11 +209,14 @@ export function problemOfVaried(facts: StoreFacts, usual: StoreFacts, planned: P
 }
 
 export function factsOf(described: Store): StoreFacts {
-  const data = Object.entries(described).filter(([, value]) => typeof value !== "function");
+  const data = Object.entries(described).filter(
+    ([key, value]) => typeof value !== "function" && !(key in contractFields),
+  );
   const { nodes, ports, promises, operations } = described;
   const has = storeFunctions.filter((each) => Reflect.get(described, each) !== undefined);
   return {
     ...Object.fromEntries(data),
+    ...contractOf(described),
     ...countsOf(nodes),
     ports,
     promises,

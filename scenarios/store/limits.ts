@@ -1,18 +1,23 @@
 /*
  * The time limits that a store must meet, and the fields of its file that raise them.
  */
+
+import { withRemedies } from "../check/remedies.ts";
 import type { Violation } from "../check/verdict.ts";
 import { exitTakesMsMax, stopsWithinMs } from "../drive/process-exit.ts";
+import { patience } from "../drive/run-on.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import type { Overrun, RunResult } from "../run.ts";
 import { callMsOf } from "../session/final.ts";
 import { provesProgress } from "../workload/index.ts";
+import { limitFor } from "./baseline.ts";
 import type { StoreFacts } from "./facts.ts";
 import { recoveryMsOf } from "./search/store-scenario.ts";
 
-export const startMsOf = ({ startMs = 8_000 }: StoreFacts): number => startMs;
+export const startMsOf = ({ limits }: StoreFacts): number => limits?.startMs ?? 8_000;
 
 /** What the file's own limits add after the healing: a node may stop and start, and a call may fail at each node. */
-export const slownessMsOf = ({ stopMs = 0, startMs = 0, callMs = 0, nodes }: StoreFacts): number =>
+export const slownessMsOf = ({ limits: { stopMs = 0, startMs = 0, callMs = 0 } = {}, nodes }: StoreFacts): number =>
   stopMs + startMs + (nodes + 1) * callMs;
 
 /** Time limit for progress after the healing, and for each node's final reads. */
@@ -25,22 +30,34 @@ export function remedyFor(
   { store, file }: { readonly store: StoreFacts; readonly file: string },
 ): string | undefined {
   const { rule, followsDiskError, isLate } = violation;
-  if (rule === "shutdown-late") return `if the server needs longer for an orderly stop, raise stopMs in ${file}`;
-  if (rule === "busy-loop") return `if that is periodic work, add worksWhenIdle: true to ${file}`;
+  if (rule === "shutdown-late") return `if the server needs longer for an orderly stop, raise limits.stopMs in ${file}`;
   if (followsDiskError) {
     const usual = `${stopsWithinMs} ms, or ${exitTakesMsMax} ms once the disk works again`;
-    const limit = store.stopMs === undefined ? usual : `${store.stopMs} ms`;
-    return `a node may end after an error of its disk, but only within ${limit}; if it needs longer, raise stopMs in ${file}`;
+    const limit = store.limits?.stopMs === undefined ? usual : `${store.limits?.stopMs} ms`;
+    return `a node may end after an error of its disk, but only within ${limit}; if it needs longer, raise limits.stopMs in ${file}`;
   }
   if (rule !== "no-progress" && !isLate) return undefined;
   // The calls of an audit are not in the history.
   const isRecorded = rule === "no-progress" || rule === "final-reads";
-  const { isStarting, hasSlowCall } = slownessIn(history, violation.member, callMsOf(store));
+  const { isStarting, hasSlowCall } = slownessIn(history, violation.member, callMsOf(store.limits));
   const limits = [
-    ...(isStarting || !isRecorded ? [`startMs (now ${startMsOf(store)})`] : []),
-    ...(hasSlowCall || !isRecorded ? [`callMs (now ${callMsOf(store)})`] : []),
+    ...(isStarting || !isRecorded ? [`limits.startMs (now ${startMsOf(store)})`] : []),
+    ...(hasSlowCall || !isRecorded ? [`limits.callMs (now ${callMsOf(store.limits)})`] : []),
   ];
   return limits.length === 0 ? undefined : `if the server is only slow, raise ${limits.join(" or ")} in ${file}`;
+}
+
+/** Returns the run with the result of running on in each violation of that rule. The verdict stays. */
+export function withOverrun<Run extends Pick<RunResult, "checks">>(run: Run, overrun: Overrun | undefined): Run {
+  if (overrun === undefined) return run;
+  const { rule, limitMs, waitedMs, hasRecovered } = overrun;
+  const field = rule === "shutdown-late" ? "stopMs" : "startMs";
+  const remedy = hasRecovered
+    ? `the server is slow, but not stuck: when the simulator ran on, it succeeded within ${waitedMs} ms, and the limit is ${limitMs} ms. If that is acceptable, write limits: { ${field}: ${limitFor(waitedMs)} } in the store file`
+    : `the server is stuck, and not only slow: when the simulator ran on, it still failed after ${waitedMs} ms, ${patience} times the limit`;
+  const explained = (violation: Violation): Violation =>
+    violation.rule === rule ? { ...violation, limitRemedy: remedy } : violation;
+  return { ...run, overrun, checks: run.checks.map((check) => withRemedies(check, explained)) };
 }
 
 /**

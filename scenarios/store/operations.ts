@@ -20,7 +20,7 @@ interface OperationsWorld extends CallingWorld {
 export function storeOperations(store: StoreFacts, world: OperationsWorld): Operations | undefined {
   if (store.operations === undefined) return undefined;
   const { names, nowMs, later } = world;
-  const limitMs = callMsOf(store) + 3 * failoverMsOf(store);
+  const limitMs = callMsOf(store.limits) + 3 * failoverMsOf(store);
   /** Returns the error of the call, or undefined if it has succeeded. */
   function* errorOf(method: "operation" | "restore", name: string, args: readonly string[]) {
     const result = yield* ask(world, limitMs, names.indexOf(name), { method, args });

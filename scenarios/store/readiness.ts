@@ -2,9 +2,12 @@
  * Waits until the nodes of a store are set up and ready, and each function of its file has worked once.
  */
 
+import { patience } from "../drive/run-on.ts";
 import { sleep, type Work } from "../drive/work.ts";
+import type { Baseline } from "../plan/plan.ts";
 import { callMsOf } from "../session/final.ts";
 import type { Invocation } from "../workload/workload.ts";
+import { limitFor } from "./baseline.ts";
 import { probeKey, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
 import { startMsOf } from "./limits.ts";
 import { errorText, plainError, type StoreSource } from "./store-error.ts";
@@ -28,6 +31,8 @@ export interface Wait extends CallingWorld {
   readonly nowMs: () => number;
   /** The pause after an error, once all nodes have failed. It is at most a sixteenth of `startMs`. Default: `retryMs`. */
   readonly pauseMs?: number;
+  /** Receives the time of each call that has succeeded, apart from `setUp`. */
+  readonly onAnswer?: (tookMs: number) => void;
 }
 
 export interface NotReady {
@@ -56,20 +61,22 @@ export function* untilReady(wait: Wait): Work<NotReady | undefined> {
     // A server may refuse a write that it has seen, so each attempt has a new value.
     const condition = conditionsOf(wait, attempt === 0 ? "" : `r${attempt}`)[step];
     if (condition === undefined) return undefined;
-    const { nodes, limitMs = callMsOf(store), ifFalse, hint } = condition;
+    const { nodes, limitMs = callMsOf(store.limits), ifFalse, hint } = condition;
     const position = nodes[attempt % nodes.length] ?? 0;
     const node = names[position] ?? "";
+    const askedMs = nowMs();
     const result = wait.problem() === undefined ? yield* ask(wait, stretch(limitMs), position, condition) : undefined;
     const problem = wait.problem();
     if (result === undefined || problem !== undefined) return { node, problem: problem ?? "" };
     const isFalse = "value" in result && result.value === false && ifFalse !== undefined;
     const error = "error" in result ? result.error : isFalse ? plainError("", ifFalse) : undefined;
     [step, attempt] = error === undefined ? [step + 1, 0] : [step, attempt + 1];
+    if (error === undefined && condition.limitMs === undefined) wait.onAnswer?.(nowMs() - askedMs);
     if (error === undefined) continue;
     const reason = [errorText(error, file), ...(hint === undefined ? [] : [hint])].join("\n");
     const waitedMs = Math.round(nowMs() - beganMs);
-    if (waitedMs > stretch(startMsOf(store) + (step + 1) * (store.callMs ?? 0))) {
-      const remedy = `correct the file, or raise its ${result.isLate ? "callMs or its startMs" : "startMs"}`;
+    if (waitedMs > stretch(startMsOf(store) + (step + 1) * (store.limits?.callMs ?? 0))) {
+      const remedy = `correct the file, or raise ${result.isLate ? "limits.callMs or " : ""}limits.startMs`;
       return { node, problem: `${node} is not ready after ${waitedMs} ms; ${remedy}\n${reason}` };
     }
     if (waitedMs >= tellsAtMs) {
@@ -80,6 +87,30 @@ export function* untilReady(wait: Wait): Work<NotReady | undefined> {
     const pauseMs = attempt < nodes.length ? retryMs : Math.min(wait.pauseMs ?? retryMs, startMsOf(store) >> 4);
     yield* sleep(later, Math.max(retryMs, pauseMs));
   }
+}
+
+/** What a wait with ten times the limits has shown. */
+export type Measurement = NotReady | { readonly limits: Pick<Baseline, "startMs" | "callMs"> };
+
+/** As `untilReady`, but it runs on after the limits. Returns new values for those that were too short. */
+export function* measureStart(wait: Wait): Work<Measurement> {
+  const { store, nowMs } = wait;
+  const [beganMs, usualCallMs] = [nowMs(), callMsOf(store.limits)];
+  const callsMs: number[] = [];
+  // A call that hangs while the cluster forms is no slow call, so only later attempts get more time.
+  const stretch = (ms: number): number => (nowMs() - beganMs > startMsOf(store) ? patience * ms : ms);
+  const late = yield* untilReady({ ...wait, stretch, onAnswer: (tookMs) => callsMs.push(tookMs) });
+  if (late !== undefined) return late;
+  const startMs = nowMs() - beganMs;
+  // The slowest call may have waited for the end of the start.
+  const callMs = callsMs.sort((a, b) => b - a)[1] ?? 0;
+  const isStartSlow = startMs > startMsOf(store) + callsMs.length * (store.limits?.callMs ?? 0);
+  return {
+    limits: {
+      ...(isStartSlow && { startMs: limitFor(startMs) }),
+      ...(callMs > usualCallMs && { callMs: limitFor(callMs) }),
+    },
+  };
 }
 
 function conditionsOf({ store, names, key = probeKey }: Wait, mark: string): Condition[] {

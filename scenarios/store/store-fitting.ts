@@ -30,8 +30,8 @@ export function storeFitting(name: string, store: StoreFacts, randomOf: RandomOf
 function remedyFor(fault: Fault, made: Fault | undefined, { has, nodes }: StoreFacts): string | undefined {
   if (fault.fault === "damageDisk" && made === undefined) return `add "${fault.how}" to survivesDamage`;
   if (made?.fault === "terminate" && fault.fault === "shutDown")
-    return "add stopMs to check its time and its exit code";
-  if (made?.fault === "shutDown" && "withinMs" in fault && made.withinMs > fault.withinMs) return "lower stopMs";
+    return "add limits.stopMs to check its time and its exit code";
+  if (made?.fault === "shutDown" && "withinMs" in fault && made.withinMs > fault.withinMs) return "lower limits.stopMs";
   const namesRole = "target" in fault && isRole(fault.target);
   return made !== undefined && namesRole && nodes > 1 && !has.includes("isLeader") ? "add isLeader" : undefined;
 }

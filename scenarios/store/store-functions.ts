@@ -4,7 +4,7 @@
 
 import { describeValue, requireShape } from "../shape.ts";
 import { type WorkloadMethod, workloadFunctions, workloadMethods } from "../workload/index.ts";
-import { notFalse, type Wait } from "../workload/workload.ts";
+import { type Invocation, notFalse, type Wait } from "../workload/workload.ts";
 import { commandShape } from "./facts.ts";
 import type { Store, StoreNode, StoreNodes } from "./store.ts";
 
@@ -15,6 +15,13 @@ interface Context {
   /** Undefined for a function that needs none. */
   readonly client: unknown;
   readonly wait: Wait | undefined;
+  readonly detoursOf?: ((call: TracedCall) => unknown) | undefined;
+}
+
+/** A call that a world makes with a new client, to see which nodes that client contacts. */
+export interface TracedCall extends Pick<Context, "store" | "node" | "nodes"> {
+  readonly invoke: (client: unknown) => unknown;
+  readonly limitMs: number;
 }
 
 export interface StoreFunction<Args extends readonly unknown[], Value> {
@@ -70,6 +77,18 @@ const rows = {
     notFalse,
   ),
   restore: withClient(({ store, client, node, nodes }) => store.restore?.(client, node, nodes), notFalse),
+  detours: {
+    ...withClient(
+      (context, { method, args }: Invocation<WorkloadMethod>, limitMs: number) =>
+        context.detoursOf?.({
+          ...context,
+          limitMs,
+          invoke: (client) => ofWorkloads[method].invoke({ ...context, client }, ...args),
+        }),
+      (result) => result,
+    ),
+    needsClient: false,
+  },
   remove: withClient(({ store, client }, key: string) => store.remove?.(client, key), ignored),
 };
 

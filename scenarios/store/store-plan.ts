@@ -7,32 +7,18 @@
 import type { Random } from "../../core/index.ts";
 import { fileSteps } from "../generate/fault-classes.ts";
 import { memberNames } from "../generate/generate-plan.ts";
-import { type Fault, type FaultName, isRepair } from "../plan/faults.ts";
+import { type Fault, isRepair } from "../plan/faults.ts";
 import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type Pace, profiles } from "../plan/profile.ts";
+import { excepts, survives } from "./contract.ts";
 import type { StoreFacts } from "./facts.ts";
+import { faultKinds } from "./fault-kinds.ts";
 import { loadOnStore } from "./fit-load.ts";
 import { progressMsOf } from "./limits.ts";
-import { canHave, survives } from "./search/store-topics.ts";
-import type { StoreFault } from "./store.ts";
-
-/** A fault without a row needs etcd's API, its files or its log. */
-const kinds: { readonly [Name in FaultName]?: StoreFault | "repair" } = {
-  ...{ kill: "kill", killAll: "kill", terminate: "kill", shutDown: "kill", pause: "pause", stall: "pause" },
-  ...{ clockJump: "clockJump", clockDrift: "clockJump" },
-  ...{ isolate: "partition", cutOneWay: "partition", partition: "partition" },
-  ...{ linkLaw: "slowLinks", slowLinks: "slowLinks", clogLinks: "slowLinks", delayLink: "slowLinks" },
-  lagConnections: "slowLinks",
-  ...{ slowDisk: "slowDisk", slowFile: "slowDisk" },
-  ...{ failSync: "failingDisk", failFile: "failingDisk", fillDisk: "failingDisk" },
-  ...{ restart: "repair", resume: "repair", healNetwork: "repair", mendDisk: "repair", healAll: "repair" },
-} as const;
-
-/** Whether the nodes of some store file can have this fault. */
-export const appliesToStores = (name: FaultName): boolean =>
-  name in kinds || ["interrupt", "damageDisk", "operation"].includes(name);
+import { storeFaults } from "./search/store-scenario.ts";
+import { canHave } from "./search/store-topics.ts";
 
 /** The other moments need etcd's log or files. */
 const moments: readonly CriticalMoment[] = [...fileSteps, "hostCalled", "goroutineStalled"];
@@ -54,9 +40,10 @@ export function planOnStore(
   const names = memberNames(store.nodes);
   const faults = plan.faults.flatMap((it) => faultOn(it.fault, store, plan.seed).map((fault) => ({ ...it, fault })));
   const [before, after] = [plan.faults, faults].map((all) => all.some(({ fault }) => !isRepair(fault)));
-  if (before && !after) {
+  // A search may generate only faults that the file excludes one by one. Its other runs stand in for such a run.
+  if (before && !after && plan.scenario !== storeFaults.name) {
     return {
-      problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or is in the store's exceptFaults`,
+      problem: `each fault of scenario ${plan.scenario} needs etcd or several nodes, or the store file excludes it`,
     };
   }
   const load = loadOnStore(plan, store, randomOf, pace);
@@ -77,7 +64,7 @@ export function planOnStore(
     ...(schedule !== undefined && { schedule }),
     ...(plan.store && builds && { builds, store: plan.store }),
     members: names.map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
-    clients: load.clients.map((it) => ({ ...it, timeoutMs: Math.max(it.timeoutMs, store.callMs ?? 0) })),
+    clients: load.clients.map((it) => ({ ...it, timeoutMs: Math.max(it.timeoutMs, store.limits?.callMs ?? 0) })),
     phases: {
       safetyMs,
       progressBoundMs: progressMsOf(store),
@@ -91,14 +78,15 @@ export function planOnStore(
 }
 
 function isPromised(fault: Fault, store: StoreFacts): boolean {
+  if (excepts(store, fault.fault)) return false;
   if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
   if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
-  const kind = kinds[fault.fault];
+  const kind = faultKinds[fault.fault];
   return kind === "repair" || (kind !== undefined && canHave(store, kind));
 }
 
 function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
-  if (fault.fault === "interrupt" && !moments.includes(fault.after)) return [];
+  if (fault.fault === "interrupt" && (!moments.includes(fault.after) || excepts(store, fault.fault))) return [];
   if (!isPromised(fault.fault === "interrupt" ? faultsOfInterrupt(fault, fault.target).fault : fault, store)) return [];
   const names = memberNames(store.nodes);
   const nodeOf = (target: string): string => {
@@ -117,12 +105,12 @@ function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
     return [{ ...fault, groups: groups.filter(({ length }) => length > 0) }];
   }
   // Many servers report their closed listener as an error, so only a file with `stopMs` promises an orderly end.
-  if (fault.fault === "shutDown" && store.stopMs === undefined)
-    return [{ fault: "terminate", target: nodeOf(fault.target) }];
+  if (fault.fault === "shutDown" && store.limits?.stopMs === undefined)
+    return faultOn({ fault: "terminate", target: fault.target }, store, seed);
   const changes = {
     ...("target" in fault && { target: nodeOf(fault.target) }),
     ...("powerLoss" in fault && !survives(store, "powerLoss") && { powerLoss: false }),
-    ...(fault.fault === "shutDown" && { withinMs: Math.max(fault.withinMs, store.stopMs ?? 0) }),
+    ...(fault.fault === "shutDown" && { withinMs: Math.max(fault.withinMs, store.limits?.stopMs ?? 0) }),
     ...("file" in fault && { file: "any" as const }),
   };
   return [{ ...fault, ...changes }];

@@ -2,27 +2,32 @@
  * The nodes of a store file as a run sees them, in every world. It answers the run's questions with the file's functions.
  */
 
-import type { Random } from "../../core/index.ts";
+import { assert, type Random } from "../../core/index.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { AuditedServer } from "../drive/checks/audited.ts";
+import { checkNamed } from "../drive/checks/table.ts";
 import type { MemberClient } from "../drive/clients/member-client.ts";
-import type { Operations } from "../drive/machines.ts";
+import type { Machines, Operations } from "../drive/machines.ts";
 import type { Server } from "../drive/server.ts";
 import { all, type Work } from "../drive/work.ts";
+import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
-import type { PlannedOperation } from "../plan/plan.ts";
+import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
+import { failoverGaps } from "./baseline.ts";
+import { exceptionsOf, excepts, survives } from "./contract.ts";
 import { positionsByGroup, probeKey, probeReadOf, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
 import { progressWritesOf } from "./fit-load.ts";
-import { remedyFor } from "./limits.ts";
+import { progressMsOf, remedyFor } from "./limits.ts";
 import { storeOperations } from "./operations.ts";
-import { type NotReady, untilReady, type Wait } from "./readiness.ts";
+import { measureStart, type NotReady, untilReady, type Wait } from "./readiness.ts";
 import { failoverMsOf } from "./search/store-scenario.ts";
-import { survives } from "./search/store-topics.ts";
 import type { StoreCall } from "./store-calls.ts";
 import { storeClient } from "./store-client.ts";
 import { findStuckCall } from "./stuck-calls.ts";
 import { ask, type CallingWorld } from "./timed-call.ts";
+import { isTrial } from "./trial.ts";
+import { whyNoFailover } from "./voters.ts";
 
 export interface StoreWorld extends CallingWorld, Pick<Wait, "file" | "names" | "nowMs"> {
   readonly random: Random;
@@ -35,6 +40,9 @@ export interface StoreWorld extends CallingWorld, Pick<Wait, "file" | "names" | 
 /** A node that runs answers within a few milliseconds. */
 export const answerMs = 300;
 
+const withoutProbe =
+  "it needs a write that no other check sees, and the file has none; add write or append, or give the model keys";
+
 export class StoreServer implements Server {
   readonly names: readonly string[];
   readonly calledNames: readonly string[];
@@ -43,7 +51,9 @@ export class StoreServer implements Server {
   readonly operations: Operations | undefined;
   readonly progressWrite: (callId: number) => PlannedOperation;
   readonly audited: AuditedServer;
+  readonly exceptions: readonly Untested[];
   readonly store: StoreFacts;
+  baseline: Baseline | undefined;
   readonly #world: StoreWorld;
   readonly #clients: readonly MemberClient[];
   readonly #probeKey: string;
@@ -57,18 +67,22 @@ export class StoreServer implements Server {
     this.groups = store.groups;
     this.calledNames = names.filter((_, node) => takesCalls(store, node));
     const likelyLeader = (): number => Math.max(0, this.calledNames.indexOf(this.#lastLeader ?? ""));
-    this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.callMs, likelyLeader };
+    this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.limits?.callMs, likelyLeader };
     this.operations = storeOperations(store, world);
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
+    this.exceptions = [...exceptionsOf(store), ...(store.withoutFailover ? [failoverGaps[store.withoutFailover]] : [])];
+    const hasFailover = !excepts(store, "failover") && !excepts(store, "majority") && !store.withoutFailover;
     this.audited = {
       failoverMs: failoverMsOf(store),
-      needsOnlyMajority: store.has.includes("isLeader") && names.length >= 3 && store.needsAllNodes !== true,
+      needsOnlyMajority: store.has.includes("isLeader") && names.length >= 3 && hasFailover,
       writersAmong: (calm) => this.#writersAmong(calm),
       remedyWithout: (away) => remedyWithout(away, store),
       survivesKills: survives(store, "kill"),
       survivesPauses: survives(store, "pause"),
       hasLastingOperations: store.has.includes("restore"),
-      writeAt: (node) => this.#writeAt(node),
+      writeAt: (node, timeFactor = 1) => this.#writeAt(node, timeFactor),
+      whyNoWrite: probesOf(store).rewrites.length === 0 ? withoutProbe : undefined,
+      detoursOf: (node) => this.#detoursOf(node),
       whyNotReady: (node) => this.#whyNotReady(node),
       leader: () => this.#leader(),
     };
@@ -84,6 +98,21 @@ export class StoreServer implements Server {
   /** Waits until the nodes are set up and ready, and each function has worked. Returns undefined then. */
   untilReady(wait: Pick<Wait, "problem" | "tell" | "pauseMs">): Work<NotReady | undefined> {
     return untilReady({ ...this.#world, ...wait, store: this.store, key: this.#probeKey });
+  }
+
+  /** As `untilReady`. The limits that were too short get new values in `baseline`. */
+  *measureStart(wait: Pick<Wait, "problem" | "pauseMs">): Work<NotReady | undefined> {
+    const measured = yield* measureStart({ ...this.#world, ...wait, store: this.store, key: this.#probeKey });
+    if (!("limits" in measured)) return measured;
+    if (Object.keys(measured.limits).length > 0) this.baseline = measured.limits;
+    return undefined;
+  }
+
+  *study(plan: Plan, machines: Machines): Work {
+    if (!isTrial(plan)) return;
+    const boundMs = progressMsOf(this.store);
+    const withoutFailover = yield* whyNoFailover({ ...this.#world, server: this.audited, machines, boundMs });
+    if (withoutFailover !== undefined) this.baseline = { ...this.baseline, withoutFailover };
   }
 
   /** If only the leader answers reads, the other nodes must answer something else. */
@@ -117,8 +146,12 @@ export class StoreServer implements Server {
     return findStuckCall({ ...this.#world, store: this.store, nodes: this.#called, key: this.#probeKey, fresh });
   }
 
-  remedyFor(violation: Violation, history: readonly HistoryEvent[]): string | undefined {
-    return remedyFor(violation, history, { store: this.store, file: this.#world.file.name });
+  advised(check: string, violation: Violation, history: readonly HistoryEvent[]): Violation {
+    const file = this.#world.file.name;
+    const limitRemedy = remedyFor(violation, history, { store: this.store, file });
+    const legalIf = checkNamed(check)?.legalIf;
+    const remedy = legalIf && `if ${legalIf}, write except: { "${check}": "the reason" } in ${file}`;
+    return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }
 
   #writersAmong(calm: readonly string[]): readonly string[] {
@@ -129,18 +162,32 @@ export class StoreServer implements Server {
     return positionsByGroup(this.store).every(hasEnough) ? calm.filter((it) => this.calledNames.includes(it)) : [];
   }
 
-  *#writeAt(node: number): Work<string | undefined> {
+  *#writeAt(node: number, timeFactor: number): Work<string | undefined> {
+    const result = yield* ask(this.#world, timeFactor * callMsOf(this.store.limits), node, this.#nextWrite());
+    return "error" in result ? result.error.message : undefined;
+  }
+
+  *#detoursOf(node: number): Work<readonly string[]> {
+    const limitMs = callMsOf(this.store.limits);
+    const result = yield* ask(this.#world, 2 * limitMs, node, {
+      method: "detours",
+      args: [this.#nextWrite(), limitMs],
+    });
+    return "value" in result && Array.isArray(result.value) ? result.value : [];
+  }
+
+  #nextWrite() {
     const [{ has }, { keyOf = (key: string) => key }, mark] = [this.store, this.#world, `a${++this.#writes}`];
     // A compare-and-set certainly writes only if its key is new.
     const key = has.includes("compareAndSet") && !has.includes("write") ? keyOf(probeKey + mark) : this.#probeKey;
     const [write] = probesOf(this.store, key, mark).rewrites;
-    const result = write && (yield* ask(this.#world, callMsOf(this.store), node, write));
-    return result !== undefined && "error" in result ? result.error.message : undefined;
+    assert(write !== undefined, "no check writes at a store that has no probe");
+    return write;
   }
 
   *#whyNotReady(node: number): Work<string | undefined> {
     const method = this.store.has.includes("isReady") ? "isReady" : "connect";
-    const result = yield* ask(this.#world, callMsOf(this.store), node, { method, args: [] });
+    const result = yield* ask(this.#world, callMsOf(this.store.limits), node, { method, args: [] });
     if ("error" in result) return result.error.message;
     return result.value === false ? "isReady returns false" : undefined;
   }
@@ -160,14 +207,14 @@ export class StoreServer implements Server {
   }
 }
 
-/** `needsAllNodes` comes last, because it switches most of the check off. */
+/** The exception comes last, because it switches most of the check off. */
 function remedyWithout(away: readonly string[], { operations, has }: StoreFacts): string {
   const mayLackRestore = operations !== undefined && !has.includes("restore");
   const remedies = [
-    "let each client call only its own node",
     "put nodes that do not vote into a group of their own",
+    "add isReady if a node votes only later",
     ...(mayLackRestore ? ["add restore for an operation that removes a node"] : []),
-    `or add needsAllNodes if the store cannot work without ${away.join(" and ")}`,
+    `or name failover in except if the store cannot work without ${away.join(" and ")}`,
   ];
   return `if the server is correct, change the file: ${remedies.join(", ")}`;
 }

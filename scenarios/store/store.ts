@@ -35,9 +35,44 @@ type Operation<Port extends string, Client> = {
   run(client: Client, node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;
 }["run"];
 
+/** What a correct store may need. The simulator measures `startMs` and `callMs` if their defaults are too short. */
+export interface StoreLimits {
+  /** Time limit for a new cluster to become ready on an idle machine; default: 8,000. A restart gets it on top of 20 s. */
+  readonly startMs?: number | undefined;
+  /** How long a call may take without faults. Default: 2,000. */
+  readonly callMs?: number | undefined;
+  /** How long a node may take to stop after SIGTERM or an error of its disk. With it, the fault `shutDown` is checked. */
+  readonly stopMs?: number | undefined;
+  /** The size of the largest value that the store takes. Default: 1,024. */
+  readonly valueBytesMax?: number | undefined;
+  /** How far each pool or cache of a node may grow before it counts as a leak. Defaults: 1,024, 1,024 and 64. */
+  readonly goroutines?: number | undefined;
+  readonly descriptors?: number | undefined;
+  readonly memoryMb?: number | undefined;
+}
+
+/** Other names for entries of `except` and `limits`. contract.ts translates them. */
+export interface ReleasedSwitches {
+  /** The same as these names in `except`. */
+  readonly exceptFaults?: readonly StoreFault[];
+  /** The same as `failover` in `except`. */
+  readonly needsAllNodes?: boolean;
+  /** The same as `idle` in `except`. */
+  readonly worksWhenIdle?: boolean;
+  /** The same as `disk-recovery` in `except`. */
+  readonly needsRestartAfterDiskError?: boolean;
+  /** This field and the following ones are the same as those of `limits`. */
+  readonly mayGrow?: { readonly goroutines?: number; readonly descriptors?: number; readonly memoryMb?: number };
+  readonly startMs?: number;
+  readonly callMs?: number;
+  readonly stopMs?: number;
+  readonly valueBytesMax?: number;
+}
+
 /** A store, and how to call it. `Client` is whatever `connect` returns; each client has one call at a time. */
 export interface Store<Port extends string = string, Client = unknown, State = unknown>
-  extends WorkloadFile<Client, State, StoreNode<Port>, StoreNodes<Port>> {
+  extends WorkloadFile<Client, State, StoreNode<Port>, StoreNodes<Port>>,
+    ReleasedSwitches {
   /** The number of nodes in each run, or the numbers of several groups, such as `{ storage: 3, proxy: 1 }`. */
   readonly nodes: number | { readonly [group: string]: number };
   /** The groups whose nodes get `setUp`, the reads and the writes. Default: all. */
@@ -51,30 +86,18 @@ export interface Store<Port extends string = string, Client = unknown, State = u
    * data. Default: each node must answer them, and each key is read at each node in the end.
    */
   readonly readsAt?: "each" | "leader" | "forwarded";
-  /** True: it may refuse writes while any node is away. Default: with `isLeader`, a majority of each group must suffice. */
-  readonly needsAllNodes?: boolean;
-  /** True: without clients, a node may stay far busier than it was on an empty store. That switches the check `idle` off. */
-  readonly worksWhenIdle?: boolean;
-  /** The size of the largest value that the store takes. Default: 1,024. */
-  readonly valueBytesMax?: number;
-  /** The faults that the store does not promise to survive. The drill leaves them out. */
-  readonly exceptFaults?: readonly StoreFault[];
-  /** True: after an error of its disk, a node may refuse its work until it is restarted. The repair then restarts it. */
-  readonly needsRestartAfterDiskError?: boolean;
+  /**
+   * The checks and faults that do not apply, each with its reason, such as `{ powerLoss: "it is a cache" }`. Use the names
+   * that reports print. Each run lists them as not tested.
+   */
+  readonly except?: { readonly [checkOrFault: string]: string | undefined };
+  readonly limits?: StoreLimits;
   /** "posix": a new name survives a power loss only after a sync of its directory. Default: "ext4", where most syncs do. */
   readonly fileSystem?: "posix" | "ext4";
   /** The damage to the files of a minority of the nodes that loses no data. A damaged node may refuse to run. */
   readonly survivesDamage?: readonly DamageKind[];
   /** About how long the store needs to replace a failed node. Faults and time limits grow with it. Default: 1,000. */
   readonly failoverMs?: number;
-  /** Time limit for a new cluster to become ready on an idle machine; default: 8,000. A restart gets it on top of 20 s. */
-  readonly startMs?: number;
-  /** How far each pool or cache of a node may grow before it counts as a leak. Default: 1,024, 1,024 and 64. */
-  readonly mayGrow?: { readonly goroutines?: number; readonly descriptors?: number; readonly memoryMb?: number };
-  /** How long a call may take without faults. Default: 2,000. */
-  readonly callMs?: number;
-  /** How long a node may take to stop after SIGTERM or an error of its disk. With it, the fault `shutDown` is checked. */
-  readonly stopMs?: number;
   /** A command that prints the server's version, for reports. */
   readonly version?: StoreCommand;
   /** The shell command that installs the server. The drill prints it if the server is missing. */

@@ -38,7 +38,7 @@ export function* findStuckCall(comparison: Comparison): Work<string | undefined>
   ].filter(({ at }) => at.length > 0);
   function* works(call: StoreCall, probe: Probe): Work<boolean> {
     for (const node of probe.at)
-      if ("value" in (yield* ask({ call, later }, stretch(callMsOf(store)), node, probe))) return true;
+      if ("value" in (yield* ask({ call, later }, stretch(callMsOf(store.limits)), node, probe))) return true;
     return false;
   }
   let fresh: StoreCall | undefined;

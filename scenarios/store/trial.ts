@@ -12,6 +12,7 @@
 import { assert } from "../../core/index.ts";
 import { checkRun } from "../check/check-run.ts";
 import type { CheckResult } from "../check/verdict.ts";
+import { checkNamed } from "../drive/checks/table.ts";
 import { generatePlan } from "../generate/generate-plan.ts";
 import { compileHistory } from "../history/compile-history.ts";
 import type { HistoryEvent } from "../history/history.ts";
@@ -31,8 +32,10 @@ import { planOnStore, type RandomOf } from "./store-plan.ts";
 export interface Trial {
   /** The second is longer. It runs only if the first has shown too little. */
   readonly plans: readonly [Plan, Plan];
+  /** Returns a notice if the run has replaced a default limit. The trial must then be repeated with the new one. */
+  measuredIn(run: Pick<RunResult, "baseline">): string | undefined;
   /** Returns undefined if the run is as expected. */
-  judge(run: Pick<RunResult, "plan" | "history" | "checks">): TrialFinding | undefined;
+  judge(run: Pick<RunResult, "plan" | "history" | "checks" | "baseline">): TrialFinding | undefined;
 }
 
 /** The command goes on only after a warning: a violation that counts as a finding. `needsTime`: a longer run may not have the problem. */
@@ -47,10 +50,26 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
     // The second leaves time for reads that lag, and for a slow machine.
     plans: [
       planOf(store, randomOf, 1_500),
-      planOf(store, randomOf, Math.max(3_000 + 2 * failoverMsOf(store), 3 * callMsOf(store) + 1_000)),
+      planOf(store, randomOf, Math.max(3_000 + 2 * failoverMsOf(store), 3 * callMsOf(store.limits) + 1_000)),
     ],
-    judge({ checks, history, plan }) {
+    measuredIn({ baseline }) {
+      const raised = measuredLimits.flatMap((it) =>
+        baseline?.[it] && !store.limits?.[it] ? `${it}: ${baseline[it]}` : [],
+      );
+      const limits = `limits: { ${raised.join(", ")} }`;
+      return raised.length === 0
+        ? undefined
+        : `${name} is slow, but not stuck, so its runs get ${limits}; a drill needs that in the file`;
+    },
+    judge({ checks, history, plan, baseline }) {
       if (hasCrashed({ checks })) return { warning: `a node of ${name} crashes even without faults` };
+      const tooShort = measuredLimits.find((it) => baseline?.[it] && store.limits?.[it]);
+      if (tooShort !== undefined) {
+        const remedy = `raise it to ${baseline?.[tooShort]}, or remove it so that the simulator measures it`;
+        return {
+          problem: `${name} is slow, but not stuck: it needs more than its ${tooShort} of ${store.limits?.[tooShort]}; ${remedy}`,
+        };
+      }
       const violated = checks.filter(({ verdict }) => verdict === "violated");
       const ofServer = violated.find(isOfServer);
       const [broken, ...others] = violated.filter((check) => !isOfServer(check));
@@ -87,13 +106,13 @@ export function trialOf(store: StoreFacts & { readonly file: { readonly name: st
   };
 }
 
+const measuredLimits = ["callMs", "startMs"] as const;
 const trialScenario = "store-trial";
-/** No mistake in a store file can break these. */
-const checksOfServer = ["assertions", "leaks", "member-logs", "shutdowns"];
 
 /** Anomalies of isolation need only concurrency. If a weaker level holds, the file's transactions work. */
 const isOfServer = ({ name, violations }: CheckResult): boolean =>
-  checksOfServer.includes(name) || violations.some(({ levels }) => levels !== undefined && levels.meets.length > 0);
+  checkNamed(name)?.isOfServer === true ||
+  violations.some(({ levels }) => levels !== undefined && levels.meets.length > 0);
 
 /** Whether this is the run of a trial, which has no faults. */
 export const isTrial = ({ scenario }: Pick<RunResult, "scenario">): boolean => scenario === trialScenario;

@@ -12,7 +12,7 @@ import { namesStore } from "../../scenarios/store/store-name.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
 import { subjectOf } from "../guest/subject-of.ts";
-import { type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
+import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
 import { differencesOf } from "./other-system.ts";
 import type { GuestKind } from "./store-guests.ts";
@@ -43,7 +43,7 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
   }
   const { builds: _builds, store: _store, ...bare } = plan;
   const guest = await guestOfTarget(target, plan.store?.native && namesStore(target) ? "native" : undefined);
-  return guest === undefined ? bare : asItRan(plan, subjectOf(guest).adopt(bare));
+  return guest === undefined ? bare : asItRan(plan, subjectOf(afterTrial(guest, plan.store?.baseline)).adopt(bare));
 }
 
 /** A plan that has run without Node's `fetch` or without class archives gets neither, also with a repaired server or file. */
@@ -100,7 +100,7 @@ async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<Gue
     process.stderr.write(
       `the plan ran with other programs or on another processor, so this run may differ: ${differences.join("; ")}\n`,
     );
-  return { ...plan, store, builds: builds.map((build) => ({ ...build, members })) };
+  return afterTrial({ ...plan, store, builds: builds.map((build) => ({ ...build, members })) }, planned.baseline);
 }
 
 function tellChange(name: string, before: string | undefined, now: string): void {

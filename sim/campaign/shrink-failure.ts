@@ -48,7 +48,7 @@ export async function shrinkFailure(
   const run = (plan: AnyPlan, untilMs?: number) =>
     pool !== undefined && isGuestPlan(plan)
       ? pool.runOnGuests(plan, { untilMs })
-      : unlessInterrupted(() => scope.run(plan, { ...mode, untilMs }));
+      : unlessInterrupted(() => scope.run(plan, { ...mode, untilMs, isAttempt: true }));
   let tries = 0;
   let effort = 0;
   let lastFailed: RunResult<AnyPlan> | undefined;

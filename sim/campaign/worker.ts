@@ -102,7 +102,7 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
   const plan = task.plan ?? generate();
   const reached = { points: [], moments: [] };
   if (task.isExplained) return { result: await guestScope.explain(plan), reached };
-  const { result, reached: feedback } = await runOnGuests(plan, { ...mode, untilMs: task.untilMs });
+  const { result, reached: feedback } = await runOnGuests(plan, { ...mode, untilMs: task.untilMs, isAttempt: true });
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
 

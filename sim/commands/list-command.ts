@@ -21,8 +21,8 @@ import { situations } from "../../scenarios/program/aim/situations.ts";
 import { programFaultMeanings } from "../../scenarios/program/faults.ts";
 import { programRules } from "../../scenarios/program/rules/concern.ts";
 import { faultKindMeanings } from "../../scenarios/program/seeds/program-faults.ts";
+import { appliesToStores } from "../../scenarios/store/fault-kinds.ts";
 import { storeFaults } from "../../scenarios/store/search/store-scenario.ts";
-import { appliesToStores } from "../../scenarios/store/store-plan.ts";
 import { unsimulatedFaults } from "../cluster/faults.ts";
 import { etcdProfile } from "../guest/world/profile.ts";
 

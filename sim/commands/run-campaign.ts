@@ -22,7 +22,7 @@ import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
 import { subjectOf } from "../guest/subject-of.ts";
-import { isGuestPlan } from "../guest/world/target.ts";
+import { afterTrial, isGuestPlan } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
 import { searchOf } from "./campaign-search.ts";
 import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
@@ -34,7 +34,8 @@ export const simulate = (campaign: Campaign): Promise<number> =>
   withAbortSignal((signal) => new Simulation(campaign, signal).run());
 
 class Simulation {
-  readonly #campaign: Campaign;
+  /** Its target gets what the trial has learned. */
+  #campaign: Campaign;
   readonly #signal: AbortSignal;
   readonly #known: KnownFailures | undefined;
   readonly #exchange: FailureExchange | undefined;
@@ -86,18 +87,32 @@ class Simulation {
   }
 
   async #runTrial(): Promise<WarnedTrial | undefined> {
-    const subject = this.#campaign.guest && subjectOf(this.#campaign.guest);
-    const trial = subject?.trial?.();
-    if (subject === undefined || trial === undefined) return undefined;
+    const { guest } = this.#campaign;
+    const trial = guest && subjectOf(guest).trial?.();
+    if (guest === undefined || trial === undefined) return undefined;
+    let needsRepeat = false;
     const run = async (plan: Plan): Promise<TriedRun | undefined> => {
       const result = isGuestPlan(plan) ? await this.#pool.runOnGuests(plan, { isExplained: true }) : undefined;
       if (result === undefined) return undefined;
       const tried = { ...result, plan };
+      this.#campaign = { ...this.#campaign, guest: afterTrial(guest, result.baseline) };
+      const measured = trial.measuredIn(result);
+      if (measured !== undefined) {
+        process.stderr.write(`${measured}\n`);
+        needsRepeat = true;
+        return undefined;
+      }
       const incomplete = result.checks.find(({ name }) => name === runCompleteCheck);
       const found = incomplete === undefined || hasCrashed(tried) ? trial.judge(tried) : { problem: incomplete.detail };
       return { ...this.#world.finished(tried), run: tried, found };
     };
-    return runTrial(trial, { title: `${subject.name} without faults`, run, Undecided: UsageError });
+    const warned = await runTrial(trial, {
+      title: `${subjectOf(guest).name} without faults`,
+      run,
+      Undecided: UsageError,
+    });
+    // The plans of the trial depend on the limits too. Each limit is measured only once.
+    return needsRepeat ? this.#runTrial() : warned;
   }
 
   async #runKnown(sink: RunSink): Promise<void> {
@@ -112,9 +127,13 @@ class Simulation {
   /** A small scope ends at its first failure, because one bug often fails thousands of its seeds. */
   async #runSeeds(sink: RunSink): Promise<void> {
     const { scope, batches } = this.#campaign.seeds;
+    const { guest } = this.#campaign;
     const ended = new Set<ScopeName>();
     function* remaining() {
-      for (const batch of batches) if (!batch.some((task) => ended.has(task.scope))) yield batch;
+      for (const batch of batches) {
+        if (batch.some((task) => ended.has(task.scope))) continue;
+        yield guest === undefined ? batch : batch.map((task) => ({ ...task, guest }));
+      }
     }
     for await (const finished of this.#pool.run(remaining())) {
       const { task, result } = finished;

@@ -13,6 +13,7 @@ import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { withOverrun } from "../../scenarios/store/limits.ts";
 import { type FailureShrinking, showingCauseOf, shrinkFailure } from "../campaign/shrink-failure.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
@@ -77,11 +78,11 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
   }
-  const { story, lastStep, trace, goroutines, history } = (await explanationRunOf(run.plan, how)) ?? run;
+  const { story, lastStep, trace, goroutines, history, overrun } = (await explanationRunOf(run.plan, how)) ?? run;
   const told = { ...(story && { story }), ...(lastStep && { lastStep }), ...(goroutines && { goroutines }) };
   // Only the recorded run knows which node has answered a store's client.
   const answers = history.some((event) => "answeredBy" in event) && { history };
-  return writeRun(path, { ...run, ...told, ...answers, ...(trace && { trace }) });
+  return writeRun(path, { ...withOverrun(run, overrun), ...told, ...answers, ...(trace && { trace }) });
 }
 
 /**

@@ -9,7 +9,8 @@ import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
-import type { RunResult, Trace } from "../../scenarios/run.ts";
+import type { Overrun, RunResult, Trace } from "../../scenarios/run.ts";
+import { withOverrun } from "../../scenarios/store/limits.ts";
 import { defaultMode, type PlanScope, type RunMode, type TraceOptions } from "../scope.ts";
 import type { GuestProcess } from "./machine/process.ts";
 import { releaseProcesses, writeCoreFiles } from "./native/debuggers.ts";
@@ -33,11 +34,11 @@ export const guestScope = {
 } satisfies PlanScope<Plan>;
 
 /** @returns also the assertions that the run has met, and its landmarks */
-export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = defaultMode) {
+export async function runOnGuests(plan: Plan, { verify, untilMs, isAttempt }: RunMode = defaultMode) {
   const [first, second] = [new Effects(), new Effects()];
   const { result, seen: reached } = await checkedRunOf(
     plan,
-    { untilMs, ...(verify && { onEffect: first.add }) },
+    { untilMs, runsOn: !isAttempt, ...(verify && { onEffect: first.add }) },
     (world) => ({
       landmarks: world.server.nodes.flatMap(({ landmarks }) => landmarks?.all ?? []).sort((a, b) => a.atMs - b.atMs),
       points: world.assertions.met,
@@ -50,23 +51,27 @@ export async function runOnGuests(plan: Plan, { verify, untilMs }: RunMode = def
 }
 
 async function explain(plan: Plan): Promise<RunResult> {
-  const { result, seen } = await checkedRunOf(plan, { isRecorded: true }, (world, { checks, history }) => {
-    const { ending, calm } = world;
-    const silent = silentMembersOf(checks, plan);
-    const usual = [...calm.values()].flat();
-    const awaited = checks.flatMap(({ violations }) => violations.flatMap((it) => it.othersBlockedIn ?? []));
-    const stuck = ending.processes.filter(
-      (it) => silent.includes(it.name) || blockedFunctionsOf(it, usual).some((name) => awaited.includes(name)),
-    );
-    const texts = stuck.map((process) => blockedText(process, usual));
-    const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
-    const recorder = plan.store === undefined ? undefined : world.trace;
-    return {
-      trace,
-      history: recorder?.withAnsweringNodes(history) ?? history,
-      ...(texts.length > 0 && { goroutines: texts.join("\n\n") }),
-    };
-  });
+  const { result, seen } = await checkedRunOf(
+    plan,
+    { isRecorded: true, runsOn: true },
+    (world, { checks, history }) => {
+      const { ending, calm } = world;
+      const silent = silentMembersOf(checks, plan);
+      const usual = [...calm.values()].flat();
+      const awaited = checks.flatMap(({ violations }) => violations.flatMap((it) => it.othersBlockedIn ?? []));
+      const stuck = ending.processes.filter(
+        (it) => silent.includes(it.name) || blockedFunctionsOf(it, usual).some((name) => awaited.includes(name)),
+      );
+      const texts = stuck.map((process) => blockedText(process, usual));
+      const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
+      const recorder = plan.store === undefined ? undefined : world.trace;
+      return {
+        trace,
+        history: recorder?.withAnsweringNodes(history) ?? history,
+        ...(texts.length > 0 && { goroutines: texts.join("\n\n") }),
+      };
+    },
+  );
   return { ...result, ...seen };
 }
 
@@ -83,7 +88,7 @@ function silentMembersOf(checks: RunResult["checks"], plan: Plan): readonly stri
 
 async function checkedRunOf<Seen>(
   plan: Plan,
-  options: WorldOptions,
+  { runsOn, ...options }: WorldOptions & { readonly runsOn?: boolean },
   look: (world: GuestWorld, result: Pick<RunResult, "checks" | "history">) => Seen,
 ) {
   const startedMs = performance.now();
@@ -94,10 +99,19 @@ async function checkedRunOf<Seen>(
   };
   const first = await withWorld(plan, { ...options, inspects, onPrinted }, (world) => {
     const result = { ...resultOfWorld(world), ...(printed && { printed }) };
-    return { result, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
+    const broken = result.checks.flatMap(({ violations }) => violations.map(({ rule }) => rule));
+    const missedRule = world.missedRules.find((rule) => broken.includes(rule));
+    return { result, missedRule, seen: look(world, result), isUndecided: inspects && world.leaks?.isUndecided };
   });
-  const result = first.isUndecided ? await withLeaksDecided(plan, first.result) : first.result;
+  const decided = first.isUndecided ? await withLeaksDecided(plan, first.result) : first.result;
+  const result = runsOn ? withOverrun(decided, await overrunOf(plan, first.missedRule)) : decided;
   return { result: { ...result, wallMs: Math.round(performance.now() - startedMs) }, seen: first.seen };
+}
+
+/** Only the limits of a store file can be raised, so the runs of etcd do not pay for this. */
+async function overrunOf(plan: Plan, runsOnAfter: string | undefined): Promise<Overrun | undefined> {
+  if (runsOnAfter === undefined || plan.store === undefined) return undefined;
+  return withWorld(plan, { runsOnAfter }, ({ overrun }) => overrun);
 }
 
 /** Takes the check `leaks` from a run without the procedures, which is the same run until they begin. */

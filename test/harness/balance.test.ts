@@ -13,6 +13,7 @@ import { atOnce } from "../../scenarios/drive/work.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import { fitPlan } from "../../scenarios/server/fit-plan.ts";
+import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { remedyFor } from "../../scenarios/store/limits.ts";
 import { storeFitting } from "../../scenarios/store/store-fitting.ts";
@@ -75,13 +76,13 @@ describe("a plan that is fitted to a store", () => {
     [
       "powerLoss",
       { faults: [at(9).powerLoss("n1")] },
-      { exceptFaults: ["powerLoss"] },
+      contractOf({ exceptFaults: ["powerLoss"] }),
       /powerLoss false in place of true/,
     ],
     [
       "shutDown",
       { faults: [at(9).shutDown("n1", { withinMs: 50 })] },
-      { stopMs: 900 },
+      { limits: { stopMs: 900 } },
       /900 in place of 50; lower stopMs/,
     ],
     ["kill", { faults: [at(9).kill("leader")] }, { nodes: 3 }, /in place of "leader"; add isLeader/],
@@ -120,8 +121,8 @@ describe("a slow server", () => {
 
   test.each<[Circumstances, Partial<StoreFacts>]>([
     [{ answerMs: 1_200 }, {}],
-    [{ answerMs: 6_000 }, { callMs: 7_000 }],
-    [{ startMs: 50_000 }, { startMs: 60_000 }],
+    [{ answerMs: 6_000 }, { limits: { callMs: 7_000 } }],
+    [{ startMs: 50_000 }, { limits: { startMs: 60_000 } }],
   ])(
     "with %j makes progress if its file has %j, whatever the limits of the clients are",
     async (circumstances, store) => {
@@ -131,7 +132,7 @@ describe("a slow server", () => {
 
   test.each([
     [{ answerMs: 6_000 }, "callMs (now 2000) in flawed.ts"],
-    [{ startMs: 50_000 }, "raise startMs (now 8000) in flawed.ts"],
+    [{ startMs: 50_000 }, "raise limits.startMs (now 8000) in flawed.ts"],
   ])("with %j is told which limit it can raise", async (circumstances, advice) => {
     const detail = expect.stringContaining(advice);
     expect(await progressOf(circumstances, {})).toMatchObject([0, 1].map(() => ({ verdict: "violated", detail })));

@@ -164,7 +164,10 @@ test("a slow trial names the usual reasons after 15 s, and shows its time every 
   const { plan = expect.unreachable() } = passed;
   const run = async () => void vi.advanceTimersByTime(31_000);
   const { stderr } = await printedBy(async () => {
-    await runTrial({ plans: [plan, plan], judge: () => undefined }, { title: "kv", run, Undecided: Error });
+    await runTrial(
+      { plans: [plan, plan], judge: () => undefined, measuredIn: () => undefined },
+      { title: "kv", run, Undecided: Error },
+    );
     return 0;
   });
   expect(stderr).toMatch(

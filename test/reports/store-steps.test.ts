@@ -142,7 +142,7 @@ test("a node that stays behind after a full disk has that fault, its error, a re
   const { texts, advice } = explain(events, { rule: "final-reads", member: "n2", calls: [30] }, trace);
   expect(texts.slice(0, 2)).toEqual(["the disk of n2 is full", "n2 logs: apply: no space left on device"]);
   expect(texts.filter((text) => / get |n3/.test(text))).toEqual(['call 210 at n2: get "k" → "k" = "old"']);
-  expect(advice).toMatch(/^n2 has not been restarted since its disk failed at 0.010 s.*needsRestartAfterDiskError/);
+  expect(advice).toMatch(/^n2 has not been restarted since its disk failed at 0.010 s.*disk-recovery/);
 });
 
 test("a broken assertion is the title and a step", () => {

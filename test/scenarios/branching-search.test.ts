@@ -1,6 +1,7 @@
 /*
  * Branches of plans, and the search that chooses them. `test/sim/guest/branches.real.test.ts` compares their runs.
  */
+
 import { describe, expect, test } from "vitest";
 import { combined } from "../../scenarios/catalog/search/combined.ts";
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
@@ -11,6 +12,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { BranchingSearch, type Descent, type SearchedRun } from "../../scenarios/search/branching-search.ts";
 import { formOfPath, type Landmark, Landmarks } from "../../scenarios/search/landmarks.ts";
+import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { readLearned, writeLearned } from "../../sim/campaign/corpus-files.ts";
@@ -94,7 +96,7 @@ describe("the branches of a store", () => {
   });
 
   test("have only faults that the store promises to survive", () => {
-    const scenario = storeScenario({ ...facts, exceptFaults: ["kill", "pause"] });
+    const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: ["kill", "pause"] }) });
     const faults = branchesOf(scenario, 40).flatMap(({ plan }) =>
       plan.faults.flatMap(({ fault }) => withMadeFault(fault)),
     );

@@ -1,8 +1,10 @@
 /*
  * A store with several groups of nodes, of which only some serve clients.
  */
+
 import { expect, test } from "vitest";
 import { launch } from "../../scenarios/drive/work.ts";
+import { contractOf } from "../../scenarios/store/contract.ts";
 import { factsOf, identityAt, validStore } from "../../scenarios/store/facts.ts";
 import { Settings } from "../../scenarios/store/settings.ts";
 import type { Store } from "../../scenarios/store/store.ts";
@@ -66,8 +68,8 @@ test.for<[string, Partial<Store>, string]>([
   ["n1 n2 n4", {}, "n4"],
   ["n1 n2 n3", {}, ""],
   ["n1 n4", {}, ""],
-  ["n1 n2 n4", { needsAllNodes: true }, ""],
-  ["n1 n2 n3 n4", { needsAllNodes: true }, "n4"],
+  ["n1 n2 n4", contractOf({ needsAllNodes: true }), ""],
+  ["n1 n2 n3 n4", contractOf({ needsAllNodes: true }), "n4"],
   ["n1 n2 n4", { clientsAt: ["storage"] }, "n1 n2"],
 ])("a write needs a majority of each group: %s with %j", ([calm, parts, writers]) => {
   expect(serverWith(parts).server.audited.writersAmong(calm.split(" ")).join(" ")).toBe(writers);

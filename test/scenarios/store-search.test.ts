@@ -1,6 +1,7 @@
 /*
  * The plans that the search generates for a store.
  */
+
 import { describe, expect, test } from "vitest";
 import { generatePlan, variantStreamOf } from "../../scenarios/generate/generate-plan.ts";
 import { isRepair, repairOf } from "../../scenarios/plan/faults.ts";
@@ -9,6 +10,7 @@ import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
+import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { storeFeatures } from "../../scenarios/store/search/store-topics.ts";
@@ -99,7 +101,7 @@ describe("the plans of a store", () => {
   test("have each audit, unless the file switches it off", () => {
     const auditsOf = (plans: readonly Plan[]) => new Set(plans.flatMap(({ audits = [] }) => audits));
     expect(auditsOf(simulated)).toEqual(new Set(auditNames));
-    expect(auditsOf(plansOf(40, { worksWhenIdle: true, promises: ["durable"] }))).toEqual(
+    expect(auditsOf(plansOf(40, { ...contractOf({ worksWhenIdle: true }), promises: ["durable"] }))).toEqual(
       new Set(["majority", "restarts"]),
     );
   });
@@ -107,9 +109,9 @@ describe("the plans of a store", () => {
   test("have values above 1 KiB only if the file allows them", () => {
     const sizesOf = (plans: readonly Plan[]) =>
       plans.flatMap(callsOf).map(({ operation }) => (operation.op === "put" ? operation.value.length : 0));
-    expect([simulated, plansOf(150, { valueBytesMax: 5_000 })].map((plans) => Math.max(...sizesOf(plans)))).toEqual([
-      1_024, 5_000,
-    ]);
+    expect(
+      [simulated, plansOf(150, { limits: { valueBytesMax: 5_000 } })].map((plans) => Math.max(...sizesOf(plans))),
+    ).toEqual([1_024, 5_000]);
   });
 
   test("have faults in each run", () => {
@@ -153,7 +155,7 @@ describe("the plans of a store", () => {
       expect([plan.seed, missed.length >= 12 || back - away.atMs < 1_000]).toEqual([plan.seed, true]);
     }
     expect(namesOf(plans)).toEqual(expect.arrayContaining(["stall", "slowDisk", "slowLinks"]));
-    const scenario = storeScenario({ ...facts, exceptFaults: ["pause", "slowLinks", "slowDisk"] });
+    const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: ["pause", "slowLinks", "slowDisk"] }) });
     const unfitted = simulated.map(({ seed }) =>
       generatePlan(scenario, { seed, random: randomOf(seed), world: guestProfile }),
     );
@@ -161,7 +163,10 @@ describe("the plans of a store", () => {
   });
 
   test("let syncs fail at several nodes while writes come, and then cut the power of those nodes", () => {
-    const plans = plansOf(300, { exceptFaults: ["partition", "pause", "slowLinks", "slowDisk", "clockJump"] });
+    const plans = plansOf(
+      300,
+      contractOf({ exceptFaults: ["partition", "pause", "slowLinks", "slowDisk", "clockJump"] }),
+    );
     const episodes = plans.flatMap((plan) =>
       plan.faults.flatMap(({ atMs, fault }, position) => {
         const [second, loss] = plan.faults.slice(position + 1).map((it) => it.fault.fault);
@@ -205,7 +210,7 @@ describe("the plans of a store", () => {
   test("repeat operations beside writes, at a node that a fault has just hit, and take it away afterwards", () => {
     const episodes = plansOf(120, {
       operations: ["snapshot"],
-      exceptFaults: ["slowLinks", "slowDisk", "failingDisk", "clockJump"],
+      ...contractOf({ exceptFaults: ["slowLinks", "slowDisk", "failingDisk", "clockJump"] }),
     }).flatMap((plan) =>
       plan.faults.flatMap(({ atMs, fault }) => {
         if (fault.fault !== "operation") return [];
@@ -226,10 +231,10 @@ describe("the plans of a store", () => {
   });
 
   test("have no fault of exceptFaults, not even at a moment", () => {
-    const withoutPowerLoss = faultsOf(plansOf(40, { exceptFaults: ["powerLoss"] })).flatMap(withMadeFault);
+    const withoutPowerLoss = faultsOf(plansOf(40, contractOf({ exceptFaults: ["powerLoss"] }))).flatMap(withMadeFault);
     expect(withoutPowerLoss.filter((fault) => "powerLoss" in fault && fault.powerLoss)).toEqual([]);
     const exceptFaults = ["kill", "partition", "slowLinks", "slowDisk", "failingDisk", "clockJump"] as const;
-    expect(namesOf(plansOf(20, { exceptFaults }))).toEqual(["interrupt", "pause", "stall"]);
+    expect(namesOf(plansOf(20, contractOf({ exceptFaults })))).toEqual(["interrupt", "pause", "stall"]);
   });
 
   test("have damage and operations only if the file names them, and damage one node in each sequence", () => {
@@ -284,7 +289,7 @@ test("a search begins each topic with a short run, and goes on with long ones", 
   const scenario = storeScenario({
     ...facts,
     nodes: 1,
-    exceptFaults: ["kill", "slowDisk", "failingDisk", "clockJump"],
+    ...contractOf({ exceptFaults: ["kill", "slowDisk", "failingDisk", "clockJump"] }),
   });
   const search = new PlanSearch({ scenario, profile, firstSeed: 1, seedStep: 1, randomOf });
   const stretches = Array.from({ length: 12 }, () => search.next())

@@ -78,6 +78,7 @@ function violations(file: SourceFile): string[] {
     }
     if (
       target === "core/text.ts" ||
+      (["sim", "chaos"].includes(folder) && target === "reports/socket-trace.ts") ||
       (folder === "chaos" && /^reports\/(native-library|cli\/bundles)\.ts$/.test(target))
     )
       return [];

@@ -244,7 +244,13 @@ async function runDrills(
       const needsDisks = diskAbilities.some((ability) => whyNot(capabilities[ability]) === undefined);
       if (trial !== undefined && needsDisks) warned ??= await drillTrialOnServedDisks(trial, trying);
       const result = trial === undefined ? [] : await linesOfTrial(target.name, warned);
-      const text = [title, ...capabilityLines(capabilities, target.possibleAbilities), ...lines, ...result].join("\n");
+      const text = [
+        title,
+        ...capabilityLines(capabilities, target.possibleAbilities),
+        ...lines,
+        ...(target.contract ?? []),
+        ...result,
+      ].join("\n");
       process.stdout.write(
         `${flags.json === true ? JSON.stringify({ ...machine, api, warning: warned?.warning }) : text}\n`,
       );

@@ -46,6 +46,8 @@ export interface Target extends Fitting {
   readonly searchScenario?: GuidedScenario;
   /** A run without faults that precedes all others, for a target whose client is the user's code. */
   readonly trial?: Trial;
+  /** The lines with which a probe lists the checks, limits and exceptions of a store file. */
+  readonly contract?: readonly string[];
   /** The abilities that targets of its kind can have, on any machine. Absent: a probe lists all. */
   readonly possibleAbilities?: readonly Ability[];
   /** After its trial: the programs that its nodes have run, and the files that their commands name. */

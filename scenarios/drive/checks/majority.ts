@@ -147,17 +147,12 @@ export class MajorityAudit implements Observer {
     stuck.abort();
   }
 
-  /** A client that tries n1, n2 and n3 in turn waits for a paused n2 for ever, although the leader n3 would answer. */
   *#blame(period: Period, error: string): Work {
     const { server, machines, boundMs: limitMs, missed } = this.#world;
     const violation = violationOf(period, error, this.#world);
     const writers = server.writersAmong(period.nodes);
-    for (const name of period.nodes.length < machines.names.length ? writers : []) {
-      const detours = server.detoursOf ? yield* server.detoursOf(machines.names.indexOf(name)) : [];
-      const away = detours.find((other) => !period.nodes.includes(other));
-      if (away === undefined) continue;
-      const reason = `a call went to a node that was paused, down or cut off, before its own node had answered; let the client of connect(node) call that node first`;
-      this.#gap = { kind: "check", name: "failover", reason, isLasting: true };
+    if (yield* callsAbsentNode(period.nodes, this.#world)) {
+      this.#gap = detourGap;
       return;
     }
     this.#judged += 1;
@@ -170,6 +165,30 @@ export class MajorityAudit implements Observer {
       attempt: () => takesWrite(server, positions),
     });
   }
+}
+
+/** What a run lists in place of a violation, if the client is to blame. */
+export const detourGap: Untested = {
+  kind: "check",
+  name: "failover",
+  reason:
+    "a write went to a node that was paused, down or cut off, so its failure says nothing about the server; let the client of connect(node) call that node first",
+  isLasting: true,
+};
+
+/**
+ * Whether a write at one of these nodes goes to an absent one before its own node has answered. A client that tries n1,
+ * n2 and n3 in turn waits for a paused n2, although the leader n3 would take the write.
+ */
+export function* callsAbsentNode(
+  present: readonly string[],
+  { server, machines: { names } }: Pick<AuditWorld, "server" | "machines">,
+): Work<boolean> {
+  if (server.detoursOf === undefined || present.length === names.length) return false;
+  for (const name of server.writersAmong(present)) {
+    if ((yield* server.detoursOf(names.indexOf(name))).some((other) => !present.includes(other))) return true;
+  }
+  return false;
 }
 
 /** Returns majorities that begin with the leader and need all their nodes. Each follower is in at least one of them. */
@@ -199,7 +218,8 @@ function violationOf({ nodes, sinceMs, paused }: Period, error: string, world: A
   const text = `${nodes.join(", ")} were connected and free of faults ${period}; the last error: ${error}`;
   return {
     rule: "majority-stuck",
-    text: remedy === undefined ? text : `${text}; ${remedy}`,
+    text,
+    ...(remedy !== undefined && { remedy }),
     calls: [],
     watches: [],
     atMs: world.nowMs(),

@@ -16,6 +16,7 @@ import type { Plan, PlannedClient } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import type { Scenario, Workload } from "../../plan/scenario.ts";
 import { oneOf, someOf, withProbability } from "../../random-values.ts";
+import { excepts } from "../contract.ts";
 import type { StoreFacts } from "../facts.ts";
 import {
   type AimedLoad,
@@ -88,7 +89,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
   const failoverMs = failoverMsOf(store);
   const shapeOf = (random: Random): LoadShape => ({
     ...oneOf(random, loadShapes),
-    valueBytesMax: store.valueBytesMax,
+    valueBytesMax: store.limits?.valueBytesMax,
     valueBytes: oneOf(random, [0, 0, 1_000]),
   });
   const loadOf = (name: keyof typeof loads, stretch = 1): MainTopic => ({
@@ -109,7 +110,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
       const percent = random.below(100);
       const [faults] = someOf(random, topicsIn(profile), 1);
       if (faults === undefined)
-        throw new Refusal("the store's exceptFaults leaves no fault that this machine supports; remove one from it");
+        throw new Refusal("the store file excludes each fault that this machine supports; remove one from except");
       if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };
       if (percent < 16)
         return { load: loadOf("steady"), faults: broadTopic(store, profile), turn: turns.broad, isTuned: true };
@@ -139,7 +140,7 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
         ...{
           faults,
           features,
-          audits: auditsOf(random.fork("audits"), profile, store),
+          audits: auditsOf(random.fork("audits"), profile, store).filter((name) => !excepts(store, name)),
           durationMs: { sim: ms, real: ms },
           awaitsFaults: true,
         },
@@ -159,7 +160,7 @@ const auditsOf = (random: Random, { pace }: WorldProfile, store: StoreFacts): No
   "majority",
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
   ...(withProbability(random, 40) ? (["restarts"] as const) : []),
-  ...(withProbability(random, 15) && !pace.awaitsRestarts && store.worksWhenIdle !== true ? (["idle"] as const) : []),
+  ...(withProbability(random, 15) && !pace.awaitsRestarts ? (["idle"] as const) : []),
 ];
 
 const workloadOf =

@@ -1,6 +1,7 @@
 /*
  * The topics and the features of a store's search. They have only the faults that the store promises to survive.
  */
+
 import type { Random } from "../../../core/index.ts";
 import { catchUps } from "../../generate/catch-ups.ts";
 import {
@@ -33,12 +34,9 @@ import type { WorldProfile } from "../../plan/profile.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
 import { at } from "../../plan/timeline.ts";
 import { anyMagnitude, between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { survives } from "../contract.ts";
 import type { StoreFacts } from "../facts.ts";
 import type { StoreFault } from "../store.ts";
-
-/** A power loss is a kill too. */
-export const survives = ({ exceptFaults = [] }: StoreFacts, kind: StoreFault): boolean =>
-  !exceptFaults.includes(kind) && (kind !== "powerLoss" || !exceptFaults.includes("kill"));
 
 /** A sole node has no links. */
 export const canHave = (store: StoreFacts, kind: StoreFault): boolean =>

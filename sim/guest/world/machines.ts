@@ -14,6 +14,7 @@ import type { Run } from "../../../scenarios/drive/run.ts";
 import { atOnce, launch, type Work } from "../../../scenarios/drive/work.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
+import { excepts } from "../../../scenarios/store/contract.ts";
 import { everyLink, Links, linksOf, settingsOf } from "./links.ts";
 import type { GuestNode } from "./node.ts";
 import { whyNotSimulated } from "./profile.ts";
@@ -44,8 +45,8 @@ export class GuestMachines implements Machines {
     this.#run = run;
     this.#links = new Links(stage, server.nodes);
     this.names = server.nodes.map(({ name }) => name);
-    this.restartsAfterDiskError = server.store?.needsRestartAfterDiskError;
-    this.stopMs = server.store?.stopMs;
+    this.restartsAfterDiskError = server.store && excepts(server.store, "disk-recovery");
+    this.stopMs = server.store?.limits?.stopMs;
     this.shutdownMsPerPeer = server.store === undefined ? etcdShutdownMsPerPeer : 0;
     this.operator = server.operator;
     this.operations = server.operations;
@@ -111,7 +112,7 @@ export class GuestMachines implements Machines {
     for (const name of names) this.#node(name).kill({ powerLoss: false });
   }
 
-  shutDown = (name: string, withinMs: number) => this.#node(name).shutDown(withinMs);
+  shutDown: Machines["shutDown"] = (name, withinMs, missed) => this.#node(name).shutDown(withinMs, missed);
 
   *start(names: readonly string[]): Work<readonly string[]> {
     for (const name of names) this.#node(name).start();

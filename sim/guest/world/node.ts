@@ -8,7 +8,8 @@ import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
 import { type ExitReason, ProcessTimes, reasonOfExit, showsBug } from "../../../scenarios/drive/process-exit.ts";
-import { type Work, waitFor } from "../../../scenarios/drive/work.ts";
+import type { OnMissedLimit } from "../../../scenarios/drive/run-on.ts";
+import { atOnce, launch, ready, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
@@ -200,7 +201,7 @@ export abstract class GuestNode {
   }
 
   /** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */
-  shutDown(withinMs: number): Work<End | undefined> {
+  shutDown(withinMs: number, missed: OnMissedLimit = () => atOnce()): Work<End | undefined> {
     return waitFor((done) => {
       const [{ process }, earlier] = [this, this.#afterEnd];
       this.#afterEnd = (end) => {
@@ -209,8 +210,10 @@ export abstract class GuestNode {
       };
       this.resume();
       process?.signal(sigterm);
+      const attempt = () => ready(this.process !== process);
+      const limit = { rule: "shutdown-late", sinceMs: this.stage.nowMs(), limitMs: withinMs, attempt };
       this.stage.timeline.later(withinMs, () => {
-        if (this.process === process) this.kill({ powerLoss: false });
+        if (this.process === process) launch(missed(limit), () => this.kill({ powerLoss: false }));
       });
     });
   }

@@ -2,7 +2,7 @@
  * The programs that the machines of a simulated run have.
  */
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
-import type { Plan, PlannedBuild, PlannedStore } from "../../../scenarios/plan/plan.ts";
+import type { Baseline, Plan, PlannedBuild, PlannedStore } from "../../../scenarios/plan/plan.ts";
 
 export type Build = Omit<PlannedBuild, "members">;
 
@@ -16,3 +16,9 @@ export interface GuestTarget extends Pick<Plan, "fileSystem"> {
 export type GuestPlan = Plan & Required<Pick<Plan, "builds">>;
 
 export const isGuestPlan = (plan: AnyPlan): plan is GuestPlan => "builds" in plan && plan.builds !== undefined;
+
+/** Returns the target with what the trial of its store has learned. Each plan records that, so a replay needs no trial. */
+export function afterTrial<Target extends GuestTarget>(target: Target, learned: Baseline | undefined): Target {
+  const { store } = target;
+  return store && learned ? { ...target, store: { ...store, baseline: { ...store.baseline, ...learned } } } : target;
+}

@@ -11,11 +11,13 @@ import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
 import { Run } from "../../../scenarios/drive/run.ts";
+import { type MissedLimit, runOn } from "../../../scenarios/drive/run-on.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import type { Overrun } from "../../../scenarios/run.ts";
 import { isTrial } from "../../../scenarios/store/trial.ts";
 import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/net/network.ts";
@@ -39,6 +41,8 @@ export interface WorldOptions {
   readonly isRecorded?: boolean;
   /** The world goes on after the plan, for the checks `idle` and `leaks`. */
   readonly inspects?: boolean;
+  /** The world runs on when it first misses the time limit of this rule, and then stops with an `overrun`. */
+  readonly runsOnAfter?: string;
   /** The time of the history at which the world stops. */
   readonly untilMs?: number | undefined;
   /** Receives all that enters the digest, with the time of the history. */
@@ -79,6 +83,9 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   installedSnapshots = 0;
   /** It has reached `untilMs`. */
   isStopped = false;
+  /** The rules whose time limits it has missed, in their order. */
+  readonly missedRules: string[] = [];
+  overrun: Overrun | undefined;
   readonly #untilMs: number | undefined;
   readonly #stage: Stage;
   #machines: GuestMachines | undefined;
@@ -128,7 +135,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const leakWorld: LeakWorld = {
       ...stage,
       nodes,
-      mayGrow: store && (store.mayGrow ?? {}),
+      mayGrow: store && (store.limits ?? {}),
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
     };
@@ -141,6 +148,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
         activity: activityMeterOf(nodes, network),
         holdings: this.leaks ?? { lack: "the simulator cannot count the goroutines or the memory of a native program" },
       },
+      missed: (limit) => this.#missed(limit, options.runsOnAfter),
       inspect: inspects ? (work) => this.#inspect(work) : undefined,
     });
   }
@@ -208,6 +216,13 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   *#inspect(work: Work): Work {
     this.#ending = this.ending;
     yield* work;
+  }
+
+  *#missed(limit: MissedLimit, runsOnAfter: string | undefined): Work {
+    this.missedRules.push(limit.rule);
+    if (limit.rule !== runsOnAfter) return;
+    this.overrun = yield* runOn(limit, { nowMs: this.nowMs, later: this.timeline.later });
+    this.isStopped = true;
   }
 
   #emit(event: NodeEvent): void {

@@ -15,7 +15,13 @@ import { plainError } from "../../../scenarios/store/store-error.ts";
 import { findStuckCall } from "../../../scenarios/store/stuck-calls.ts";
 import { virtualClock } from "../../scenarios/drive/virtual-clock.ts";
 
-const facts: StoreFacts = { nodes: 3, ports: ["client"], promises: [], startMs: 30_000, has: ["read", "write"] };
+const facts: StoreFacts = {
+  nodes: 3,
+  ports: ["client"],
+  promises: [],
+  limits: { startMs: 30_000 },
+  has: ["read", "write"],
+};
 
 type Works = (method: string, node: unknown, args: readonly unknown[]) => boolean;
 

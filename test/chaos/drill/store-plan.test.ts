@@ -1,6 +1,7 @@
 /*
  * The plans of stores without etcd's API.
  */
+
 import { describe, expect, test } from "vitest";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
 import { seededRandom } from "../../../chaos/member/random.ts";
@@ -11,6 +12,7 @@ import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import { contractOf } from "../../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import { storeScenario } from "../../../scenarios/store/search/store-scenario.ts";
 import { builtInStores } from "../../../scenarios/store/store-name.ts";
@@ -68,12 +70,12 @@ describe("a plan for a store", () => {
 
   test("has no fault that the store does not promise to survive", () => {
     const faults = [at(1).powerLoss("leader"), at(2).pause("n2"), at(3).defragment("n1")];
-    expect(fitted(faults, { exceptFaults: ["powerLoss", "pause"] }).faults).toEqual([at(1).kill("leader")]);
-    expect(() => fitted(faults, { exceptFaults: ["kill", "pause"] })).toThrow("exceptFaults");
+    expect(fitted(faults, contractOf({ exceptFaults: ["powerLoss", "pause"] })).faults).toEqual([at(1).kill("leader")]);
+    expect(() => fitted(faults, contractOf({ exceptFaults: ["kill", "pause"] }))).toThrow("excludes it");
   });
 
   test("is refused in a search if no fault is left", () => {
-    const scenario = storeScenario({ ...facts, exceptFaults: promisedFaults });
+    const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: promisedFaults }) });
     expect(() => generateDrill(scenario, 1)).toThrow("leaves no fault");
   });
 });

@@ -73,7 +73,7 @@ test("a probe names the faults that cannot test a store, and takes false from a 
   expect(code, stderr).toBe(0);
   expect(stdout).toMatch(/\ns\.ts: no node has a file [^\n]*\n$/);
   expect(stdout).not.toMatch(/etcd|simulator|Faultline/);
-  expect(stdout).toMatch(/slow sync +no +the store's exceptFaults excludes it/);
+  expect(stdout).toMatch(/slow sync +no +the store file excludes it/);
 });
 
 test("on an operator's nodes a drill starts nothing, keeps to a prefix, and removes its keys", async () => {
@@ -132,7 +132,7 @@ test.skipIf(whyNoFuse !== undefined)("a probe finds a store that cannot run on t
     storeFile(`start: ({ directory }) => ["sh", "-c", 'ln -s a "$0/b" && > "$0/c" && exec sleep 999', directory],
     isReady: (_map, { directory }) => require("node:fs").existsSync(directory + "/c"),`);
   const { code, stderr } = await drill("--probe --target s.ts", { "s.ts": file });
-  expect(stderr).toMatch(/n1 could not create the symbolic link "b": the drill's file system.*exceptFaults/);
+  expect(stderr).toMatch(/n1 could not create the symbolic link "b": the drill's file system.*in except/);
   expect(code).toBe(2);
 });
 

@@ -34,7 +34,7 @@ function clusterOf(changes: Partial<AuditedServer> = {}) {
       hasLastingOperations: true,
     },
     writersAmong: (calm) => (calm.length >= 2 ? calm : []),
-    remedyWithout: (away) => `without ${away.join()}, add needsAllNodes`,
+    remedyWithout: (away) => `without ${away.join()}, exclude the failover`,
     writeAt: () => ready(undefined),
     whyNotReady: () => ready(undefined),
     leader: () => ready(leader),
@@ -169,8 +169,16 @@ describe("the audit of a majority", () => {
   });
 
   test("fails after the time limit, and names the remedy", () => {
-    const detail = expect.stringMatching(/^n1, n2 were connected.*no leader; .*without n3, add needsAllNodes/);
-    expect(audit(Infinity)).toMatchObject({ next: { isMade: false }, checks: [{ verdict: "violated", detail }] });
+    const text = expect.stringMatching(/^n1, n2 were connected.*no leader$/);
+    const violations = [{ text, remedy: "without n3, exclude the failover" }];
+    expect(audit(Infinity)).toMatchObject({ next: { isMade: false }, checks: [{ verdict: "violated", violations }] });
+  });
+
+  test.each([
+    ["the absent node", "n3", []],
+    ["another node that runs", "n2", ["violated"]],
+  ])("with a client that first calls %s, %s, has the verdicts %j", (_, node, verdicts) => {
+    expect(audit(Infinity, { detoursOf: () => ready([node]) }).checks.map(({ verdict }) => verdict)).toEqual(verdicts);
   });
 
   test("holds the next fault back while its first write hangs", () => {

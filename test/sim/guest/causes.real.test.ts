@@ -71,7 +71,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
   test("a run reports each of its leaks, with the limit that it has passed", async () => {
     const findings = findingsOf(await runOf("goroutine-leak+second-leak", []));
     expect(findings.map(({ cause }) => [cause])).toEqual([expected["goroutine-leak"], expected["second-leak"]]);
-    expect(findings[0]?.violation.text).toMatch(/more than mayGrow: \{ goroutines: 40 \} allows; if it is a pool/);
+    expect(findings[0]?.violation.text).toMatch(/more than limits: \{ goroutines: 40 \} allows; if it is a pool/);
   });
 
   test("a watchdog that takes the skipped time for a stall is no crash", async () => {

@@ -21,13 +21,15 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     ["error-at-sigterm", shutDown, []],
     ["error-at-sigterm,stopMs=15000", shutDown, [/^shutdown-error: .*closed network connection/]],
     ["nil-at-disconnect", [], [/^members-stay-up: .*nil pointer/]],
-    ["drains", failedSync, [/^members-stay-up: .*only within 5000 ms.*raise stopMs/, /^no-progress/]],
+    ["drains", failedSync, [/^members-stay-up: .*only within 5000 ms.*raise limits.stopMs/, /^no-progress/]],
     ["drains,stopMs=15000", failedSync, []],
   ])("the server %s", async (server, faults, expected) => {
     const target = await guestOfTarget(`${join(import.meta.dirname, "tiny-store/tiny.mjs")}:server=${server}`);
     const given = scenario({ name: "end", cluster: { voters: 1 }, faults, durationMs: 1_000 });
     const { checks, verdict } = await guestScope.run(subjectOf(target ?? expect.unreachable()).planOf(given, 1));
-    const texts = checks.flatMap(({ violations }) => violations.map(({ rule, text }) => `${rule}: ${text}`));
+    const texts = checks.flatMap(({ violations }) =>
+      violations.map(({ rule, text, limitRemedy }) => `${rule}: ${text}; ${limitRemedy}`),
+    );
     expect(texts.sort()).toEqual(expected.map((text) => expect.stringMatching(text)));
     expect(verdict).toBe(expected.length === 0 ? "holds" : "violated");
   });

@@ -6,6 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { memberIdOf } from "../../../../core/index.ts";
 import type { Server } from "../../../../scenarios/drive/server.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
+import { excepts } from "../../../../scenarios/store/contract.ts";
 import { probeKey, probesOf, problemOfVaried, type StoreFacts } from "../../../../scenarios/store/facts.ts";
 import type { NotReady } from "../../../../scenarios/store/readiness.ts";
 import type { StoreNodes } from "../../../../scenarios/store/store.ts";
@@ -72,7 +73,7 @@ export class StoreCluster extends Cluster {
       },
     });
     this.operations = this.#server.operations;
-    this.restartsAfterDiskError = store.needsRestartAfterDiskError;
+    this.restartsAfterDiskError = excepts(store, "disk-recovery");
   }
 
   /** A failure of the file ends the run. */
@@ -84,7 +85,7 @@ export class StoreCluster extends Cluster {
 
   /** @throws OptionError */
   async load(): Promise<void> {
-    const { file, ...usual } = this.#store;
+    const { file, withoutFailover: _learned, ...usual } = this.#store;
     const problem = problemOfVaried(await this.host.load(this.#nodes), usual, file.planned);
     if (problem !== undefined) throw new OptionError(`${file.name}: ${problem}`);
   }

@@ -1,6 +1,7 @@
 /*
  * The target of a store file: the drill starts the store's nodes on this machine, and calls them through the file.
  */
+
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { assert } from "../../../../core/index.ts";
@@ -8,10 +9,13 @@ import { shellWord } from "../../../../core/text.ts";
 import { withoutFiles } from "../../../../scenarios/check/evidence.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
+import type { Baseline } from "../../../../scenarios/plan/plan.ts";
+import { withBaseline } from "../../../../scenarios/store/baseline.ts";
+import { survives } from "../../../../scenarios/store/contract.ts";
+import { contractLinesOf } from "../../../../scenarios/store/contract-text.ts";
 import { identityAt, probeKey } from "../../../../scenarios/store/facts.ts";
 import { startMsOf } from "../../../../scenarios/store/limits.ts";
 import { storeScenario } from "../../../../scenarios/store/search/store-scenario.ts";
-import { survives } from "../../../../scenarios/store/search/store-topics.ts";
 import type { StoreFault, StoreNodes } from "../../../../scenarios/store/store.ts";
 import { storeFitting } from "../../../../scenarios/store/store-fitting.ts";
 import { trialOf } from "../../../../scenarios/store/trial.ts";
@@ -44,6 +48,7 @@ interface Given extends Setup {
 interface Known {
   readonly programs: StorePrograms;
   early?: EarlyCalls;
+  baseline?: Baseline | undefined;
   /** Whether the last cluster had files in its directories when it was ready. Absent: none was ready yet. */
   hasFiles?: boolean;
 }
@@ -72,8 +77,12 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
     searchScenario: storeScenario(store, OptionError),
     trial: {
       ...trial,
-      judge: (run) => trial.judge(run) ?? (needsFiles(store) && known.hasFiles === false ? { warning } : undefined),
+      judge(run) {
+        known.baseline ??= run.baseline;
+        return trial.judge(run) ?? (needsFiles(store) && known.hasFiles === false ? { warning } : undefined);
+      },
     },
+    contract: contractLinesOf(store, trial.plans[0].checks),
     possibleAbilities,
     async build() {
       if (store.go !== undefined && buildGo !== undefined) programs.built = await buildGo(name, store.go);
@@ -86,7 +95,11 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
       () => known.early?.hasFixedPorts === true,
       (cluster) =>
         testedOnce().then(() =>
-          open({ ...store, file: { ...store.file, planned: cluster.settings } }, { ...setup, known }, cluster),
+          open(
+            { ...withBaseline(store, known.baseline), file: { ...store.file, planned: cluster.settings } },
+            { ...setup, known },
+            cluster,
+          ),
         ),
     ),
   };
@@ -99,9 +112,9 @@ const possibleAbilities: readonly Ability[] = [
   ...(["powerLoss", "fullDisk", "failingSync", "slowSync", "diskDamage", "operations"] as const),
 ];
 
-const inExceptFaults = { whyNot: "the store's exceptFaults excludes it" };
+const excluded = { whyNot: "the store file excludes it" };
 
-const withoutDiskFaults = 'add "powerLoss", "slowDisk" and "failingDisk" to exceptFaults';
+const withoutDiskFaults = "name powerLoss, slowDisk and failingDisk in except";
 
 /** The abilities that only one kind of fault needs. */
 const abilitiesOfFaults: readonly (readonly [StoreFault, readonly Ability[]])[] = [
@@ -125,7 +138,7 @@ async function abilitiesOf(
       : { cut: noLinks, loss: noLinks, delay: noLinks, clog: noLinks, slowLinks: noLinks };
   const ofEtcd = { whyNot: "the drill does not know the files or the API of this store" };
   const excepted = abilitiesOfFaults.flatMap(([kind, names]) =>
-    survives(store, kind) ? [] : names.map((name) => [name, inExceptFaults] as const),
+    survives(store, kind) ? [] : names.map((name) => [name, excluded] as const),
   );
   return {
     ...all,
@@ -145,7 +158,7 @@ async function abilitiesOf(
 }
 
 async function clockOf(store: LoadedStore, programs: readonly string[]): Promise<Answer> {
-  if (!survives(store, "clockJump")) return inExceptFaults;
+  if (!survives(store, "clockJump")) return excluded;
   if (store.go !== undefined) return { whyNot: "libfaketime cannot reach a Go program; faultline sim moves its clock" };
   if (store.version === undefined) return { whyNot: "add version to the file; the drill tries libfaketime with it" };
   const scratch = createTemporaryDirectory("faultline-probe-");
@@ -187,7 +200,7 @@ async function open(
     {
       ...setup,
       launcher,
-      stopMs: store.stopMs,
+      stopMs: store.limits?.stopMs,
       withoutDiskFaults,
       hasUnknownLog: true,
       mayLeaveGroup: true,

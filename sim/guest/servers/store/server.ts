@@ -11,6 +11,7 @@ import { textsOfSettings } from "../../../../scenarios/store/settings.ts";
 import type { StoreCall } from "../../../../scenarios/store/store-calls.ts";
 import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { answerMs, StoreServer } from "../../../../scenarios/store/store-server.ts";
+import { isTrial } from "../../../../scenarios/store/trial.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
@@ -39,7 +40,7 @@ export class GuestStore extends StoreServer implements GuestServer {
     const { plan, timeline, random } = stage;
     const nodes = plan.members.flatMap((planned, position) => {
       const node = parts.nodes[position];
-      return node === undefined ? [] : new StoreNode(stage, planned, { ...node, stopMs: facts.stopMs });
+      return node === undefined ? [] : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs });
     });
     super(facts, {
       ...{
@@ -62,7 +63,8 @@ export class GuestStore extends StoreServer implements GuestServer {
   *start(): Work<string | undefined> {
     for (const node of this.nodes) node.start();
     const pause = this.#stage.plan.asksSeldom && { pauseMs: Math.max(retryMs, failoverMsOf(this.store) >> 2) };
-    const late = yield* this.untilReady({ problem: () => undefined, ...pause });
+    const wait = { problem: () => undefined, ...pause };
+    const late = yield* isTrial(this.#stage.plan) ? this.measureStart(wait) : this.untilReady(wait);
     if (late !== undefined) {
       const lines = this.nodes[this.names.indexOf(late.node)]?.lines.slice(-shownLinesMax) ?? [];
       return [late.problem, `the log of ${late.node} ${lines.length > 0 ? "ends with:" : "is empty"}`, ...lines].join(

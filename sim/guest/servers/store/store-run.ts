@@ -4,10 +4,12 @@
  */
 
 import { shellWord } from "../../../../core/text.ts";
+import { detoursOf } from "../../../../reports/socket-trace.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { MisuseError } from "../../../../scenarios/program/misuse.ts";
+import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import { factsOf, problemOfVaried } from "../../../../scenarios/store/facts.ts";
 import type { Store } from "../../../../scenarios/store/store.ts";
 import { type CallWorld, type Outcome, type StoreCall, StoreCalls } from "../../../../scenarios/store/store-calls.ts";
@@ -80,7 +82,7 @@ export class StoreRun {
     const nodes = await this.#nodesOf(store);
     const hosts = new Map(nodesOf(store).flatMap(({ name, host }, at) => [name, host].map((each) => [each, ipOf(at)])));
     const call = this.#callOf(store);
-    const parts = { ...stored, file, nodes, call };
+    const parts = { ...stored, facts: withBaseline(stored.facts, this.#plan.store?.baseline), file, nodes, call };
     const create: ServerKind<GuestStore>["create"] = (stage) => {
       this.#sandbox.connect({ network: stage.network, ip: clientsIp, hosts });
       return new GuestStore(stage, parts);
@@ -120,7 +122,7 @@ export class StoreRun {
     };
     // The sandbox has replaced this timer.
     const wait = (delayMs: number) => new Promise((resolve) => setTimeout(resolve, delayMs));
-    return new StoreCalls(store, nodesOf(store), { settle, wait, failed }).call;
+    return new StoreCalls(store, nodesOf(store), { settle, wait, detoursOf, failed }).call;
   }
 
   async #nodesOf(store: Store): Promise<readonly Omit<NodeParts, "stopMs">[]> {

@@ -5,6 +5,7 @@
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
+import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import type { StoreFacts } from "../../../../scenarios/store/facts.ts";
 import { contendedOf } from "../../../../scenarios/store/search/aimed-load.ts";
 import { storeScenario } from "../../../../scenarios/store/search/store-scenario.ts";
@@ -33,7 +34,7 @@ function profileOf({ native }: PlannedStore, facts: StoreFacts): WorldProfile {
 /** @throws BuildError */
 export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omit<GuestSubject, "planOf"> {
   const { stored, script } = keptScript(store);
-  const { facts, name } = stored;
+  const [facts, { name }] = [withBaseline(stored.facts, store.baseline), stored];
   const profile = profileOf(store, facts);
   const scenario = storeScenario(facts, BuildError);
   const withTarget = (plan: Plan): Plan => {
@@ -51,8 +52,8 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
     searched: scenario,
     scenarios: () => [scenario],
     trial() {
-      const { plans, judge } = trialOf({ ...facts, file: { name } }, randomOf);
-      return { plans: [withTarget(plans[0]), withTarget(plans[1])], judge };
+      const { plans, ...trial } = trialOf({ ...facts, file: { name } }, randomOf);
+      return { ...trial, plans: [withTarget(plans[0]), withTarget(plans[1])] };
     },
     complete: adopt,
     adopt,

@@ -2,10 +2,10 @@
  * How far a pool or a cache of a store may grow. The check `leaks` repeats the plan until the growth ends or passes that
  * limit.
  */
-import type { Store } from "../../../../scenarios/store/store.ts";
+import type { StoreLimits } from "../../../../scenarios/store/store.ts";
 import type { Holding } from "./holdings.ts";
 
-export type MayGrow = NonNullable<Store["mayGrow"]>;
+export type MayGrow = Pick<StoreLimits, "goroutines" | "descriptors" | "memoryMb">;
 
 export interface GrowthLimit {
   /** In the unit of its holding, above the count of the calm cluster. */
@@ -26,5 +26,5 @@ export function limitOf({ kind }: Holding, mayGrow: MayGrow | undefined): Growth
   const field = fields[kind];
   const value = mayGrow[field] ?? defaults[field];
   const count = kind !== "memory" ? value : value <= memoryMbMax ? value * 1_024 : Number.POSITIVE_INFINITY;
-  return { count, isStated: mayGrow[field] !== undefined, text: `mayGrow: { ${field}: ${value} }` };
+  return { count, isStated: mayGrow[field] !== undefined, text: `limits: { ${field}: ${value} }` };
 }

@@ -20,7 +20,7 @@ export default store({
   ports: ["http", "server", "gossip"],
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: 2_500,
-  startMs: 30_000,
+  limits: { startMs: 30_000 },
   version: ["consul", "version"],
   install: "micromamba install -c conda-forge consul",
 

@@ -30,11 +30,9 @@ export default store({
   nodes: 3,
   ports: ["client", "route"],
   promises: ["linearizable-writes", "durable", ...(claims === "all" ? (["monotonic-reads"] as const) : [])],
-  // A server whose disk fails switches JetStream off, or stops its Raft groups.
-  needsRestartAfterDiskError: true,
+  except: { "disk-recovery": "a server whose disk fails switches JetStream off, or stops its Raft groups" },
   failoverMs: 5_000,
-  startMs: 30_000,
-  valueBytesMax: 1_000_000,
+  limits: { startMs: 30_000, valueBytesMax: 1_000_000 },
 
   prepare({ name, host, ports, directory }, nodes) {
     const config = {

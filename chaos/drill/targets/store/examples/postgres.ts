@@ -52,8 +52,8 @@ export default store({
   nodes: hasStandby ? 2 : 1,
   ports: ["sql"],
   promises: [promise, "durable"],
-  needsRestartAfterDiskError: true,
-  startMs: 30_000,
+  except: { "disk-recovery": "after an error of its disk, a server may need a restart" },
+  limits: { startMs: 30_000 },
   version: shell("exec postgres --version"),
   install: "apt-get install postgresql, or: micromamba install -c conda-forge postgresql",
 

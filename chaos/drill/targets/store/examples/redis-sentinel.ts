@@ -13,7 +13,7 @@ export default store<"redis" | "sentinel", Redis>({
   ports: ["redis", "sentinel"],
   promises: ["durable"],
   failoverMs: 1_500,
-  startMs: 20_000,
+  limits: { startMs: 20_000 },
 
   // Both programs rewrite their files after a failover.
   prepare({ id, host, ports, directory }, [first]) {

@@ -42,7 +42,7 @@ export default store({
   ports: ["client", "quorum", "election"],
   promises: ["linearizable-writes", "durable", ...(reads === "linearizable" ? ["linearizable-reads" as const] : [])],
   failoverMs: 2_000,
-  startMs: 20_000,
+  limits: { startMs: 20_000 },
   version: [...java, "org.apache.zookeeper.version.VersionInfoMain"],
   install: "apt-get install zookeeper",
 

@@ -1,8 +1,9 @@
 /*
  * Records the connections that this process opens. Node 20 has no diagnostics channel for `Socket.connect`.
  */
+
 import { Socket } from "node:net";
-import { isRecord } from "../../../../../scenarios/shape.ts";
+import { dialedBy } from "../../../../../reports/socket-trace.ts";
 
 export interface Dial {
   /** `host:port`, or the path of a Unix socket. */
@@ -16,20 +17,11 @@ export const dials: Dial[] = [];
 export function recordDials(): void {
   Socket.prototype.connect = new Proxy(Socket.prototype.connect, {
     apply(connect, socket: Socket, args: unknown[]) {
-      const dial = { ...addressOf(args), isConnected: false };
+      const { path, host, port } = dialedBy(args);
+      const dial = { address: path ?? `${host}:${port}`, port, isConnected: false };
       dials.push(dial);
       socket.once("connect", () => Object.assign(dial, { isConnected: true }));
       return Reflect.apply(connect, socket, args);
     },
   });
-}
-
-/** The arguments are options, a path, or a port and a host. `net.connect` passes them as one list. */
-function addressOf(args: readonly unknown[]): Pick<Dial, "address" | "port"> {
-  const [first, second] = args.flat();
-  const { path, port, host } = isRecord(first)
-    ? first
-    : { path: Number.isNaN(Number(first)) && first, port: first, host: second };
-  if (typeof path === "string") return { address: path, port: undefined };
-  return { address: `${typeof host === "string" ? host : "localhost"}:${port}`, port: Number(port) };
 }

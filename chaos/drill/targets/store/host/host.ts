@@ -2,7 +2,9 @@
  * The process that runs a store file. The user's code may hang, throw outside a call, print or leave sockets open, so
  * it never runs in the drill's own process. `../store-process.ts` is the other end.
  */
+
 import { inspect } from "node:util";
+import { detoursOf } from "../../../../../reports/socket-trace.ts";
 import type { Cancel } from "../../../../../scenarios/drive/clients/member-client.ts";
 import { factsOf } from "../../../../../scenarios/store/facts.ts";
 import type { Store, StoreNodes } from "../../../../../scenarios/store/store.ts";
@@ -38,6 +40,7 @@ const world: CallWorld = {
       (thrown: unknown) => done({ thrown }),
     ),
   wait: (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs)),
+  detoursOf,
   failed: (mistake) => send({ mistake }),
   notClosed: (thrown) => process.stderr.write(`close: ${inspect(thrown)}\n`),
 };

@@ -42,7 +42,7 @@ export default store({
   ports: ["http", "raft"],
   promises: ["linearizable-writes", "linearizable-reads", "durable", "total-order", "fresh-lists"],
   failoverMs: 1_000,
-  valueBytesMax: 16_000,
+  limits: { valueBytesMax: 16_000 },
   readsAt: "forwarded",
 
   start: ({ host, ports, directory }, nodes) => [

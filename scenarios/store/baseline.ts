@@ -1,0 +1,27 @@
+/*
+ * Applies what the trial has learned about a store to its later runs, so that most files need no `limits`. A limit that
+ * the file states always wins.
+ */
+import { detourGap } from "../drive/checks/majority.ts";
+import type { Untested } from "../findings/untested.ts";
+import type { Baseline } from "../plan/plan.ts";
+import type { StoreFacts } from "./facts.ts";
+
+/** Returns the facts for all runs after the trial. */
+export function withBaseline<Facts extends StoreFacts>(store: Facts, baseline: Baseline = {}): Facts {
+  const { withoutFailover, ...limits } = baseline;
+  return { ...store, limits: { ...limits, ...store.limits }, ...(withoutFailover && { withoutFailover }) };
+}
+
+/** Twice the measured time in whole seconds, because a later start has data to load, and a later call has rivals. */
+export const limitFor = (measuredMs: number): number => Math.min(600_000, Math.ceil(measuredMs / 500) * 1_000);
+
+/** The entries that list the part `failover` of the check `majority` as not tested. */
+export const failoverGaps: { readonly [Why in NonNullable<Baseline["withoutFailover"]>]: Untested } = {
+  detours: detourGap,
+  nonVoters: {
+    ...detourGap,
+    reason:
+      "even without faults, only some majorities take writes; put the nodes that do not vote into a group of their own, or add isReady if they vote later. If all of them should vote, this is a bug of the server",
+  },
+};

@@ -1,0 +1,126 @@
+/*
+ * Reads what a store file excludes and which limits it states. Only this file knows the switches of released versions:
+ * all other code sees `except` and `limits`. A check needs no switch, because `except` takes each name of the table.
+ */
+import { historyChecks, nodeChecks } from "../drive/checks/table.ts";
+import type { Untested } from "../findings/untested.ts";
+import { promisedFaults } from "../plan/fault-fields.ts";
+import {
+  describeValue,
+  type Fields,
+  isRecord,
+  listOf,
+  objectOf,
+  oneOfTexts,
+  type Shape,
+  trueOrFalse,
+  wholeNumber,
+} from "../shape.ts";
+import { didYouMean } from "../similar-names.ts";
+import { faultNamesOfStores } from "./fault-kinds.ts";
+import type { ReleasedSwitches, Store, StoreFault, StoreLimits } from "./store.ts";
+
+/** The exceptions and limits of a store, whichever names its file uses. */
+export type Contract = Pick<Store, "except" | "limits">;
+
+const checkNames = [...historyChecks, ...nodeChecks].flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]);
+
+const exceptShape: Shape = (value, place) => {
+  if (!isRecord(value)) {
+    return {
+      place,
+      problem: `${describeValue(value)} is not an object`,
+      remedy: 'write { powerLoss: "it is a cache" }',
+    };
+  }
+  for (const [name, reason] of Object.entries(value)) {
+    if (!checkNames.includes(name) && !faultNamesOfStores.includes(name)) {
+      const choices = `use one of the checks ${checkNames.join(", ")}, or one of the faults ${faultNamesOfStores.join(", ")}`;
+      const remedy = didYouMean(name, [...checkNames, ...faultNamesOfStores], choices);
+      return { place: `${place}.${name}`, problem: "is no check and no fault of a store", remedy };
+    }
+    if (reason !== undefined && (typeof reason !== "string" || reason.trim() === "")) {
+      const remedy = "say in a few words why it does not apply; reports show that text";
+      return { place: `${place}.${name}`, problem: `${describeValue(reason)} is no reason`, remedy };
+    }
+  }
+  return undefined;
+};
+
+const milliseconds = wholeNumber({ min: 100, max: 600_000 });
+const count = wholeNumber({ min: 0, max: 1_000_000 });
+const times = { startMs: milliseconds, callMs: milliseconds, stopMs: milliseconds };
+const growths = { goroutines: count, descriptors: count, memoryMb: count };
+const valueBytesMax = wholeNumber({ min: 1_024, max: Number.MAX_SAFE_INTEGER });
+const limitsShape = objectOf({}, { ...times, ...growths, valueBytesMax });
+
+/** The fields of a store file that `contractOf` reads. */
+export const contractFields: Fields = {
+  except: exceptShape,
+  limits: (value, place) => limitsShape(isRecord(value) ? definedOf(value) : value, place),
+  ...times,
+  valueBytesMax,
+  mayGrow: objectOf({}, growths),
+  needsAllNodes: trueOrFalse,
+  worksWhenIdle: trueOrFalse,
+  needsRestartAfterDiskError: trueOrFalse,
+  exceptFaults: listOf(oneOfTexts(promisedFaults)),
+} satisfies { readonly [Name in keyof Required<Contract & ReleasedSwitches>]: Shape };
+
+/** The file must have the shape of `contractFields`. */
+export function contractOf(file: Contract & ReleasedSwitches): Required<Contract> {
+  const {
+    exceptFaults = [],
+    needsAllNodes,
+    worksWhenIdle,
+    needsRestartAfterDiskError,
+    except = {},
+    limits = {},
+  } = file;
+  return {
+    except: {
+      ...Object.fromEntries(exceptFaults.map((kind) => [kind, "exceptFaults names it"])),
+      ...(needsAllNodes && { failover: "needsAllNodes is true" }),
+      ...(worksWhenIdle && { idle: "worksWhenIdle is true" }),
+      ...(needsRestartAfterDiskError && { "disk-recovery": "needsRestartAfterDiskError is true" }),
+      ...definedOf(except),
+    },
+    limits: { ...releasedLimitsOf(file), ...definedOf(limits) },
+  };
+}
+
+const releasedLimitsOf = ({ startMs, callMs, stopMs, valueBytesMax, mayGrow }: ReleasedSwitches): StoreLimits =>
+  definedOf({ startMs, callMs, stopMs, valueBytesMax, ...mayGrow });
+
+const definedOf = (fields: object) => Object.fromEntries(Object.entries(fields).filter(([, it]) => it !== undefined));
+
+/** Names a limit that the file gives twice, with different values. */
+export function contractProblemOf(file: Contract & ReleasedSwitches): string | undefined {
+  const stated = new Map(Object.entries(contractOf(file).limits));
+  const [name, value] = Object.entries(releasedLimitsOf(file)).find(([key, it]) => stated.get(key) !== it) ?? [];
+  return (
+    name &&
+    `store.limits.${name}: is ${stated.get(name)}, but the file also sets ${name} to ${value}; keep only the one in limits`
+  );
+}
+
+/** @param name of a check, of a part of one, or of a fault */
+export const excepts = ({ except }: Contract, name: string): boolean => except?.[name] !== undefined;
+
+/** A power loss is a kill too. */
+export const survives = (contract: Contract, kind: StoreFault): boolean =>
+  !excepts(contract, kind) && (kind !== "powerLoss" || !excepts(contract, "kill"));
+
+/** The entries with which each run lists the exceptions as not tested. */
+export const exceptionsOf = ({ except = {} }: Contract): Untested[] =>
+  Object.entries(except).map(([name, reason]) => ({
+    kind: checkNames.includes(name) ? "check" : "fault",
+    name,
+    reason: `the store file excludes ${subjectOf(name)}: ${reason}`,
+    isLasting: true,
+  }));
+
+function subjectOf(name: string): string {
+  const whole = [...historyChecks, ...nodeChecks].find(({ parts = {} }) => name in parts);
+  return whole === undefined ? "it" : `this part of ${whole.name}`;
+}

@@ -1,0 +1,53 @@
+/*
+ * Runs the store of server/ in each world.
+ */
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
+import { scenario } from "../../../scenarios/authoring/define-scenario.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { guestScope } from "../../../sim/guest/scope.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { builtProgram } from "../../kit/build.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+
+export type World = "wasm" | "native" | "drill";
+
+/** What differs from a correct store of keys whose only node is killed once. */
+export interface Case extends Partial<Pick<Plan, "faults" | "audits" | "checks">> {
+  /** Of server/store.mjs. */
+  readonly settings?: { readonly [name: string]: string };
+}
+
+export const restartOf = (node: string) => [at(500).kill(node), at(600).restart(node)];
+export const shutdown = [at(500).shutDown("n1", { withinMs: 1_000 }), at(600).restart("n1")];
+
+/** The text of `--target`. */
+export function targetOf(settings: Case["settings"]): string {
+  const pairs = Object.entries({ flaw: "none", ...settings }).map((pair) => pair.join("="));
+  return `${join(import.meta.dirname, "server/store.mjs")}:${pairs.join()}`;
+}
+
+/** Runs the command in a new folder with these files. */
+export const faultline = (args: readonly string[], files = {}) =>
+  spawnSync(process.execPath, [builtProgram, ...args], { cwd: temporaryFolder(files), encoding: "utf8" });
+
+/** Only a drill has a trial before the run. */
+export async function runIn(
+  world: World,
+  { settings, faults = restartOf("n1"), audits = [], checks }: Case,
+): Promise<Pick<RunResult, "verdict" | "checks" | "untested" | "overrun">> {
+  const given = scenario({ name: "checked", faults, durationMs: 1_500, ...(checks && { checks }) });
+  const target = targetOf(settings);
+  if (world !== "drill") {
+    const subject = subjectOf((await guestOfTarget(target, world)) ?? expect.unreachable("a store is a guest"));
+    return guestScope.run({ ...subject.planOf(given, 1), audits });
+  }
+  const files = { "plan.json": JSON.stringify({ ...generateDrill(given, 1), audits }) };
+  const { stdout, stderr } = faultline(["drill", "--plan", "plan.json", "--target", target, "--json"], files);
+  return JSON.parse(stdout.split("\n").find((line) => line.includes('"checks"')) ?? expect.unreachable(stderr));
+}

@@ -1,0 +1,64 @@
+/*
+ * `except` and `limits` of a store file, and the switches of released versions.
+ */
+import { expect, test } from "vitest";
+import { seededRandom } from "../../chaos/member/random.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import { exceptionsOf } from "../../scenarios/store/contract.ts";
+import { factsOf, validStore } from "../../scenarios/store/facts.ts";
+import { Settings } from "../../scenarios/store/settings.ts";
+import { planOnStore } from "../../scenarios/store/store-plan.ts";
+import { drillPlanOf } from "../chaos/drill/drill-plan.ts";
+import { partsOfSubject } from "../harness/store-facts.ts";
+
+const read = (parts: object) =>
+  factsOf(
+    validStore(
+      { default: { ...partsOfSubject({ kind: "store" }), connect: () => undefined, ...parts } },
+      new Settings([]),
+    ),
+  );
+
+test("the released limits give the same facts as `limits`", () => {
+  const times = { startMs: 9_000, callMs: 3_000, stopMs: 500, valueBytesMax: 2_000 };
+  const facts = read({ ...times, mayGrow: { goroutines: 5 } });
+  expect([facts, facts.limits]).toEqual([read({ limits: facts.limits }), { ...times, goroutines: 5 }]);
+});
+
+test.each([
+  [{ needsAllNodes: true }, "check", "failover", "this part of majority: needsAllNodes is true"],
+  [{ worksWhenIdle: true }, "check", "idle", "it: worksWhenIdle is true"],
+  [
+    { needsRestartAfterDiskError: true },
+    "check",
+    "disk-recovery",
+    "this part of progress: needsRestartAfterDiskError is true",
+  ],
+  [{ exceptFaults: ["pause"] }, "fault", "pause", "it: exceptFaults names it"],
+  [{ except: { idle: "it compacts", leaks: undefined }, worksWhenIdle: true }, "check", "idle", "it: it compacts"],
+])("%j is listed as not tested", (parts, kind, name, reason) => {
+  expect(exceptionsOf(read(parts))).toMatchObject([{ kind, name, reason: `the store file excludes ${reason}` }]);
+});
+
+test.each([
+  ["fillDisk", ["failSync", "kill"]],
+  ["failingDisk", ["kill"]],
+])("a file that excludes %s gets only %j", (name, kept) => {
+  const plan = drillPlanOf(
+    [at(1).fillDisk("n1"), at(2).failSync("n1", { persistent: false }), at(3).kill("n1")],
+    1_000,
+  );
+  const faults = kept.map((fault) => ({ fault: { fault } }));
+  expect(planOnStore(plan, read({ except: { [name]: "why" } }), seededRandom)).toMatchObject({ faults });
+});
+
+test.each([
+  [{ except: ["idle"] }, /store.except: .*not an object/],
+  [{ except: { powerloss: "a cache" } }, /store.except.powerloss: .*powerLoss/],
+  [{ except: { idle: true } }, /store.except.idle: true is no reason/],
+  [{ except: { idle: " " } }, /is no reason/],
+  [{ limits: { start: 5 } }, /store.limits.start: .*startMs/],
+  [{ limits: { callMs: 5_000 }, callMs: 3_000 }, /store.limits.callMs: is 5000, but .* 3000; keep only/],
+])("%j is refused", (parts, message) => {
+  expect(() => read(parts)).toThrow(message);
+});
