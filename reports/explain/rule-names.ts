@@ -78,7 +78,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "a member crashed": "member-stopped members-stay-up correct-member-ended exception assertion",
   "a member cannot start": "member-refused-to-start log-refused crash-taken-for-damage",
   "a member did not shut down in order": "shutdown-error shutdown-late",
-  "a member hit an internal error": "survived-panic",
+  "a member hit an internal error": "survived-panic sanitizer-report",
   "members lose messages without a fault": "peer-frame-rejected connections-break",
   "history was compacted too early": "retention-broken",
   "a fault did not reach its node": "faults-take-effect",

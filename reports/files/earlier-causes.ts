@@ -2,6 +2,7 @@
  * Decides whether a directory of an earlier format excuses a finding. It excuses the violation that it can have recorded,
  * and what the run proves to be the same damage.
  *
+ * Version 4 had the function of a crash or a panic without its line, and further lines of the log.
  * Version 3 had the last line of a crash, the line of an assertion, one leak of a run, and no evidence for a halt.
  * Versions 1 and 2 also gave a run one cause for all checks of the stored data, and did not tell a crash of all members
  * from that of one.
@@ -18,11 +19,11 @@ import { fileNameOf } from "./run-directory.ts";
 export type EarlierRecord = { readonly plan: AnyPlan } & (
   | { readonly version: 1; readonly name: string }
   | { readonly version: 2; readonly cause: string }
-  | { readonly version: 3; readonly cause: string; readonly example: string }
+  | { readonly version: 3 | 4; readonly cause: string; readonly example: string }
 );
 
 export function excuses(record: EarlierRecord, present: Finding): boolean {
-  if (record.version === 3) return excusesInVersion3(record, present);
+  if ("example" in record) return (record.version === 3 ? excusesInVersion3 : excusesInVersion4)(record, present);
   const finding = { ...present, ...asOfVersion3(present) };
   if (!hasCrashOf(record.plan, finding)) return false;
   const recorded = finding.recordedAs?.flatMap(({ check, onset }) => recordedEvidenceOf(check, onset)) ?? [
@@ -33,6 +34,22 @@ export function excuses(record: EarlierRecord, present: Finding): boolean {
   const { rule, place } = finding.violation;
   if (rule === "lost-write" || place !== undefined) return false;
   return recorded.some((evidence) => fileNameOf(causeOfVersion1(evidence)) === record.name);
+}
+
+function excusesInVersion4({ cause, example }: { readonly cause: string; readonly example: string }, finding: Finding) {
+  const { violation } = finding;
+  if (violation.signature === undefined) return finding.isVague !== true && finding.cause === cause;
+  if (violation.signature.earlier === undefined) return false;
+  const { reason, others, lines, function: name, literal } = violation.signature.earlier;
+  const rule = `${causeTextOf({ ...finding, violation: { ...violation, identity: "" } })}: `;
+  const place = name !== undefined && cause.endsWith(` at ${name}`) ? ` at ${name}` : "";
+  const words = cause.slice(rule.length, cause.length - place.length);
+  if (!cause.startsWith(rule) || !others.every((other) => words.includes(other))) return false;
+  const parts = [reason, ...lines].flatMap((line) => line.split("; "));
+  // The example has the numbers of an assertion's condition, so the record hides no other of its function.
+  if (literal !== undefined && words.startsWith(reason) && !`${example};`.includes(`${literal};`)) return false;
+  if (words.split("; ").every((part) => parts.includes(part))) return true;
+  return words.startsWith(`${reason}; `) && (name === undefined || place !== "");
 }
 
 function asOfVersion3({ check, violation, circumstance, earlierCircumstance = circumstance }: Evidence): Evidence {

@@ -1,6 +1,7 @@
 /*
  * The causes that a command excuses. Each has a directory of known-failures.ts with one more file, cause.json. A finding
- * is known only if it has exactly the recorded cause: the same rule, with the same evidence.
+ * is known only if it has exactly the recorded cause: the same rule, with the same evidence. Only a line of the
+ * source may have moved (source-anchors.ts).
  *
  * `--excuse` adds a new cause to its directory, so a second attempt passes. `--accepted` writes it below `--out` instead.
  */
@@ -8,7 +9,8 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
-import type { Finding } from "../../scenarios/findings/causes.ts";
+import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
+import { signatureText } from "../../scenarios/log/signature.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { UsageError } from "../exit-code.ts";
@@ -16,17 +18,24 @@ import { type EarlierRecord, excuses } from "./earlier-causes.ts";
 import { KnownFailures } from "./known-failures.ts";
 import { isSameFile, replaceTextFile, requireWritableDirectory } from "./output.ts";
 import { fileNameOf } from "./run-directory.ts";
+import { type Anchor, isAnchor, Sources } from "./source-anchors.ts";
 import { readJsonFile } from "./text-file.ts";
 
 const format = "faultline-cause";
-/** Version 1 has no cause.json: the name of its directory is its cause. earlier-causes.ts has the meaning of 1 to 3. */
-const version = 4;
+/** Version 1 has no cause.json: the name of its directory is its cause. earlier-causes.ts has the meaning of 1 to 4. */
+const version = 5;
 const nameLengthMax = 120;
 /** The folder of `--out` for the causes that `--accepted` lacks. */
 const proposalsFolder = "new-causes";
 
 const vagueRemedy =
   "other bugs can have this cause too, so it cannot be accepted. A crash or a halt gets a cause of its own if the server logs its reason";
+
+/** The field `source` of a cause whose source files were found. */
+interface Anchored {
+  readonly causeWithoutLines: string;
+  readonly anchors: readonly Anchor[];
+}
 
 export class KnownCauses {
   readonly #failures: KnownFailures;
@@ -39,6 +48,8 @@ export class KnownCauses {
   /** The directories at the start. A cause that this search adds stays new to it. */
   readonly #names: readonly string[];
   readonly #nameByCause = new Map<string, string>();
+  readonly #anchored = new Map<string, Anchored & { readonly plan: AnyPlan }>();
+  readonly #sources = new Sources();
   readonly #earlier = new Map<string, EarlierRecord>();
 
   /** @throws UsageError for a damaged cause.json, and if the command would write its results into the directory */
@@ -55,25 +66,38 @@ export class KnownCauses {
     for (const name of this.#names) {
       const file = causeFileIn(failures.directoryOf(name));
       const record = existsSync(file) ? readCause(file) : ({ version: 1, name } as const);
-      if (record.version === version) this.#nameByCause.set(record.cause, name);
-      else this.#earlier.set(name, { ...record, plan: failures.planOf(name) });
+      if (record.version !== version) this.#earlier.set(name, { ...record, plan: failures.planOf(name) });
+      else if (record.source === undefined) this.#nameByCause.set(record.cause, name);
+      else this.#anchored.set(name, { ...record.source, plan: failures.planOf(name) });
     }
   }
 
   /** The name of the directory that excuses the finding; undefined if its cause is new. */
   nameOf(finding: Finding): string | undefined {
-    const name = finding.isVague ? undefined : this.#nameByCause.get(finding.cause);
+    const name = finding.isVague ? undefined : (this.#nameByCause.get(finding.cause) ?? this.#anchoredNameOf(finding));
     return name ?? [...this.#earlier].find(([, record]) => excuses(record, finding))?.[0];
   }
 
+  #anchoredNameOf(finding: Finding): string | undefined {
+    const place = finding.violation.signature?.place ?? [];
+    const general = withoutLines(finding);
+    return [...this.#anchored].find(
+      ([, { causeWithoutLines, anchors, plan }]) =>
+        causeWithoutLines === general && this.#sources.isAt(place, anchors, plan),
+    )?.[0];
+  }
+
   /** Stores a new cause, or a smaller plan for it. */
-  offer({ cause, violation, isVague }: Finding, plan: AnyPlan): void {
+  offer(finding: Finding, plan: AnyPlan): void {
+    const { cause, violation, isVague } = finding;
     if (isVague) return void this.#refused.add(cause);
     const name = directoryNameOf(cause);
     const failures = this.#proposals === undefined ? this.#failures : new KnownFailures(this.#proposals, "--out");
     requireWritableDirectory(failures.flag, failures.directoryOf(name));
+    const anchors = this.#sources.anchorsOf(violation.signature?.place ?? [], plan);
+    const source = anchors && { causeWithoutLines: withoutLines(finding), anchors };
     // It comes before the plan, because a directory with only a plan is of version 1.
-    const text = `${JSON.stringify({ format, version, cause, example: violation.text }, undefined, 2)}\n`;
+    const text = `${JSON.stringify({ format, version, cause, example: violation.text, source }, undefined, 2)}\n`;
     replaceTextFile(causeFileIn(failures.directoryOf(name)), text, { sync: true });
     failures.offer(name, plan);
     if (failures !== this.#failures) this.#proposed.add(name);
@@ -105,6 +129,22 @@ export class KnownCauses {
   }
 }
 
+function withoutLines(finding: Finding): string {
+  const { signature } = finding.violation;
+  if (signature === undefined) return finding.cause;
+  const identity = signatureText({
+    ...signature,
+    place: signature.place.map((frame) => ({ ...frame, line: undefined })),
+  });
+  return causeTextOf({ ...finding, violation: { ...finding.violation, identity } });
+}
+
+const isAnchored = (value: unknown): value is Anchored =>
+  isRecord(value) &&
+  typeof value["causeWithoutLines"] === "string" &&
+  Array.isArray(value["anchors"]) &&
+  value["anchors"].every(isAnchor);
+
 /** The hash keeps causes apart whose names are equal, gives all shards the same name, and spares earlier versions. */
 const directoryNameOf = (cause: string): string =>
   `${fileNameOf(cause).slice(0, nameLengthMax)}-${createHash("sha256").update(`${version} ${cause}`).digest("hex").slice(0, 6)}`;
@@ -114,11 +154,13 @@ const causeFileIn = (directory: string): string => join(directory, "cause.json")
 function readCause(file: string) {
   const record = readJsonFile(file);
   const fields = isRecord(record) && record["format"] === format ? record : undefined;
-  const { version: found, cause, example } = fields ?? {};
-  const isReadable = found === 2 || found === 3 || found === version;
-  if (isReadable && typeof cause === "string") {
-    if (found === version) return { version, cause } as const;
-    return found === 2 ? ({ version: 2, cause } as const) : ({ version: 3, cause, example: String(example) } as const);
+  const { version: found, cause, example, source } = fields ?? {};
+  const isReadable = found === 2 || found === 3 || found === 4 || found === version;
+  if (isReadable && typeof cause === "string" && (source === undefined || isAnchored(source))) {
+    if (found === version) return { version, cause, source } as const;
+    return found === 2
+      ? ({ version: 2, cause } as const)
+      : ({ version: found, cause, example: String(example) } as const);
   }
   const problem = fields === undefined || isReadable ? "is not a known cause" : `has version ${JSON.stringify(found)}`;
   throw new UsageError(

@@ -4,6 +4,7 @@
  */
 
 import type { HistoryEvent } from "../history/history.ts";
+import type { Signature } from "../log/signature.ts";
 import type { Anomaly, Judgement } from "../workload/workload.ts";
 
 /** Only "holds" passes. "unknown": a limit was reached, or the history shows too little. */
@@ -37,10 +38,12 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels">
   /** Where a member or a program failed: a place in its code, an exercise, or which command ended how. */
   readonly place?: string;
   /**
-   * What tells this bug from others that break the same rule. It has no time, path or line, and takes the place of
+   * What tells this bug from others that break the same rule. It has no time or path, and takes the place of
    * `message` and `place` in the cause.
    */
   readonly identity?: string;
+  /** For a crash or an exception: the parts of its `identity`, by which a recorded cause is recognized. */
+  readonly signature?: Signature;
   /** For a halt in the simulator: the functions in which goroutines are blocked. */
   readonly blockedIn?: readonly string[];
   /** The same for the nodes other than `member`, to which it may have passed its call. */

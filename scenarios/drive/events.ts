@@ -3,15 +3,15 @@
  * checks/table.ts judge them. An event has facts; a check makes the text.
  */
 import type { Violation } from "../check/verdict.ts";
-import type { LogEntry } from "../log/entries.ts";
+import type { ExceptionEntry } from "../log/entries.ts";
 import type { Assertion, Circumstances } from "./assertions.ts";
 import type { End } from "./process-ends.ts";
 
 /** One observation of a node. */
 export type NodeEvent =
   | { readonly type: "ended"; readonly node: string; readonly end: End; readonly atMs: number }
-  /** A process has logged a runtime error. */
-  | ({ readonly type: "exception"; readonly node: string; readonly entry: LogEntry } & Circumstances)
+  /** A process has logged an exception. It may have handled it, and the event can come before or after its end. */
+  | ({ readonly type: "exception"; readonly node: string; readonly entry: ExceptionEntry } & Circumstances)
   /** Without `assertion`, a process that has assertions starts. */
   | ({ readonly type: "assertion"; readonly node: string; readonly assertion: Assertion | undefined } & Circumstances)
   /** A log line whose meaning only one kind of server knows, such as etcd's report of a lost state. */

@@ -3,6 +3,7 @@
  * then "server stopped". Errors about the network do not either, because each fault causes some.
  */
 import type { LogEntry } from "./entries.ts";
+import { isBug } from "./runtimes/expected.ts";
 
 export interface EndReason {
   readonly reason: LogEntry;
@@ -20,11 +21,12 @@ const othersMax = 3;
 
 /** Undefined if the log names no reason. */
 export function endReasonOf(log: readonly LogEntry[]): EndReason | undefined {
-  const final = log.findLastIndex((entry) => entry.endsProcess);
+  const final = log.findLastIndex((entry) => entry.exception?.ends === "process");
   const entries = log.slice(0, final < 0 ? undefined : final + 1).filter((entry) => !saysNothing(entry));
   const last = entries.at(-1);
   if (last === undefined) return undefined;
-  if (last.isRuntimeError && last.level !== "routine") return { reason: last, others: [] };
+  if (last.exception !== undefined && isBug(last.exception) && last.level !== "routine")
+    return { reason: last, others: [] };
   const isFailure = (entry: LogEntry): boolean =>
     reportsError(entry) && (entry === last || entry.level === "fatal" || !isOfNetwork(entry));
   // Go's `log.Fatal` names no level, so each such entry just before the end can be the reason.
@@ -37,14 +39,30 @@ export function endReasonOf(log: readonly LogEntry[]): EndReason | undefined {
   const failure = failures.findLast(({ level }) => level === "fatal") ?? failures.at(-1);
   const reason = failure ?? recent.findLast(({ level, message }) => level === undefined || errorWords.test(message));
   if (reason === undefined) return undefined;
-  const before = entriesBefore(entries, reason, lead).filter(reason.level === undefined ? isSuspect : isFailure);
+  const isRelated = (entry: LogEntry): boolean => {
+    // An exception has a place, which tells it from other bugs.
+    if (reason.exception !== undefined) return announces(entry, reason);
+    if (entry.exception?.ends === "thread") return false;
+    // A step of a shutdown can fail too, and so can follow the true reason.
+    const startsShutdown = log
+      .slice(log.indexOf(entry), log.indexOf(reason))
+      .some((it) => stepOfShutdown.test(it.message));
+    const mayBeReason = startsShutdown || (failure === undefined && entry.atSeconds !== undefined);
+    return reason.level === undefined && mayBeReason ? isSuspect(entry) : isFailure(entry);
+  };
+  const before = entriesBefore(entries, reason, lead).filter(isRelated);
   const after = entries.slice(entries.indexOf(reason) + 1).filter(isSuspect);
-  // zap logs the message of a panic with its error, and then raises the panic.
   const others = [...before.slice(-othersMax), ...after.slice(-othersMax)].filter(
     (it) => !reason.message.includes(it.message),
   );
   return { reason, others, ...(failure === undefined && { isGuess: true }) };
 }
+
+/** A logger such as zap, or a handler that recovers, logs the value of a panic and then raises it. */
+export const announces = (entry: LogEntry, panic: LogEntry): boolean =>
+  reportsError(entry) &&
+  panic.message.startsWith("panic: ") &&
+  entry.message.includes(panic.message.replace(/^panic: | \[recovered.*/g, ""));
 
 function entriesBefore(entries: readonly LogEntry[], end: LogEntry, within: typeof lead): LogEntry[] {
   const position = entries.indexOf(end);
@@ -82,7 +100,7 @@ const emptyWords = new Set(
 );
 
 /** Such as "server stopped", "releasing the lock", "exiting due to an error" or "listening on 10.0.0.1:80". */
-export const saysNothing = (entry: Pick<LogEntry, "level" | "message" | "function">): boolean =>
+export const saysNothing = (entry: Pick<LogEntry, "level" | "message" | "exception">): boolean =>
   hasOnlyEmptyWords(entry) ||
   usage.test(entry.message) ||
   (stepOfShutdown.test(entry.message) && !reportsError(entry) && !entry.message.includes(":"));
@@ -91,7 +109,7 @@ export const saysNothing = (entry: Pick<LogEntry, "level" | "message" | "functio
 const usage = /^usage(?: of \S+)?:/i;
 const stepOfShutdown = /^(?:stopp|clos|flush|releas|remov|sav|drain)(?:ing|ed) /i;
 
-const hasOnlyEmptyWords = ({ message, function: name }: Pick<LogEntry, "message" | "function">): boolean =>
-  (name === undefined || !message.startsWith("panic")) &&
+const hasOnlyEmptyWords = ({ message, exception }: Pick<LogEntry, "message" | "exception">): boolean =>
+  (exception === undefined || (exception.kind === "error" && exception.ends === "unknown")) &&
   !/\b(?:error|errno)[ :#]+\d/i.test(message) &&
   (message.toLowerCase().match(/(?<![\p{L}\d])\p{L}+(?![\p{L}\d])/gu) ?? []).every((word) => emptyWords.has(word));

@@ -69,10 +69,12 @@ function pairsOf(text: string): Fields | undefined {
 
 const messageFields = "msg message @message M event error error.message errors err reason cause panic exception";
 const levelFields = "level @level lvl severity levelname L";
-const stackFields = "stack stacktrace stack_trace";
+const stackFields = "stack stacktrace stack_trace error.stack_trace exc_info traceback";
 const knownFields = new Set(
   `${messageFields} ${levelFields} ${stackFields} ts time logger @module target hostname`.split(" "),
 );
+
+const stackInText = /\n+((?:goroutine \d|[\t ]+at \S).*)/s;
 
 function lineOfFields(outer: Fields): LogLine | undefined {
   // Rust's tracing has the message in an inner object.
@@ -85,9 +87,11 @@ function lineOfFields(outer: Fields): LogLine | undefined {
     });
   const words = textsOf(messageFields);
   if (words.length === 0) return undefined;
-  const [message = "", stackInMessage] = words.join(": ").split(/\n+(?=goroutine \d)/);
+  const [message = "", stackInMessage] = words.join(": ").split(stackInText);
   const level = levels.get(textsOf(levelFields)[0]?.toLowerCase() ?? "");
-  const [stack = stackInMessage] = textsOf(stackFields);
+  // pino and winston keep the stack inside the error.
+  const inner = Object.values(fields).map((value) => (isRecord(value) ? value["stack"] : undefined));
+  const [stack = stackInMessage] = [...textsOf(stackFields), ...inner.filter((it) => typeof it === "string")];
   // Any field of an error can name it, as in invariant="terms only grow". A field with a digit is a value.
   const names = Object.entries(level === "error" || level === "fatal" ? fields : {}).flatMap(([name, value]) =>
     typeof value === "string" && /^\D+$/.test(value) && !knownFields.has(name) ? `${name}=${value}` : [],
@@ -128,3 +132,11 @@ function lineOfText(text: string): LogLine {
   const [, word = ""] = /^(fatal|panic|error|warning)(?: error)?:/i.exec(message) ?? [];
   return { level: level ?? levels.get(word.toLowerCase()), message: message.replaceAll("\t", " ") };
 }
+
+/** Matches a line that continues the entry before it. */
+export const laterLine =
+  /^(?:$|\s|}$|goroutine \d|\S+\.go:\d+ \(0x|created by |\[signal |Caused by:|note: |stack backtrace:|Node\.js v|During handling of|The above exception)/;
+
+/** Whether the line belongs to a stack, and is no message of its own. */
+export const isStackLine = (line: string): boolean =>
+  laterLine.test(line) || /^[\w./-]+\.\S+\(.*\)$|^panic\(|^[\w/-]+\.[\w./()*-]+$/.test(line);

@@ -365,7 +365,7 @@ test("a recovered panic has the place of its origin, and its cause of version 2 
   const causeAt = (place: string) => `members-stay-up: panic: runtime error: nil [recovered] at ${place}`;
   const record = { version: 2, cause: causeAt("zap.Panic"), plan: quietPlan([]) } as const;
   expect(findings.map((it) => [it.cause, excuses(record, it)])).toEqual([
-    [causeAt("mvcc.put").replace(" [recovered]", ""), true],
+    [causeAt("mvcc.put (a.go:1)").replace(" [recovered]", ""), true],
   ]);
 });
 
@@ -500,7 +500,7 @@ describe("known causes", () => {
 
   test.each([
     ["<<<<<<< HEAD", "cause.json"],
-    ['{"format":"faultline-cause","version":5}', "cause.json has version 5"],
+    ['{"format":"faultline-cause","version":6}', "cause.json has version 6"],
     ['{"format":"faultline-cause","version":"2"}', 'cause.json has version "2"'],
   ])("refuse the record %s", (text, message) => {
     const path = directoryWith("one");

@@ -27,7 +27,9 @@ const panic = [
 test("the stack of a crash is that of the failed goroutine, of a JSON field, or of a Node error", () => {
   expect(stackOf('{"msg":"ready"}', ...panic, "", "goroutine 1 [select]:", "main.main()")).toBe(panic.join("\n"));
   expect(stackOf('{"level":"fatal","msg":"bad","stacktrace":"a\\n\\tb"}')).toBe("bad\na\n\tb");
-  expect(stackOf("TypeError: x", "    at f (a.js:1)", "", "Node.js v24")).toBe("TypeError: x\n    at f (a.js:1)");
+  expect(stackOf("TypeError: x", "    at f (a.js:1)", "", "Node.js v24")).toBe(
+    "TypeError: x\n    at f (a.js:1)\n\nNode.js v24",
+  );
   expect(stackOf('{"level":"info","msg":"ready"}')).toBeUndefined();
 });
 
@@ -43,7 +45,7 @@ test("each cause of a run has its own place on the page, and a panic shows its s
   const anchors = findingsOf(run).map(({ cause }) => causeAnchor(cause));
   expect(anchors.length).toBeGreaterThan(1);
   expect(page.match(/(?<= id=")cause-\w+/g)).toEqual(anchors);
-  const anchor = causeAnchor("members-stay-up: panic: nil pointer at main.apply");
+  const anchor = causeAnchor("members-stay-up: panic: nil pointer at main.apply (apply.go:12)");
   expect(page).toContain(`href="#${anchor}"`);
   const section = page.split(` id="${anchor}"`)[1]?.split("</section>")[0];
   expect(section).toMatch(/a member crashed<\/h3>.*<pre class="stack">panic: nil pointer.*apply\.go:12/s);

@@ -5,9 +5,8 @@
 import type { Violation } from "../../../scenarios/check/verdict.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import { isOfNetwork, reportsError } from "../../../scenarios/log/end-reason.ts";
-import { isStackLine } from "../../../scenarios/log/entries.ts";
 import { identityOf } from "../../../scenarios/log/identity.ts";
-import { logLineOf } from "../../../scenarios/log/lines.ts";
+import { isStackLine, logLineOf } from "../../../scenarios/log/lines.ts";
 import { groupBy } from "../groups.ts";
 import type { TimedStep } from "./fault-steps.ts";
 

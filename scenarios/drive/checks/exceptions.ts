@@ -3,68 +3,144 @@
  */
 import type { Violation } from "../../check/verdict.ts";
 import type { Untested } from "../../findings/untested.ts";
+import { announces } from "../../log/end-reason.ts";
+import type { ExceptionEntry, LogEntry } from "../../log/entries.ts";
 import { identityOf } from "../../log/identity.ts";
-import { diskError } from "../assertions.ts";
+import { plainLineOf } from "../../log/lines.ts";
+import { placeOf, placeText } from "../../log/places.ts";
+import { followsPanic, isBrokenConnection, isBug, isDiskError, isInterruption } from "../../log/runtimes/expected.ts";
+import type { Exception } from "../../log/runtimes/runtime.ts";
+import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import type { NodeEvent } from "../events.ts";
-import { identityOfEnd, logMessageOf, shortened, stackFrom } from "../logs/crash-log.ts";
+import { isSuccess } from "../exit.ts";
+import { endingEntryIn, logMessageOf, shortened, stackOf } from "../logs/crash-log.ts";
+import type { End } from "../process-ends.ts";
 import { conclusionOf } from "./conclusion.ts";
 import type { NodeCheck } from "./row.ts";
 
-type Exception = Extract<NodeEvent, { type: "exception" }>;
+type Logged = Extract<NodeEvent, { type: "exception" }>;
+
+/** The end of a process, which the check `members-stay-up` judges together with its reason. */
+interface LastWords {
+  readonly node: string;
+  readonly lines: ReadonlySet<string>;
+  readonly reason: LogEntry | undefined;
+}
 
 /** Each node keeps its first violation of a kind. */
 export const exceptions: NodeCheck<"logs"> = {
   name: "member-logs",
-  meaning: "No member logs an error that no client sees, such as a survived panic or a loss of state.",
+  meaning: "No member logs an error that no client sees, such as a survived panic, a dead thread or a loss of state.",
   needs: ["logs"],
   isOfServer: true,
   begin({ names }) {
-    const violations = new Map<string, Violation>();
-    const setAside = new Set<string>();
-    const keep = (violation: Violation): void => {
-      const key = `${violation.member} ${violation.rule} ${violation.identity}`;
-      if (!violations.has(key)) violations.set(key, violation);
-    };
+    const alarms: Violation[] = [];
+    const logged: Logged[] = [];
+    const ends: LastWords[] = [];
     return {
       note(event) {
-        if (event.type === "alarm") keep(event.violation);
-        if (event.type !== "exception") return;
-        if (isOfBrokenDisk(event)) setAside.add(identityOf(event.entry.message));
-        else keep(violationOf(event));
+        if (event.type === "alarm") alarms.push(event.violation);
+        if (event.type === "exception" && isUnexpected(event.entry.exception)) logged.push(event);
+        if (event.type === "ended" && hasFailed(event.end)) ends.push(lastWordsOf(event.node, event.end));
       },
-      conclude: () => ({
-        ...conclusionOf({
-          violations: [...violations.values()],
-          judged: names.length,
-          evidence: "no member logged a panic or another error that clients cannot see",
-          lack: "the run has no node",
-        }),
-        gaps: [...setAside].map(gapOf),
-      }),
+      conclude() {
+        const survived = logged.filter(
+          ({ node, entry }) => !ends.some((end) => end.node === node && explains(entry, end)),
+        );
+        const violations = [...alarms, ...survived.filter((it) => !isOfBrokenDisk(it)).map(violationOf)];
+        const setAside = survived.filter(isOfBrokenDisk).map(({ entry }) => identityOf(entry.message));
+        return {
+          ...conclusionOf({
+            violations: firstOfEachKind(violations),
+            judged: names.length,
+            evidence: "no member logged a panic or another error that clients cannot see",
+            lack: "the run has no node",
+          }),
+          gaps: [...new Set(setAside)].map(gapOf),
+        };
+      },
     };
   },
 };
 
-const isOfBrokenDisk = ({ entry, hasDiskFailed }: Exception): boolean =>
-  hasDiskFailed === true && !entry.isRuntimeError && diskError.test(entry.message);
+/** A bug counts even if the server has caught it. Another exception counts if it has ended something. */
+function isUnexpected(exception: Exception): boolean {
+  if (isBug(exception)) return true;
+  const isUncaught = exception.ends === "thread" || exception.ends === "process";
+  return isUncaught && !isBrokenConnection(exception) && !isInterruption(exception) && !followsPanic(exception);
+}
+
+const hasFailed = ({ status, reason }: End): boolean => reason !== "stopped" && !isSuccess(status);
+
+const lastWordsOf = (node: string, { log }: End): LastWords => ({
+  node,
+  lines: new Set(log.map(plainLineOf)),
+  reason: endingEntryIn(log),
+});
+
+/** Whether the exception is the reason of that end. */
+function explains(entry: ExceptionEntry, { lines, reason }: LastWords): boolean {
+  const written = entry.lines.filter((line) => line !== "");
+  // An end has only the last lines of the log, and a dump of all goroutines can be longer.
+  if (!lines.has(entry.lines[0]))
+    return (
+      entry.exception.ends === "process" &&
+      written.length >= lines.size &&
+      written.slice(-1).some((line) => lines.has(line))
+    );
+  if (reason?.exception === undefined) return false;
+  if (reason.exception.ends === "process" && announces(entry, reason)) return true;
+  return (
+    entry.message === reason.message && placeText(placeOf(entry.exception)) === placeText(placeOf(reason.exception))
+  );
+}
+
+const isOfBrokenDisk = ({ entry: { exception }, hasDiskFailed }: Logged): boolean =>
+  hasDiskFailed === true && (isDiskError(exception) || (exception.ends === "process" && !isBug(exception)));
 
 const gapOf = (words: string): Untested => ({
   kind: "check",
   name: `panic: ${words}`,
-  reason: "a node recovered from this panic, which only reports the error of a disk that a fault has broken",
+  reason: "a node survived this panic or exception, which only reports the error of a disk that a fault has broken",
 });
 
-function violationOf({ node, entry: panic, atMs }: Exception): Violation {
-  const stack = stackFrom(panic.lines);
+function firstOfEachKind(violations: readonly Violation[]): Violation[] {
+  const first = new Map<string, Violation>();
+  for (const violation of violations) {
+    const key = `${violation.member} ${violation.rule} ${violation.identity}`;
+    if (!first.has(key)) first.set(key, violation);
+  }
+  return [...first.values()];
+}
+
+function deedOf({ kind, ends }: Exception): string {
+  if (kind === "sanitizer") return "logged the report of a sanitizer";
+  if (ends === "process") return "logged the crash of one of its processes";
+  if (ends === "thread") return kind === "panic" ? "recovered from a panic" : "survived an uncaught error";
+  return kind === "assertion" ? "logged a broken assertion" : "logged a runtime error";
+}
+
+function violationOf({ node, entry, atMs }: Logged): Violation {
+  const { exception } = entry;
+  const place = placeOf(exception);
+  const signature = {
+    words: wordsOfEntries([entry]),
+    place,
+    earlier: earlierSignatureOf({ reason: entry, others: [] }),
+  };
+  const stack = stackOf(entry);
   const when = atMs === undefined ? "" : ` after ${Math.round(atMs)} ms`;
+  const where = place.length === 0 ? "" : ` in ${placeText(place)}`;
   return {
-    rule: "survived-panic",
-    text: `${node} recovered from a panic${when}${panic.function ? ` in ${panic.function}` : ""}: ${shortened(panic.message)}`,
+    rule: exception.kind === "sanitizer" ? "sanitizer-report" : "survived-panic",
+    text: `${node} ${deedOf(exception)}${when}${where}: ${shortened(entry.message)}`,
     calls: [],
     watches: [],
     member: node,
-    message: logMessageOf(panic.lines[0] ?? "").slice(0, 400),
-    ...identityOfEnd({ reason: panic, others: [] }),
+    message: logMessageOf(entry.lines[0]).slice(0, 400),
+    identity: signatureText(signature),
+    signature,
+    ...(place.length === 0 && isBug(exception) && { isVague: true }),
     ...(atMs !== undefined && { atMs }),
     ...(stack && { stack }),
   };

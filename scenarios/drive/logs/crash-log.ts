@@ -5,10 +5,14 @@
 import type { Violation } from "../../check/verdict.ts";
 import { type EndReason, endReasonOf } from "../../log/end-reason.ts";
 import { entriesIn, type LogEntry } from "../../log/entries.ts";
-import { identityOf, printable } from "../../log/identity.ts";
+import { printable } from "../../log/identity.ts";
 import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
+import { codeFrameText, isHelper, type Place, placeOf, placeText } from "../../log/places.ts";
+import { isBrokenConnection, isBug, isInterruption } from "../../log/runtimes/expected.ts";
+import type { CodeFrame } from "../../log/runtimes/runtime.ts";
+import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import { isAssertionLine } from "../assertions.ts";
-import { type Exit, statusText } from "../exit.ts";
+import { type Exit, isSignal, type StackFrame, statusText } from "../exit.ts";
 
 export const noSpaceLine = /no space left on device|disk quota exceeded|disk is full/i;
 
@@ -21,9 +25,22 @@ export function crashReasonIn(log: readonly string[]): string | undefined {
   return entry && shortened(entry.message || entry.lines.join(" "));
 }
 
-/** Whether the runtime of its language has ended the process because of a bug, such as a nil pointer. */
-export const isRuntimeError = (log: readonly string[]): boolean =>
-  endReasonOf(entriesIn(ownLinesOf(log)))?.reason.isRuntimeError === true;
+/** The entry that says why the process has ended. */
+export const endingEntryIn = (log: readonly string[]): LogEntry | undefined =>
+  endReasonOf(entriesIn(ownLinesOf(log)))?.reason;
+
+/** Whether the process has ended because of a bug, such as a nil pointer or a broken assertion. */
+export function isRuntimeError(log: readonly string[]): boolean {
+  const exception = endingEntryIn(log)?.exception;
+  return exception !== undefined && isBug(exception);
+}
+
+/** Whether a panic, or an exception that nothing has caught, has ended the process. A broken connection does not count. */
+export function isUncaught(log: readonly string[]): boolean {
+  const exception = endingEntryIn(log)?.exception;
+  if (exception === undefined || exception.ends === "unknown") return false;
+  return exception.kind !== "error" || !(isBrokenConnection(exception) || isInterruption(exception));
+}
 
 /**
  * The violation of a member that ended by itself.
@@ -41,37 +58,88 @@ export function crashViolation(
   const log = ownLinesOf(written);
   const entries = entriesIn(log);
   const ofLog = endReasonOf(entries);
-  // A signal gives a process no time to log, so an ordinary line before it explains nothing.
-  const found = status.type === "signal" && ofLog?.isGuess ? undefined : ofLog;
-  const last = entries.at(-1);
-  const without = last === undefined ? "its log is empty" : `its log names no reason, and ends with: ${quoted(last)}`;
-  const words = found === undefined ? without : wordsOf(found);
-  const stack = found && stackFrom(found.reason.lines);
+  const reasons = ofLog === undefined ? [] : reasonsOf(end, ofLog, entries);
+  const [reason] = reasons;
+  const place = placeOfEnd(end, reason);
+  const unexplained = place.length === 0 ? `${how} without a logged reason` : how;
+  const words = reason === undefined ? unexplained : wordsOfEntries(reasons);
+  const signature = { words, place, ...(ofLog && { earlier: earlierSignatureOf(ofLog) }) };
+  // A runtime has the same words wherever it fails, so only a place tells two of its errors apart.
+  const isVague =
+    place.length === 0 && (reason === undefined || (reason.exception !== undefined && isBug(reason.exception)));
+  const who = end.isChild ? `a child process of ${member}` : member;
+  const where = place.length === 0 ? "" : ` in ${placeText(place)}`;
+  const stack = [reason && stackOf(reason), ...nativeLinesOf(end)].filter(Boolean).join("\n");
   return {
     rule: wasAsked ? "shutdown-error" : "members-stay-up",
-    text: `${member} ${wasAsked ? "failed after SIGTERM" : "ended by itself"} at ${Math.round(endedAtMs)} ms (${how}); ${words}`,
+    text: `${who} ${wasAsked ? "failed after SIGTERM" : "ended by itself"} at ${Math.round(endedAtMs)} ms (${how})${where}; ${logText(reasons, entries.at(-1))}`,
     calls: [],
     watches: [],
     member,
     endedAtMs,
-    logged: (found === undefined ? [] : [found.reason, ...found.others]).map((it) => ({ member, text: quoted(it) })),
+    logged: reasons.map((it) => ({ member, text: quoted(it) })),
     ...lastWordsOf(log),
-    ...(found === undefined ? { identity: `${how} without a logged reason`, isVague: true } : identityOfEnd(found)),
+    identity: signatureText(signature),
+    signature,
+    ...(isVague && { isVague }),
     ...(stack && { stack }),
   };
 }
 
+/** A signal gives a process no time to log, so only a runtime's report or a fatal line can explain one. */
+function reasonsOf({ status }: Exit, { reason, others }: EndReason, entries: readonly LogEntry[]): LogEntry[] {
+  if (status.type !== "signal" || reason.exception?.ends === "process") return [reason, ...others];
+  const isFatal = reason.level === "fatal" || (reason.exception?.ends === "thread" && reason === entries.at(-1));
+  return isSignal(status, "SIGABRT") && isFatal ? [reason] : [];
+}
+
+/** The log's frames come first, because all worlds have them. An assertion in C names only the innermost one. */
+function placeOfEnd({ status, stack = [] }: Exit, reason: LogEntry | undefined): Place {
+  const native = stack.filter(({ isOwn }) => isOwn).map(codeFrameOf);
+  const { exception } = reason ?? {};
+  if (exception === undefined)
+    return placeOf({ kind: isSignal(status, "SIGABRT") ? "panic" : "runtimeError", frames: native });
+  const [first, second] = exception.frames;
+  const callers = native.filter((frame) => !isHelper(frame));
+  if (first === undefined) return placeOf({ ...exception, frames: native });
+  if (second !== undefined) return placeOf(exception);
+  return placeOf({
+    ...exception,
+    frames: [{ ...first, function: first.function ?? callers[0]?.function }, ...callers],
+  });
+}
+
+const codeFrameOf = ({ function: name, module, offset }: StackFrame): CodeFrame => ({
+  function: name,
+  file: module,
+  offset,
+});
+
+function nativeLinesOf({ status, program, stack, fault, lastCalls }: Exit): string[] {
+  if (stack === undefined) return [];
+  const address = fault === undefined ? "" : `, for the address 0x${fault.address.toString(16)}`;
+  return [
+    `${statusText(status)} in ${program}${address}`,
+    ...stack.map((frame) => `    at ${codeFrameText(codeFrameOf(frame))}`),
+    ...(lastCalls === undefined ? [] : ["its last system calls:", ...lastCalls.map((call) => `    ${call}`)]),
+  ];
+}
+
 const quoted = ({ message }: LogEntry): string => shortened(message);
 
-const wordsOf = ({ reason, others }: EndReason): string =>
-  [`its log says: ${quoted(reason)}`, ...others.map(quoted)].join("; also: ");
+function logText(reasons: readonly LogEntry[], last: LogEntry | undefined): string {
+  if (reasons.length > 0) return `its log says: ${reasons.map(quoted).join("; also: ")}`;
+  return last === undefined ? "its log is empty" : `its log names no reason, and ends with: ${quoted(last)}`;
+}
 
-/** A runtime error has the same text wherever it occurs, so only its function tells two of them apart. */
-export function identityOfEnd({ reason, others }: Omit<EndReason, "isGuess">): Pick<Violation, "identity" | "isVague"> {
-  const all = [reason, ...others].map(({ message }) => identityOf(message.replace(/ \[recovered.*\]$/, "")));
-  const words = [...new Set(all)].join("; ");
-  if (reason.function !== undefined) return { identity: `${words} at ${printable(reason.function)}` };
-  return { identity: words, ...(reason.isRuntimeError && { isVague: true }) };
+/** The lines of an entry for a report. Undefined if it has no stack. */
+export function stackOf({ lines, stack }: LogEntry): string | undefined {
+  if (stack !== undefined || lines.length === 1 || lines.some((line) => line.startsWith("goroutine ")))
+    return stackFrom(lines);
+  // Python has the failure at the end of its report, and most others at the beginning.
+  const half = stackLinesMax / 2;
+  const shown = lines.length > stackLinesMax ? [...lines.slice(0, half), "…", ...lines.slice(-half)] : lines;
+  return shown.map(cut).join("\n").trimEnd();
 }
 
 const plainFailure = /^(panic:|fatal error:|faultline:|flag provided but |flag needs |invalid value |[A-Z]\w*Error: )/;
@@ -101,7 +169,7 @@ const stackLinesMax = 60;
  * The stack in a field of the first line, or else in the plain lines that follow it. Of a Go program it is that of the
  * goroutine that failed. Undefined if there is none.
  */
-export function stackFrom([first = "", ...rest]: readonly string[]): string | undefined {
+function stackFrom([first = "", ...rest]: readonly string[]): string | undefined {
   const following = rest.slice(0, stackLinesMax);
   const goroutine = following.findIndex((line) => line.startsWith("goroutine "));
   const end = following.findIndex((line, at) => line.startsWith("{") || (at > goroutine && line.trim() === ""));

@@ -1,15 +1,14 @@
 /*
  * Reads the logs of all nodes of a run, in any world and for any server. It finds what no client sees: broken assertions,
- * panics that a server has recovered from, and the errors that tell one halt from another.
+ * exceptions, and the errors that tell one halt from another.
  */
 
 import { type CheckResult, findsHangs, type Violation } from "../../check/verdict.ts";
 import { compareText } from "../../history/operations.ts";
 import { isOfNetwork, mayReportError, reportsError, saysNothing } from "../../log/end-reason.ts";
-import { isStackLine } from "../../log/entries.ts";
+import { ExceptionReader } from "../../log/exception-reader.ts";
 import { identityOf } from "../../log/identity.ts";
-import { logLineOf } from "../../log/lines.ts";
-import { PanicReader } from "../../log/panics.ts";
+import { isStackLine, logLineOf } from "../../log/lines.ts";
 import { assertionIn, type Circumstances, isAssertionLine } from "../assertions.ts";
 import type { NodeEvent } from "../events.ts";
 import { shortened } from "./crash-log.ts";
@@ -22,7 +21,7 @@ type LoggedError = NonNullable<Violation["logged"]>[number];
 export class NodeLogs {
   /** Receives each line that is no assertion. */
   onLine: ((node: string, line: string) => void) | undefined;
-  readonly #panics = new Map<string, PanicReader<Circumstances>>();
+  readonly #readers = new Map<string, ExceptionReader<Circumstances>>();
   readonly #emit: (event: NodeEvent) => void;
   /** By node and identity: the last errors of its present process. */
   readonly #errors = new Map<string, Map<string, LoggedError>>();
@@ -33,17 +32,17 @@ export class NodeLogs {
 
   /** Call it before the first line of each process. */
   started(node: string): void {
-    this.#panics.get(node)?.close();
-    this.#panics.set(
+    this.#readers.get(node)?.flush();
+    this.#readers.set(
       node,
-      new PanicReader((entry, circumstances) => this.#emit({ type: "exception", node, entry, ...circumstances })),
+      new ExceptionReader((entry, circumstances) => this.#emit({ type: "exception", node, entry, ...circumstances })),
     );
     this.#errors.set(node, new Map());
   }
 
   /** Takes the lines of a node in order. */
   read(node: string, line: string, circumstances: Circumstances = {}): void {
-    if (!this.#panics.has(node)) this.started(node);
+    if (!this.#readers.has(node)) this.started(node);
     const reported = assertionIn(line);
     if (reported !== undefined) this.#emit({ type: "assertion", node, ...reported, ...circumstances });
     else if (!isAssertionLine(line)) this.#readOwn(node, line, circumstances);
@@ -56,7 +55,7 @@ export class NodeLogs {
 
   /** Emits the events that further lines could still have changed. Call it after the last line. */
   close(): void {
-    for (const reader of this.#panics.values()) reader.close();
+    for (const reader of this.#readers.values()) reader.flush();
   }
 
   /**
@@ -69,7 +68,7 @@ export class NodeLogs {
     const blockedAt = (nodes: readonly string[]): string[] =>
       [...new Set(nodes.flatMap((node) => blockedIn?.(node) ?? []))].sort(compareText);
     const explained = (violation: Violation): Violation => {
-      const all = [...this.#panics.keys()];
+      const all = [...this.#readers.keys()];
       const nodes = violation.member === undefined ? all : [violation.member];
       const logged = nodes.flatMap((node) => [...(this.#errors.get(node)?.values() ?? [])]);
       const [own, others] = [blockedAt(nodes), blockedAt(all.filter((node) => !nodes.includes(node)))];
@@ -85,7 +84,7 @@ export class NodeLogs {
 
   #readOwn(member: string, line: string, circumstances: Circumstances): void {
     this.onLine?.(member, line);
-    this.#panics.get(member)?.read(line, circumstances);
+    this.#readers.get(member)?.read(line, circumstances);
     const errors = this.#errors.get(member);
     if (errors === undefined || !mayReportError(line) || isStackLine(line)) return;
     const [entry, { atMs }] = [logLineOf(line), circumstances];

@@ -21,7 +21,7 @@ function findingOf(log: readonly string[], code = 1) {
 
 /** The second run also has the errors that its faults cause in any server. */
 const earlierLinesOf = (run: Run): string[] => [
-  `2026/01/01 ${run.time} listening on 10.0.0.${run.line}:80`,
+  `2026/01/01 ${run.time} listening on 10.0.0.${run.pid % 256}:80`,
   ...(run === runs[0]
     ? []
     : [`2026-01-01T${run.time}Z [ERROR] raft: failed to heartbeat: dial tcp 10.0.0.2:81: connection refused`]),
@@ -44,7 +44,7 @@ test.for(Object.entries(loggers))("with %s, each error has one cause of its own"
   expect(findings.map(([, second]) => second?.cause)).toEqual(causes);
   expect(new Set(causes).size).toBe(errors.length);
   expect(causes[0]).toContain("the port N for metrics is in use");
-  expect(causes.join()).not.toMatch(/2026|N:N|\/|:\d|\p{Cc}/u);
+  expect(causes.join()).not.toMatch(/2026|N:N|\/|(?<!\.\w+|:12):\d|\p{Cc}/u);
   expect(findings.flat().filter(({ isVague }) => isVague)).toEqual([]);
   expect(findings[1]?.[0]?.violation.text).toContain("the term went back to 1");
 });
@@ -68,7 +68,7 @@ test("a panic through a helper has the cause of its caller", () => {
   const frames = ["main.must(...)", "\t/a/main.go:3", "main.run.load.func2()", "\t/a/main.go:9 +0x1"];
   const log = ["panic: EOF", "", "goroutine 1 [running]:", ...frames];
   expect([findingOf(log).cause, isRuntimeError(log)]).toEqual([
-    "members-stay-up: panic: EOF at main.load.func2",
+    "members-stay-up: panic: EOF at main.load.func2 (main.go:9) and main.must (main.go:3)",
     false,
   ]);
 });

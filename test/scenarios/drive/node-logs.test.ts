@@ -6,20 +6,24 @@ import { expect, test } from "vitest";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
 import { exceptions } from "../../../scenarios/drive/checks/exceptions.ts";
 import type { NodeEvent } from "../../../scenarios/drive/events.ts";
+import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { crashViolation } from "../../../scenarios/drive/logs/crash-log.ts";
 import { News } from "../../../scenarios/drive/logs/news.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
+import type { ExitReason } from "../../../scenarios/drive/process-exit.ts";
 import { findingsOf, sameBugIn, toldCausesOf } from "../../../scenarios/findings/causes.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { Recorder } from "../../check/history-kit.ts";
 import { judgedBy } from "./judged-events.ts";
 
-function logsOf(lines: readonly string[], hasDiskFailed = false) {
+function logsOf(lines: readonly string[], hasDiskFailed = false, reason?: ExitReason) {
   const events: NodeEvent[] = [];
   const logs = new NodeLogs((event) => events.push(event));
   logs.started("n1");
   for (const line of lines) logs.read("n1", line, { atMs: 7, hasDiskFailed });
   logs.close();
+  const end = reason && { status: statusOfCommand(2), reason, wasAsked: false, log: lines };
+  if (end !== undefined) events.push({ type: "ended", node: "n1", atMs: 7, end });
   return { ...judgedBy(exceptions, events), reader: logs };
 }
 
@@ -53,7 +57,7 @@ test.for<[string, (name: string) => string[]]>([
 ])("each panic that %s logs is a violation with its function", ([, logged]) => {
   const causes = causesOf(logsOf([...logged("put"), "next request", ...logged("put"), ...logged("get")]));
   expect(causes.map((cause) => cause.replace(": panic:", ":"))).toEqual(
-    ["put", "get"].map((name) => `member-logs: survived-panic: ${nilMap} at main.${name}`),
+    ["put", "get"].map((name) => `member-logs: survived-panic: ${nilMap} at main.${name} (main.go:20)`),
   );
 });
 
@@ -69,7 +73,9 @@ test.for<[string, string[]]>([
 ])("a stack with the frame of a panic is a violation, with %s", ([, lines]) => {
   const causes = causesOf(logsOf(["an earlier line", ...lines, "a later line", ...lines]));
   expect(causes).toEqual([
-    expect.stringMatching(/^member-logs: survived-panic: (?:[\w ]+: )?the index went back at main\.put$/),
+    expect.stringMatching(
+      /^member-logs: survived-panic: (?:[\w ]+: )?the index went back at main\.put \(main\.go:20\)$/,
+    ),
   ]);
 });
 
@@ -82,9 +88,9 @@ test("a panic that ends its process has only the cause of the crash", () => {
     1,
     "",
   );
-  expect(causesOf(logsOf(dump))).toEqual([]);
-  expect(causesOf({ checks: [crash, ...logsOf(log).checks] })).toEqual([
-    `members-stay-up: panic: ${nilMap} at main.put`,
+  expect(causesOf(logsOf(dump, false, "crash"))).toEqual([]);
+  expect(causesOf({ checks: [crash, ...logsOf(log, false, "crash").checks] })).toEqual([
+    `members-stay-up: panic: ${nilMap} at main.put (main.go:20)`,
   ]);
 });
 
@@ -96,7 +102,7 @@ test.for([
 ] as const)("a logged panic before the crash with %j gives %i violations", ([crash, count]) => {
   const logged = { level: "panic", msg: "job failed", panic: "failed to save", stacktrace: stackOf("put").join("\n") };
   const dump = [`panic: ${crash}`, "", "goroutine 9 [running]:", "main.put(0x1)", "\t/a/main.go:20 +0x1"];
-  expect(causesOf(logsOf([JSON.stringify(logged), ...dump], true))).toHaveLength(count);
+  expect(causesOf(logsOf([JSON.stringify(logged), ...dump], true, "disk"))).toHaveLength(count);
 });
 
 test.for([
@@ -108,12 +114,19 @@ test.for([
   expect([causesOf(logs).length, logs.untested.length]).toEqual([count, 1 - count]);
 });
 
+test("a panic that ends its process is judged as an exit, although it looks like a recovered one", () => {
+  const log = ["panic: FATAL: cannot flush the file: 5", "", ...ownStack];
+  expect([causesOf(logsOf(log, true, "disk")), causesOf(logsOf(log, true)).length]).toEqual([[], 1]);
+});
+
 test("a line that only mentions panics is none", () => {
   expect(
     causesOf(
       logsOf([
         'INFO enabled name="caught panic logger"',
         "interface conversion: value is no string",
+        " panic: false",
+        "panic: false",
         "level=info msg=set log-level=panic",
       ]),
     ),

@@ -2,10 +2,11 @@
  * The ways in which servers log the error that ends them.
  */
 
-/** What differs between two runs of one bug: the time, the process, the line after an edit, and the folder. */
+/** What differs between two runs of one bug: the time, the process and the folder. */
 export interface Run {
   readonly time: string;
   readonly pid: number;
+  /** A logger's line is no part of a cause, so it differs as after an edit. That of a stack is always 12. */
   readonly line: number;
   readonly folder: string;
 }
@@ -18,7 +19,7 @@ export const runs: readonly Run[] = [
 type Logger = (error: string, run: Run) => readonly string[];
 const json = JSON.stringify;
 const goStack = ({ line, folder }: Run, name = "main.apply") => [
-  ...["", `goroutine ${line} [running]:`, `${name}(0xc0000${line})`, `\t${folder}/main.go:${line} +0x1d`],
+  ...["", `goroutine ${line} [running]:`, `${name}(0xc0000${line})`, `\t${folder}/main.go:12 +0x1d`],
   ...["main.main()", `\t${folder}/main.go:9 +0x2`],
 ];
 
@@ -56,12 +57,12 @@ export const loggers: { readonly [name: string]: Logger } = {
       caller: `kv/main.go:${line}`,
       msg: "stopping",
       error,
-      stacktrace: `main.run\n\t/a/main.go:${line}`,
+      stacktrace: `main.run\n\t/a/main.go:12`,
     }),
   ],
   "zap's console": (error, { time, line }) => [
     `2026-01-01T${time}.000+0100\tFATAL\tkv/main.go:${line}\tstopping\t${json({ error })}`,
-    ...["main.run", `\t/a/main.go:${line}`],
+    ...["main.run", `\t/a/main.go:12`],
   ],
   "zap's panic": (error, run) => [
     json({ level: "panic", msg: "bad state", error }),
@@ -85,44 +86,41 @@ export const loggers: { readonly [name: string]: Logger } = {
   "hclog's JSON": (error, { time }) => [json({ "@level": "error", "@message": "failed", "@timestamp": time, error })],
   NATS: (error, { time, pid }) => [`[${pid}] 2026/01/01 ${time}.123456 [FTL] ${error}`],
   "a panic": (error, run) => [`panic: ${error}`, ...goStack(run), "exit status 2"],
-  "C's assert": (error, { line, folder }) => [
-    `kv: ${folder}/log.c:${line}: apply: Assertion \`ok && "${error}"' failed.`,
-  ],
   "C's perror": (error, { pid }) => [`kv[${pid}]: ${error}`],
   "C++": (error) => ["terminate called after throwing an instance of 'std::runtime_error'", `  what():  ${error}`],
   Redis: (error, { time, pid }) => [
     `${pid}:M 01 Jan 2026 ${time}.123 # ${error}`,
     `${pid}:M 01 Jan 2026 ${time}.124 * Removing the pid file.`,
   ],
-  "Rust's panic": (error, { line }) => [
-    `thread 'main' panicked at src/log.rs:${line}:5:`,
+  "Rust's panic": (error) => [
+    `thread 'main' panicked at src/log.rs:12:5:`,
     error,
     "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace",
   ],
-  "Rust's older panic": (error, { line }) => [`thread 'worker-1' panicked at '${error}', src/log.rs:${line}:5`],
+  "Rust's older panic": (error) => [`thread 'worker-1' panicked at '${error}', src/log.rs:12:5`],
   "Rust's tracing": (error, { time }) => [`2026-01-01T${time}.123456Z ERROR kv::log: ${error}`],
   "Rust's env_logger": (error, { time }) => [`[2026-01-01T${time}Z ERROR kv::log] ${error}`],
-  "Java's exception": (error, { line }) => [
+  "Java's exception": (error) => [
     'Exception in thread "main" java.lang.RuntimeException: start failed',
-    `\tat org.kv.Main.main(Main.java:${line})`,
+    `\tat org.kv.Main.main(Main.java:12)`,
     `Caused by: java.io.IOException: ${error}`,
-    ...[`\tat org.kv.Log.read(Log.java:${line})`, "\t... 1 more"],
+    ...[`\tat org.kv.Log.read(Log.java:12)`, "\t... 1 more"],
   ],
   log4j: (error, { time, line, pid }) => [
     `2026-01-01 ${time},123 [myid:${pid}] - ERROR [main:Main@${line}] - Unexpected exception, exiting abnormally`,
     `java.io.IOException: ${error}`,
-    `\tat org.kv.Log.read(Log.java:${line})`,
+    `\tat org.kv.Log.read(Log.java:12)`,
     `2026-01-01 ${time},124 [myid:${pid}] - ERROR [main:ServiceUtils@48] - Exiting JVM with code 1`,
   ],
-  "Python's traceback": (error, { line, folder }) => [
+  "Python's traceback": (error, { folder }) => [
     "Traceback (most recent call last):",
-    ...[`  File "${folder}/kv.py", line ${line}, in apply`, "    raise RuntimeError(text)"],
+    ...[`  File "${folder}/kv.py", line 12, in apply`, "    raise RuntimeError(text)"],
     `RuntimeError: ${error}`,
   ],
   "Python's logging": (error) => [`CRITICAL:root:${error}`, "INFO:root:saved the state"],
-  Node: (error, { line, folder }) => [
-    ...[`file://${folder}/kv.mjs:${line}`, "  throw new Error(text);", "  ^", "", `Error: ${error}`],
-    ...[`    at apply (file://${folder}/kv.mjs:${line}:9)`, "", "Node.js v20.20.2"],
+  Node: (error, { folder }) => [
+    ...[`file://${folder}/kv.mjs:12`, "  throw new Error(text);", "  ^", "", `Error: ${error}`],
+    ...[`    at apply (file://${folder}/kv.mjs:12:9)`, "", "Node.js v20.20.2"],
   ],
 };
 
@@ -138,18 +136,12 @@ export const runtimes: { readonly [name: string]: Logger } = {
     ...["sync.(*WaitGroup).Add(0x1)", "\tsync/waitgroup.go:62 +0x1", ...goStack(run, `main.${name}`).slice(2)],
   ],
   "Go's fatal error": (name, run) => ["fatal error: concurrent map writes", ...goStack(run, `main.${name}`)],
-  Rust: (name, { line }) => [
-    `thread 'main' panicked at src/${name}.rs:${line}:5:`,
-    "called `Option::unwrap()` on a `None` value",
-  ],
-  Java: (name, { line }) => [
-    'Exception in thread "main" java.lang.NullPointerException',
-    `\tat org.kv.Log.${name}(Log.java:${line})`,
-  ],
-  Python: (name, { line, folder }) => [
+  Rust: (name) => [`thread 'main' panicked at src/${name}.rs:12:5:`, "called `Option::unwrap()` on a `None` value"],
+  Java: (name) => ['Exception in thread "main" java.lang.NullPointerException', `\tat org.kv.Log.${name}(Log.java:12)`],
+  Python: (name, { folder }) => [
     "Traceback (most recent call last):",
-    `  File "${folder}/kv.py", line ${line}, in ${name}`,
+    `  File "${folder}/kv.py", line 12, in ${name}`,
     "KeyError: 7",
   ],
-  Node: (name, { line, folder }) => ["TypeError: x is not a function", `    at ${name} (${folder}/kv.js:${line}:9)`],
+  Node: (name, { folder }) => ["TypeError: x is not a function", `    at ${name} (${folder}/kv.js:12:9)`],
 };

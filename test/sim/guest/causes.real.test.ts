@@ -37,7 +37,11 @@ const expected: { readonly [server: string]: readonly unknown[] } = {
   "socket-leak": [expect.stringMatching(/^leaks: socket-leak: port \d+$/)],
   "memory-leak": ["leaks: memory-leak: main.hold"],
   "copy-leak": ["leaks: memory-leak: main.copies"],
-  recovers: ["member-logs: survived-panic: assignment to entry in nil map at main.fail"],
+  recovers: [
+    expect.stringMatching(
+      /^member-logs: survived-panic: assignment to entry in nil map at main\.fail \(\w+\.go:\d+\)$/,
+    ),
+  ],
   deadlock: halt("blocked in main.answer"),
   waits: halt("blocked in main.answer, main.fail"),
   "gives-up": halt("the log says: error: the index does not match the log; blocked in main.answer, main.fail"),

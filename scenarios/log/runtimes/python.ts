@@ -1,0 +1,91 @@
+/*
+ * The tracebacks of Python, with their chains and groups.
+ */
+import { isBrokenConnection } from "./expected.ts";
+import { type CodeFrame, type Exception, framesOf, type Runtime, reportLinesMax } from "./runtime.ts";
+
+const traceback = /Traceback \(most recent call last\):$/;
+const group = /Exception Group Traceback/;
+/** What threading, socketserver, asyncio, multiprocessing and atexit write before an exception that nothing has caught. */
+const uncaught =
+  /^Exception in thread [^"]*:|^Exception (?:occurred|happened) during processing of request|(?:Task|Future) exception was never retrieved|Exception in callback |[Uu]nhandled exception (?:in|during) |Fatal error: protocol\.|^Process \S.*:$|^Exception ignored |^Error in atexit/;
+/** Only the code that runs a whole thread or child process catches an exception this far out. */
+const outermostFrame = /(?:threading|multiprocessing\/process)\.py", line \d+, in _bootstrap/;
+const mainFrame = /, in (?:<module>|_run_module_as_main)$/;
+const chained = /^(?:During handling of the above|The above exception was the direct cause)/;
+const exceptionLine = /^(?:(?:[\w<>]+\.)*_?[A-Z]+[a-z]\w*|(?:\w+\.)+\w*(?:error|timeout))(?:: |:?$)/;
+const fatalError = /^Fatal Python error: /;
+/** Other threads can write into a traceback. */
+const foreignLinesMax = 10;
+
+const runtimeErrors =
+  /^(?:Type|Reference|Name|Attribute|Index|Key|ZeroDivision|UnboundLocal|Recursion|System)Error\b|^RuntimeError: .* during iteration/;
+const ownFrame =
+  /^ +File "(?!<frozen|.*\/lib(?:64)?\/python[\d.]+\/(?!\w+-packages))(?<file>.+)", line (?<line>\d+),? in (?<name>\S+)/;
+
+/** A report begins with the line that says what the exception has ended, if there is one. */
+export const python: Runtime = {
+  sign: /Traceback \(most recent call last\)|^Fatal Python error: /,
+  lengthOf(head, following) {
+    if (fatalError.test(head)) return 2 + following(reportLinesMax).findIndex((it) => it.startsWith("Current thread "));
+    if (!traceback.test(head) && !uncaught.test(head)) return 0;
+    const lines = [head, ...following(reportLinesMax)];
+    const start = lines.slice(0, foreignLinesMax).findIndex((line) => traceback.test(line));
+    return start < 0 ? 0 : endOfChain(lines, start);
+  },
+  read({ head, message, rest }) {
+    if (fatalError.test(head)) {
+      const current = rest.slice(rest.findIndex((line) => line.startsWith("Current thread ")) + 1);
+      const kind = /Segmentation|Bus error|Illegal|Floating/.test(head) ? "runtimeError" : "panic";
+      return { kind, ends: "process", message: head, frames: ownFramesOf(current) };
+    }
+    const lines = [...message.split("\n"), ...rest].map((line) => line.replace(/^ +\| /, ""));
+    const all = exceptionsIn(lines);
+    // A chain ends with the exception that counts. The members of a group, or of mixed tracebacks, are independent.
+    const isChain = lines.some((line) => chained.test(line)) && !lines.some((line) => group.test(line));
+    const chosen = (isChain ? undefined : all.find((it) => !isBrokenConnection(it))) ?? all.at(-1);
+    if (chosen === undefined) return undefined;
+    const isUncaught = uncaught.test(message) || lines.some((line) => outermostFrame.test(line));
+    const isOfMain = lines.some((line, at) => traceback.test(line) && lines[at + 1]?.match(mainFrame));
+    const origins = isChain ? all.slice(0, -1).map((it) => it.message) : [];
+    return { ...chosen, ends: isUncaught ? "thread" : isOfMain ? "processOrNothing" : "unknown", origins };
+  },
+};
+
+/** The position after the last line of the tracebacks that begin at `start`. */
+function endOfChain(lines: readonly string[], start: number): number {
+  let [open, foreign, end] = [0, 0, start + 1];
+  for (const [position, line] of lines.entries()) {
+    if (position < start || /^(?:\s|$)/.test(line)) continue;
+    if (chained.test(line)) end = position + 3;
+    else if (open === 0 && position >= end) break;
+    else if (traceback.test(line)) open++;
+    else if (exceptionLine.test(line)) [open, end] = [open - 1, position + 1];
+    else if (++foreign > foreignLinesMax) break;
+  }
+  return end;
+}
+
+function exceptionsIn(lines: readonly string[]): Exception[] {
+  const exceptions: Exception[] = [];
+  let [open, start] = [0, 0];
+  for (const [position, message] of lines.entries()) {
+    if (traceback.test(message)) [open, start] = [open + 1, position];
+    if (open === 0 || !exceptionLine.test(message)) continue;
+    open--;
+    if (/^\w*ExceptionGroup: /.test(message)) continue;
+    const kind = message.startsWith("AssertionError")
+      ? "assertion"
+      : runtimeErrors.test(message)
+        ? "runtimeError"
+        : "error";
+    exceptions.push({ kind, ends: "unknown", message, frames: ownFramesOf(lines.slice(start, position)).reverse() });
+  }
+  return exceptions;
+}
+
+const ownFramesOf = (lines: readonly string[]): CodeFrame[] =>
+  framesOf(lines, ownFrame).map((frame) => {
+    const module = frame.file?.match(/(\w+)\.py$/)?.[1];
+    return module === undefined ? frame : { ...frame, function: `${module}.${frame.function}` };
+  });

@@ -1,0 +1,72 @@
+/*
+ * An accepted crash excuses its own place in the source, and no other.
+ */
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { KnownCauses } from "../../reports/files/known-causes.ts";
+import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { resultOf } from "../../scenarios/check/verdict.ts";
+import { type Exit, statusOfCommand } from "../../scenarios/drive/exit.ts";
+import { crashViolation } from "../../scenarios/drive/logs/crash-log.ts";
+import { type Finding, findingsOf } from "../../scenarios/findings/causes.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { recordedLog } from "../scenarios/log/recorded.ts";
+import { quietPlan } from "../sim/quiet-plan.ts";
+
+const open = (path: string) => new KnownCauses(new KnownFailures(join(path, "known")), join(path, "out"));
+
+function crashOf(log: readonly string[], exit: Exit = { status: statusOfCommand(1) }): Finding {
+  const check = resultOf("members-stay-up", [crashViolation("n1", { ...exit, endedAtMs: 0 }, log)], 1, "");
+  return findingsOf({ history: [], checks: [check] })[0] ?? expect.unreachable();
+}
+
+test.for<[string, (line: number) => string]>([
+  ["twins.c", (line) => `kv: twins.c:${line}: load: Assertion \`ok' failed.`],
+  ["twins.rs", (line) => `thread 'main' panicked at src/twins.rs:${line}:5:\nexplicit panic`],
+  ["twins.go", (line) => `panic: EOF\n\ngoroutine 1 [running]:\nmain.load()\n\texample.com/kv/twins.go:${line} +0x1`],
+  ["Twins.java", (line) => `java.lang.NullPointerException\n\tat org.kv.Twins.load(Twins.java:${line})`],
+  [
+    "twins.py",
+    (line) => `Traceback (most recent call last):\n  File "/ci/twins.py", line ${line}, in load\nAssertionError`,
+  ],
+  ["twins.js", (line) => `TypeError: x is not a function\n    at load (/ci/twins.js:${line}:9)`],
+])("of two equal lines in %s, only the accepted one is excused, wherever an edit moves it", ([file, logOf]) => {
+  const source = "open(index)\nrequire(ok)\nopen(log)\nrequire(ok)\n";
+  const path = temporaryFolder({ [`src/${file}`]: source });
+  const crashAt = (line: number) => crashOf(logOf(line).split("\n"));
+  const excusedLines = () => [2, 4, 6].filter((line) => open(path).nameOf(crashAt(line)) !== undefined);
+  open(path).offer(crashAt(4), { ...quietPlan([]), store: { target: `${join(path, "kv.ts")}:at=/a/b`, hash: "0" } });
+  expect(excusedLines()).toEqual([4]);
+  writeFileSync(join(path, "src", file), `start()\n\n${source}`);
+  expect(excusedLines()).toEqual([6]);
+  rmSync(join(path, "src", file));
+  expect(excusedLines()).toEqual([4]);
+});
+
+describe("a record of version 4", () => {
+  /** The release with that version has written them for the recorded logs. */
+  const records: { readonly [log: string]: object } = JSON.parse(
+    readFileSync(join(import.meta.dirname, "released/version-4.json"), "utf8"),
+  );
+
+  function excuses(record: object | undefined, finding: Finding): boolean {
+    const files = { "known/a/plan.json": serialisePlan(quietPlan([])), "known/a/cause.json": JSON.stringify(record) };
+    return open(temporaryFolder(files)).nameOf(finding) !== undefined;
+  }
+
+  test.for(Object.keys(records))("still excuses %s, and no other crash", (name) => {
+    const logs = [recordedLog(name), ["panic: other"]];
+    expect(logs.map((log) => excuses(records[name], crashOf(log)))).toEqual([true, false]);
+  });
+
+  test.for([
+    ["c-assert", "n == 0", "n == 1"],
+    ["java-main", "lookup", "append"],
+    ["python-thread", "compact", "append"],
+    ["rust-main", "kv.rs", "log.rs"],
+  ] as const)("of %s does not excuse the log in which %j is %j", ([name, from, to]) => {
+    expect(excuses(records[name], crashOf(recordedLog(name).map((line) => line.replace(from, to))))).toBe(false);
+  });
+});
