@@ -72,7 +72,7 @@ describe("a plan that is fitted to a store", () => {
       {},
       /add "cutFile" to survivesDamage/,
     ],
-    ["shutDown", { faults: [at(9).shutDown("n1", { withinMs: 50 })] }, {}, /add stopMs/],
+    ["shutDown", { faults: [at(9).shutDown("n1", { withinMs: 50 })] }, {}, /add limits.stopMs/],
     [
       "powerLoss",
       { faults: [at(9).powerLoss("n1")] },
@@ -83,7 +83,7 @@ describe("a plan that is fitted to a store", () => {
       "shutDown",
       { faults: [at(9).shutDown("n1", { withinMs: 50 })] },
       { limits: { stopMs: 900 } },
-      /900 in place of 50; lower stopMs/,
+      /900 in place of 50; lower limits.stopMs/,
     ],
     ["kill", { faults: [at(9).kill("leader")] }, { nodes: 3 }, /in place of "leader"; add isLeader/],
     ["kill", { faults: [at(9).kill("n1"), at(9).kill("n3")] }, {}, /target "n1" in place of "n3"/],

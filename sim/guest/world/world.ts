@@ -216,6 +216,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   *#inspect(work: Work): Work {
     this.#ending = this.ending;
     yield* work;
+    this.#stage.network.admitClients();
   }
 
   *#missed(limit: MissedLimit, runsOnAfter: string | undefined): Work {

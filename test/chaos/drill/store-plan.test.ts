@@ -76,7 +76,7 @@ describe("a plan for a store", () => {
 
   test("is refused in a search if no fault is left", () => {
     const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: promisedFaults }) });
-    expect(() => generateDrill(scenario, 1)).toThrow("leaves no fault");
+    expect(() => generateDrill(scenario, 1)).toThrow("excludes each fault");
   });
 });
 
