@@ -54,7 +54,8 @@ export function readRun(path: string): StoredRun {
     history,
     ...(trace && { trace }),
   };
-  return { run, shrunk: shrunk && upgradedRun(shrunk), steps, missing: files.missing };
+  const upgraded = shrunk && upgradedRun({ ...shrunk, history: shrunk.history.map(upgradedEvent) });
+  return { run, shrunk: upgraded, steps, missing: files.missing };
 }
 
 class RunFiles {

@@ -20,7 +20,7 @@ export const phaseEnded =
   "the fault phase ended before its turn; raise durationMs of the scenario, or failoverMs of a store file";
 
 /** What came of a fault. `skipped`: it was not made, and `detail` gives the reason. */
-export interface FaultResult {
+export interface FaultResult extends Pick<FaultEvent, "losses" | "started" | "isUnfinished"> {
   readonly members: readonly string[];
   readonly detail: string;
   readonly skipped?: boolean;
@@ -44,9 +44,15 @@ export const skipped = (detail: string, members: readonly string[] = []): FaultR
 
 /** The event of a history that tells what came of a fault. */
 export function faultEventOf(fault: string, result: FaultResult, atMs: number): FaultEvent {
-  const { members, detail, powerLoss } = result;
+  const { members, detail, powerLoss, losses, started, isUnfinished } = result;
+  const facts = {
+    ...(powerLoss && { powerLoss }),
+    ...(losses && { losses }),
+    ...(started && { started }),
+    ...(isUnfinished && { isUnfinished }),
+  };
   const word = result.skipped === true ? "skipped" : "done";
-  return { type: "fault", atMs, fault, members, result: word, ...(powerLoss && { powerLoss }), detail };
+  return { type: "fault", atMs, fault, members, result: word, ...facts, detail };
 }
 
 /** What came of one fault. Its times are those of the history. */

@@ -348,7 +348,7 @@ function* kill(
   }
   const losses = yield* machines.losePower(members);
   const detail = `power lost${note}: ${members.map((name, at) => `${name}: ${losses[at]}`).join("; ")}`;
-  return yield* ifSilent({ members, powerLoss, detail }, machines);
+  return yield* ifSilent({ members, powerLoss, losses, detail }, machines);
 }
 
 /** A program that starts its server elsewhere, for example in a container, ignores kills and pauses. */
@@ -516,5 +516,6 @@ function* heal(members: readonly string[], run: Run): Work<FaultResult> {
   }
   const started = yield* startDown(members, machines, { isHealing: true });
   machines.operator?.disarm({ isHealing: true });
-  return { members, detail: `links healed; ${resumed(woken).detail}; ${started.detail}` };
+  const detail = `links healed; ${resumed(woken).detail}; ${started.detail}`;
+  return { members, detail, ...(started.members.length > 0 && { started: started.members }) };
 }

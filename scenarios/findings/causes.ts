@@ -116,7 +116,7 @@ export function harmsOf(origin: string, runs: readonly (readonly ToldCause[])[])
 }
 
 function circumstanceOf(run: CheckedRun, check: string, violation: Violation): Omit<Evidence, "check" | "violation"> {
-  if (check === "watch") return { circumstance: watchCircumstanceOf(run, violation) };
+  if (check === "watch") return watchCircumstanceOf(run, violation);
   // The kill that ends a hanging shutdown leaves no sign of where it hung.
   if (violation.rule === "shutdown-late") return { circumstance: "", isVague: true };
   const [lastCall] = violation.calls;

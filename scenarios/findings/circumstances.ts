@@ -26,8 +26,6 @@ interface Call {
 
 export const compactedRead = "after a writing transaction that read a compacted revision";
 export const deniedWrite = "after a write that a member denied";
-export const compactedDelete = "of a delete at the compaction revision";
-export const afterSnapshot = "after a snapshot";
 
 /** Damaged data shows only when it is read, which can be long after the crash that damaged it. */
 const dataRules = ["wrong-answer", "no-order", "lost-write", "replica-hash"];
@@ -102,24 +100,36 @@ export class StoreOnset {
   }
 }
 
+/** The end of the cause of a wrong watch. */
+export interface WatchCircumstance {
+  readonly circumstance: string;
+  /** The event of the store that the circumstance names, if it names one. */
+  readonly watchTrigger?: "snapshot" | "compactedDelete";
+}
+
 /** What the history shows about the first violation of one watch. */
-export function watchCircumstanceOf({ history, plan, situations }: FailedRun, violation: Violation): string {
+export function watchCircumstanceOf({ history, plan, situations }: FailedRun, violation: Violation): WatchCircumstance {
   const { rule, revision, missed, watches } = violation;
-  const snapshot = (situations?.snapshotInstalled ?? 0) > 0 ? afterSnapshot : "";
-  if (missed === undefined) return /^watch-(?:before-start|repeat|order)$/.test(rule) ? snapshot : "";
-  if (missed.beforeProgress) return "before a progress notification";
+  const none = { circumstance: "" };
+  const snapshot: WatchCircumstance =
+    (situations?.snapshotInstalled ?? 0) > 0 ? { circumstance: "after a snapshot", watchTrigger: "snapshot" } : none;
+  if (missed === undefined) return /^watch-(?:before-start|repeat|order)$/.test(rule) ? snapshot : none;
+  if (missed.beforeProgress) return { circumstance: "before a progress notification" };
   const opened = history.findIndex((event) => event.type === "watchOpen" && watches.includes(event.watch));
   const compacted = history.findIndex(
     (event) => event.type === "call" && event.operation.op === "compact" && event.operation.revision === revision,
   );
   if (compacted >= 0 && missed.type === "delete") {
     const hasCrashed = crashesIn(history.slice(compacted, opened)).length > 0;
-    return `${compactedDelete}${hasCrashed ? " after a crash" : ""}`;
+    const circumstance = `of a delete at the compaction revision${hasCrashed ? " after a crash" : ""}`;
+    return { circumstance, watchTrigger: "compactedDelete" };
   }
   const open = history[opened];
   const watchers = plan !== undefined && "watches" in plan ? plan.watches : [];
   const planned = watchers.find(({ client }) => open?.type === "watchOpen" && client === open.client);
-  return planned !== undefined && planned.slowByMs + (planned.stallMs ?? 0) > 0 ? "of a slow watcher" : snapshot;
+  return planned !== undefined && planned.slowByMs + (planned.stallMs ?? 0) > 0
+    ? { circumstance: "of a slow watcher" }
+    : snapshot;
 }
 
 function callsOf(history: readonly HistoryEvent[]): Call[] {

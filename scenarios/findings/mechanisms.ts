@@ -2,7 +2,7 @@
  * Names the mechanism that several causes can share. A campaign tells the causes of one mechanism together, and shrinks one
  * of them. An excuse never refers to a mechanism, so a wrong guess here cannot let a further harm pass.
  */
-import { afterSnapshot, compactedDelete, type StoreOnset } from "./circumstances.ts";
+import type { StoreOnset } from "./circumstances.ts";
 import { crashTextOf, widestOf } from "./crashes.ts";
 import type { Evidence, StoreFinding } from "./store-findings.ts";
 
@@ -49,11 +49,11 @@ function ofExercise({ violation: { rule, call } }: Evidence): string | undefined
   return rule === "call-fails-when-healed" ? undefined : rule;
 }
 
-function ofWatch({ violation: { rule, missed }, circumstance }: Evidence): string | undefined {
+function ofWatch({ violation: { rule, missed }, watchTrigger }: Evidence): string | undefined {
   if (missed?.beforeProgress || rule === "watch-after-progress" || rule === "watch-progress-back") {
     return "progress notifications are not ordered with events";
   }
-  if (circumstance.startsWith(compactedDelete)) return "a compaction removes its last delete";
+  if (watchTrigger === "compactedDelete") return "a compaction removes its last delete";
   const goesBack = rule === "watch-repeat" || rule === "watch-order";
-  return goesBack && circumstance === afterSnapshot ? "a watch goes back after a snapshot" : undefined;
+  return goesBack && watchTrigger === "snapshot" ? "a watch goes back after a snapshot" : undefined;
 }

@@ -8,7 +8,7 @@ import type { CheckResult, Violation } from "../check/verdict.ts";
 import { returnText } from "../history/operation-text.ts";
 import { unreported } from "../history/operations.ts";
 import { storeWorkloads } from "../workload/index.ts";
-import { type FailedRun, StoreOnset } from "./circumstances.ts";
+import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
 import { type Circumstances, circumstancesIn, FaultEvidence } from "./fault-evidence.ts";
 
 /** A violation, with what the history shows about its mechanism. */
@@ -25,6 +25,7 @@ export interface Evidence {
   readonly haltSigns?: readonly string[];
   /** Set if the circumstance only lists faults: the words for each. */
   readonly faults?: readonly string[] | undefined;
+  readonly watchTrigger?: WatchCircumstance["watchTrigger"];
   /** Other bugs can have the same cause, so no recorded cause excuses this one. */
   readonly isVague?: boolean;
   /** Another violation that proves the same damage. */
@@ -57,10 +58,7 @@ export function storeFindingsOf(run: CheckedRun): StoreFinding[] {
   const lacksRevisions = run.history.some(
     (it) => it.type === "return" && it.outcome === "ok" && it.revision === unreported,
   );
-  if (!lacksRevisions) return findingsByRevisions(run);
-  const { wipe } = new FaultEvidence(run.history);
-  const showsWipe = ({ circumstance }: Evidence): boolean => wipe !== undefined && circumstance.startsWith(wipe);
-  return findingsByTimes(run).map((it) => (showsWipe(it) ? { ...it, signs: `all data is lost ${wipe}` } : it));
+  return lacksRevisions ? findingsByTimes(run) : findingsByRevisions(run);
 }
 
 const violationsOf = ({ checks }: CheckedRun, name: string): readonly Violation[] =>
@@ -75,7 +73,7 @@ function episodesOf(run: CheckedRun): readonly Violation[] {
 
 /** Lost writes come first. */
 function findingsByTimes(run: CheckedRun): StoreFinding[] {
-  const ask = circumstancesIn(run.history);
+  const ask = circumstancesWithWipeIn(run);
   const recorded = (check: string, violations: readonly Violation[]): StoreFinding["recordedAs"] =>
     violations.map((violation) => ({ check, onset: new StoreOnset(run, violation) }));
   const own = (check: string, violation: Violation, words: Circumstances): StoreFinding => {
@@ -170,6 +168,17 @@ function findingsOfWorkload(run: CheckedRun, check: string, ask: Ask): StoreFind
 }
 
 type Ask = ReturnType<typeof circumstancesIn>;
+
+/** The findings whose first fault is the kind of crash that has emptied the store get the same signs. */
+function circumstancesWithWipeIn({ history }: CheckedRun): Ask {
+  const [ask, { wipe }] = [circumstancesIn(history), new FaultEvidence(history)];
+  return (question): Circumstances & Pick<Evidence, "signs"> => {
+    const answer = ask(question);
+    return wipe !== undefined && answer.faults?.[0] === wipe
+      ? { ...answer, signs: `all data is lost ${wipe}` }
+      : answer;
+  };
+}
 
 const ofLastCalls = (ask: Ask, { calls }: Violation): Circumstances =>
   ask((faults) => faults.ofAnswer({ right: calls.at(-2), wrong: calls.at(-1) }));

@@ -228,6 +228,14 @@ export interface FaultEvent {
   readonly result: "done" | "skipped";
   /** In a drill: the members also lost the data that they had not synced. */
   readonly powerLoss?: true;
+  /** For a power loss: what each of `members` has lost. */
+  readonly losses?: readonly string[];
+  /** For a healing: the members that were down. Absent if there were none. */
+  readonly started?: readonly string[];
+  /** For a defragmentation: the member has not reported its end. */
+  readonly isUnfinished?: true;
+  /** For a stall: a thread of a native program sleeps, and not a goroutine. */
+  readonly isOfThread?: true;
   /** This event follows the end of the run. It says that an earlier fault, recorded as done, had no observed effect. */
   readonly withdraws?: { readonly fault: string; readonly atMs: number };
   /** The position of the fault among those of the plan. Absent: a repair or an interrupt has begun it. */

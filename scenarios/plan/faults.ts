@@ -44,6 +44,9 @@ export interface RecordedFault {
   readonly members: string;
   readonly are: "is" | "are";
   readonly detail: string;
+  readonly started?: readonly string[];
+  readonly isUnfinished?: true;
+  readonly isOfThread?: true;
 }
 
 interface FaultRow<Own extends FaultFields = FaultFields> {
@@ -79,9 +82,6 @@ const joiner = naming("joiner");
 const percent = (ppm: number): string => `${ppm / 10_000} %`;
 const fileCallText = (member: string, call = "any", file = "any"): string =>
   `${call === "any" ? "change" : call} of the ${file === "any" ? "files" : file} of ${member}`;
-
-/** The detail of a defragmentation that a crash, a failing disk or a time limit has interrupted. */
-export const unfinishedDetail = "it did not report the end";
 
 const rows = {
   /** SIGKILL. With powerLoss, unsynced data may be lost, torn or replaced by zeros. */
@@ -230,8 +230,8 @@ const rows = {
   defragment: row({
     meaning: "A member's backend file is defragmented.",
     fields: { target },
-    phrase: ({ members, detail }) =>
-      detail === unfinishedDetail
+    phrase: ({ members, isUnfinished }) =>
+      isUnfinished
         ? `a defragmentation of ${members}, which began earlier, does not finish`
         : `${members} is defragmented`,
     needs: "processes",
@@ -463,8 +463,8 @@ const rows = {
       /** The share of the sites that stall. Each site decides once. */
       percent: wholeNumber({ min: 1, max: 100 }),
     },
-    phrase: ({ members, detail }) =>
-      `a ${detail?.includes("(thread ") ? "thread" : "goroutine"} of ${members} stalls for ${detail}`,
+    phrase: ({ members, detail, isOfThread }) =>
+      `a ${isOfThread ? "thread" : "goroutine"} of ${members} stalls for ${detail}`,
     needs: "goroutines",
   }),
   /** It acts once, and a member that panics restarts after `forMs`. The simulator skips it. */
@@ -508,10 +508,8 @@ const rows = {
   healAll: row({
     meaning: "All members, links and disks are repaired.",
     fields: {},
-    phrase: ({ detail }) => {
-      const [, started] = /\bstarted ([^;]+)/.exec(detail) ?? [];
-      return started === undefined ? "all faults end" : `all faults end, which starts ${started} again`;
-    },
+    phrase: ({ started }) =>
+      started === undefined ? "all faults end" : `all faults end, which starts ${started.join(", ")} again`,
     needs: "processes",
     isRepair: true,
   }),

@@ -10,7 +10,7 @@ import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import type { NativePrograms, Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
-import { BuildError } from "../guest/compile/go/build-error.ts";
+import { BuildError, RemovedFromCache } from "../guest/compile/go/build-error.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
@@ -64,7 +64,7 @@ export function withRecordedBuilds(plan: AnyPlan): AnyPlan {
     return plan;
   } catch (error) {
     if (!(error instanceof BuildError)) throw error;
-    const loss = error.message.replace(/: start the command again$/, "");
+    const loss = error instanceof RemovedFromCache ? error.loss : error.message;
     throw new UsageError(`--build recorded: ${loss}; restore the code of that run, and leave --build out`);
   }
 }

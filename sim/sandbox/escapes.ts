@@ -7,11 +7,34 @@ import { promiseHooks } from "node:v8";
 import { MisuseError } from "../../scenarios/program/misuse.ts";
 import { replace } from "./replace.ts";
 
-const file = "uses a real file; read files and import modules before simulate(), or use the synchronous functions";
-const socket = "uses a real socket; give clients of etcd the options of connect(), and replace other servers by fakes";
+interface Escape {
+  readonly action: string;
+  readonly remedy: string;
+}
 
-/** Problem and remedy, by Node's name for the resource. */
-const escapes: ReadonlyMap<string, string> = new Map([
+/** Its message has the remedy for a program of `simulate`. */
+export class EscapeError extends MisuseError {
+  /** The message without that remedy. */
+  readonly problem: string;
+
+  constructor({ action, remedy }: Escape, callers: readonly string[]) {
+    const problem = `the program leaves virtual time${placeOf(callers)}: it ${action}`;
+    super(`${problem}; ${remedy}`);
+    this.problem = problem;
+  }
+}
+
+const file = {
+  action: "uses a real file",
+  remedy: "read files and import modules before simulate(), or use the synchronous functions",
+};
+const socket = {
+  action: "uses a real socket",
+  remedy: "give clients of etcd the options of connect(), and replace other servers by fakes",
+};
+
+/** By Node's name for the resource. */
+const escapes: ReadonlyMap<string, Escape> = new Map([
   ...["FSREQCALLBACK", "FSREQPROMISE", "FSEVENTWRAP", "STATWATCHER"].map((type) => [type, file] as const),
   ...[
     "TCPWRAP",
@@ -22,9 +45,15 @@ const escapes: ReadonlyMap<string, string> = new Map([
     "GETADDRINFOREQWRAP",
     "QUERYWRAP",
   ].map((type) => [type, socket] as const),
-  ["PROCESSWRAP", "starts a real process; replace it by a function"],
-  ["WORKER", "starts a worker thread; call its code directly"],
-  ["Timeout", "uses a real timer; call the global setTimeout, and not a copy that was saved before simulate()"],
+  ["PROCESSWRAP", { action: "starts a real process", remedy: "replace it by a function" }],
+  ["WORKER", { action: "starts a worker thread", remedy: "call its code directly" }],
+  [
+    "Timeout",
+    {
+      action: "uses a real timer",
+      remedy: "call the global setTimeout, and not a copy that was saved before simulate()",
+    },
+  ],
 ]);
 
 /**
@@ -48,7 +77,7 @@ export function detectEscapes(
     const [caller] = callers;
     // Node and the test runner keep timers of their own, for example to flush the console.
     if (caller === undefined ? type === "Timeout" : /node_modules[\\/]@?(?:vitest|jest)/.test(caller)) return;
-    const error = new MisuseError(`the program leaves virtual time${placeOf(callers)}: it ${problem}`);
+    const error = new EscapeError(problem, callers);
     // Code in a hook must not create resources, and ending the run does.
     queueMicrotask(() => fail(error));
   };

@@ -13,7 +13,7 @@ import { storyOfHistory } from "../../reports/explain/history-story.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import type { FaultEvent, HistoryEvent, RoleEvent } from "../../scenarios/history/history.ts";
 import { faultText } from "../../scenarios/plan/fault-text.ts";
-import { faultNames, type PlannedFault, unfinishedDetail } from "../../scenarios/plan/faults.ts";
+import { faultNames, type PlannedFault } from "../../scenarios/plan/faults.ts";
 
 const members = ["n1", "n2", "n3"];
 const historyOf = (world: "sim" | "real", events: readonly HistoryEvent[]): HistoryEvent[] => [
@@ -141,7 +141,7 @@ test.each(faultNames)("%s is one sentence, also without its plan", (name) => {
 test("a step does not repeat itself with the detail of its fault", () => {
   const events = [
     fault("defragment", ["n1"], "defragmented"),
-    fault("defragment", ["n1"], unfinishedDetail),
+    { ...fault("defragment", ["n1"], ""), isUnfinished: true as const },
     fault("interrupt", [], "waits until a member acknowledges a snapshot chunk"),
     fault("interrupt", ["n1"], "it acknowledges a snapshot chunk"),
     fault("isolate", ["n1"], "links to and from every other member cut"),

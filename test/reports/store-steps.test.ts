@@ -1,15 +1,18 @@
 /*
  * The steps of a store, whose roles are only polled and whose logs have no known format.
  */
+
 import { expect, test } from "vitest";
 import { runEventsOf } from "../../reports/diagram/events.ts";
 import { violationOf } from "../../reports/explain/explanation.ts";
+import { faultSteps } from "../../reports/explain/history/fault-steps.ts";
 import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
 import { foundAnswer } from "../../scenarios/check/formats/foreign.ts";
 import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
 import type { HistoryEvent, Operation } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
+import { upgradedEvent } from "../../scenarios/history/upgrade.ts";
 
 const members = ["n1", "n2", "n3"];
 const meta: HistoryEvent = {
@@ -203,15 +206,33 @@ test("a refused write whose value a read shows is the title and the evidence", (
 test("a loss has its crash in the right order, and the restart, but no write that only proves progress", () => {
   const [request, answer] = put(10, "k");
   const events = [
-    ...[request ?? [], fault(20, "kill", "n1", { powerLoss: true, detail: "power lost: n1: no file changes" })],
+    ...[request ?? [], fault(20, "kill", "n1", { powerLoss: true, losses: ["no file changes"] })],
     ...[answer?.type === "return" ? { ...answer, atMs: 30 } : [], phase(40, "liveness")],
-    fault(40, "healAll", "n1", { detail: "links healed; started n1" }),
+    fault(40, "healAll", "n1", { started: ["n1"] }),
     ...[put(50, "other"), phase(2_000, "final"), get(2_010, "n1", "k", "old")],
   ].flat();
   const losses = { total: 1, isFirst: true, count: 1, lastCall: 10 };
   const { texts, origin } = explain(events, { rule: "lost-write", calls: [10, 2_010], losses });
   expect(origin).toBe("It was acknowledged at 0.030 s. Before the answer, n1 loses power (0.020 s).");
   expect(texts.slice(1, -1)).toEqual(["n1 loses power (no file changes)", "all faults end, which starts n1 again"]);
+});
+
+test("the faults of an earlier release, which has its facts only in words, have the same steps", () => {
+  const history = [
+    fault(10, "stall", "n1", { site: 1, detail: "5 ms in fsync (thread io:7)" }),
+    fault(20, "stall", "n1", { site: 2, detail: "5 ms in main.put (kv.go:7)" }),
+    fault(30, "kill", "n1", { detail: "power lost (leader): n1: no file changes" }),
+    fault(40, "killAll", "n2", { members: ["n2", "n3"], detail: "power lost: n2: a is lost; n3: b is lost" }),
+    fault(50, "healAll", "n1", { members, detail: "links healed; no member was paused; started n1, n2, n3" }),
+  ].map(upgradedEvent);
+  const steps = faultSteps(history, { planned: [], isShrunk: true, fromMs: 0, toMs: 50, member: undefined });
+  expect(steps.map(({ text }) => text)).toEqual([
+    "a thread of n1 stalls for 5 ms in fsync (thread io:7)",
+    "a goroutine of n1 stalls for 5 ms in main.put (kv.go:7)",
+    "n1 loses power (no file changes)",
+    "all members lose power (n2: a is lost; n3: b is lost)",
+    "all faults end, which starts n1, n2, n3 again",
+  ]);
 });
 
 test("a failed final read says since when its node has failed", () => {

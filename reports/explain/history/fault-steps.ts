@@ -91,16 +91,19 @@ function lastStallsOf(
 
 function textOf(event: FaultEvent, planned: Fault | undefined): string {
   const { fault, members = [], result, detail, powerLoss } = event;
-  if (result === "done") return `${faultText(event, planned)}${powerLoss && detail ? ` (${lossText(event)})` : ""}`;
+  const loss = powerLoss && lossText(event);
+  if (result === "done") return `${faultText(event, planned)}${loss ? ` (${loss})` : ""}`;
   const place = members.length === 0 ? "" : ` at ${members.join(", ")}`;
   return fault === "operation" ? `${faultText(event, planned)}: ${detail}` : `${fault}${place} is skipped: ${detail}`;
 }
 
 /** The detail of a power loss, without the words that the phrase of the fault has too. */
-function lossText({ detail }: FaultEvent): string {
-  const [, ofMembers] = /^power lost[^:]*: (\S+: .*)/.exec(detail) ?? [];
-  const losses = new Set(ofMembers?.split("; ").map((loss) => loss.replace(/^\S+: /, "")));
-  return losses.size === 1 ? [...losses].join("") : (ofMembers ?? detail);
+function lossText({ members = [], losses, detail }: FaultEvent): string {
+  if (losses === undefined) return detail;
+  const distinct = [...new Set(losses)];
+  return (distinct.length === 1 ? distinct : losses.map((loss, position) => `${members[position]}: ${loss}`)).join(
+    "; ",
+  );
 }
 
 /**

@@ -26,7 +26,7 @@ const eventShapes: { readonly [Type in HistoryEvent["type"]]: Shape } = {
   otherWrites: { ...at, revisions: "array" },
   watchAsk: { ...at, watch: "number" },
   watchEnd: { ...at, watch: "number" },
-  fault: { ...at, fault: "string", result: "string", "members?": "array" },
+  fault: { ...at, fault: "string", result: "string", "members?": "array", "losses?": "array", "started?": "array" },
   flag: { ...at, given: "string", "passed?": "string", program: "string" },
   program: { ...at, caller: "string", kind: "string", text: "string" },
   role: { ...at, member: "string", role: "string" },

@@ -9,7 +9,6 @@ import { type FaultResult, skipped } from "../../drive/fault-effect.ts";
 import type { Operator } from "../../drive/machines.ts";
 import { sleep, type Work, within } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
-import { unfinishedDetail } from "../../plan/faults.ts";
 import type { RequestMoment } from "../../plan/moments.ts";
 import { AlarmDisarmer } from "../../session/alarm-disarmer.ts";
 import { type MemberChange, namesOf, OperatorSession, objectionTo } from "../../session/operator.ts";
@@ -138,7 +137,7 @@ export class EtcdOperator implements Operator {
     if (answer?.type === "status" && !undecidedCodes.includes(answer.code)) {
       return skipped(`it refused: ${answer.text}`, members);
     }
-    if (answer?.type !== "bytes") return { members, detail: unfinishedDetail };
+    if (answer?.type !== "bytes") return { members, detail: "it did not report the end", isUnfinished: true };
     this.#cluster.notice(name, "defragmentFinished");
     return { members, detail: "defragmented" };
   }

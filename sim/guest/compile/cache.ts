@@ -16,7 +16,7 @@ import {
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { BuildError } from "./go/build-error.ts";
+import { BuildError, RemovedFromCache } from "./go/build-error.ts";
 
 export interface CachedProgram {
   readonly path: string;
@@ -58,7 +58,7 @@ export function cachedPathOf(hash: string): string {
   const file = (existsSync(folder) ? readdirSync(folder) : []).find((name) =>
     name.replace(/\.(?:wasm|bin)$/, ".").endsWith(`-${hash}.`),
   );
-  if (file === undefined) throw new BuildError(`the build ${hash} was removed from ${folder}: start the command again`);
+  if (file === undefined) throw new RemovedFromCache(`the build ${hash} was removed from ${folder}`);
   return join(folder, file);
 }
 

@@ -13,6 +13,11 @@ import { withProbability } from "../../../scenarios/random-values.ts";
 import { hashName } from "../../random.ts";
 import { nsPerMs, nsPerUs } from "./timeline.ts";
 
+/** A frame of a goroutine, or the system call of a native thread. */
+export interface StalledFrame extends Frame {
+  readonly isOfThread?: true;
+}
+
 export interface Stall {
   readonly firstSite: number;
   readonly lastSite: number;
@@ -26,7 +31,11 @@ export interface Stall {
   readonly percent?: number;
   readonly random: Random;
   /** Reports each stall. The first one at a site has its stack, the innermost frame first. */
-  onStall(stalled: { readonly site: number; readonly durationMs: number; readonly stack?: readonly Frame[] }): void;
+  onStall(stalled: {
+    readonly site: number;
+    readonly durationMs: number;
+    readonly stack?: readonly StalledFrame[];
+  }): void;
 }
 
 /** Sites for each kind of goroutine, and kinds of goroutines. */
@@ -44,7 +53,7 @@ export class Stalls {
   readonly #isOwnFunction: (name: string) => boolean;
   /** Each site has its own stream, so a stall with a narrower range makes the same decisions there. */
   #active: { readonly stall: Stall; readonly sites: Map<number, SiteState> }[] = [];
-  #reporting: { readonly frames: Frame[]; readonly end: (stack: readonly Frame[]) => void } | undefined;
+  #reporting: { readonly frames: StalledFrame[]; readonly end: (stack: readonly StalledFrame[]) => void } | undefined;
 
   /** @param isOwnFunction a stall in a library, such as gRPC, differs little from a slow network */
   constructor(isOwnFunction: (name: string) => boolean) {
@@ -99,7 +108,7 @@ export class Stalls {
   }
 
   /** A frame with line 0 ends the stack. */
-  addFrame(frame: Frame): void {
+  addFrame(frame: StalledFrame): void {
     if (frame.line > 0) this.#reporting?.frames.push(frame);
     else this.#reporting?.end(this.#reporting.frames);
   }
@@ -115,7 +124,7 @@ function firstStateOf({ random: ofStall, fromNs = 0, percent = 100 }: Stall, sit
 const framesMax = 3;
 
 /** `backend.(*batchTx).Lock (batch_tx.go:57), called by …` */
-export function placeOf(stack: readonly Frame[]): string {
+export function placeOf(stack: readonly StalledFrame[]): string {
   const own = stack.filter((frame) => !/^(?:sync|runtime)\./.test(frame.function)).slice(0, framesMax);
   return own.map(frameText).join(", called by ");
 }

@@ -15,17 +15,19 @@ export function beginStall(fault: FaultOf<"stall">, member: GuestNode, stage: St
   const { firstSite, lastSite, byMs, restMs, forMs, watchMs, percent } = fault;
   const places = new Map<number, string>();
   let stalls = 0;
+  let isOfThread: true | undefined;
   const end = member.machine.stalls.add({
     ...{ firstSite, lastSite, byMs, restMs, percent },
     fromNs: stage.timeline.nowNs + watchMs * nsPerMs,
     random: stage.random.fork(`stall/${member.name}/${byMs}`),
     onStall: ({ site, durationMs, stack }) => {
       member.times.stalled(durationMs);
+      isOfThread ??= stack?.[0]?.isOfThread;
       if (stack !== undefined) places.set(site, placeOf(stack));
       if (stack !== undefined || (firstSite === lastSite && ++stalls < recordedMax)) {
         const detail = `${Math.round(durationMs)} ms in ${places.get(site)}`;
         const event = { fault: "stall", members: [member.name], result: "done", detail, site } as const;
-        stage.record({ type: "fault", atMs: stage.nowMs(), ...event });
+        stage.record({ type: "fault", atMs: stage.nowMs(), ...event, ...(isOfThread && { isOfThread }) });
       }
       onStall();
     },

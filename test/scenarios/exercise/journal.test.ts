@@ -9,11 +9,11 @@ function failedStory(): Journal {
   let nowMs = 0;
   const journal = new Journal(() => ++nowMs);
   journal.add("fault", "kill n3");
-  journal.add("call", "Lock at n1: {lease: 7}")("connection lost");
-  journal.add("call", "Lock at n2: {lease: 7}");
-  for (let turn = 0; turn < 50; turn++) journal.add("call", "Range at n2: {}");
+  journal.add("call", "Lock at n1: {lease: 7}", { method: "Lock", request: "{lease: 7}" })("connection lost");
+  journal.add("call", "Lock at n2: {lease: 7}", { method: "Lock", request: "{lease: 7}" });
+  for (let turn = 0; turn < 50; turn++) journal.add("call", "Range at n2: {}", { method: "Range", request: "{}" });
   journal.close();
-  journal.add("call", "AuthDisable at n2: {}");
+  journal.add("call", "AuthDisable at n2: {}", { method: "AuthDisable", request: "{}" });
   return journal;
 }
 

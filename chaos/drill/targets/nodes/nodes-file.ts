@@ -129,8 +129,7 @@ export function readNodesFile(path: string): NodesFile {
     if (issue === undefined) return;
     const keys = issue.place.match(/[^.[\]]+/g) ?? [];
     const nearest = keys.map((_key, last) => document.getIn(keys.slice(0, last + 1), true)).findLast(yaml.isNode);
-    const remedy = issue.problem === "is missing" ? "add it" : issue.remedy;
-    throw errorAt(nearest?.range?.[0] ?? 0, `${issue.place.slice(1) || "the file"}: ${issue.problem}; ${remedy}`);
+    throw errorAt(nearest?.range?.[0] ?? 0, `${issue.place.slice(1) || "the file"}: ${issue.problem}; ${issue.remedy}`);
   };
   // Copied from a web page, such a space could make a repair fail after its fault has succeeded.
   const noBreak = source.indexOf("\u00a0");

@@ -75,7 +75,7 @@ function stallOf({ machine, thread, process }: Caller, name: string): number {
   if (durationNs >= 0) return durationNs;
   // A report shows the thread and its id where Go has a file and a line.
   const frame = { function: name, file: `thread ${thread.name.replaceAll("/", " ")}`, line: thread.id };
-  for (const each of [frame, { ...frame, line: 0 }]) stalls.addFrame(each);
+  for (const each of [{ ...frame, isOfThread: true } as const, { ...frame, line: 0 }]) stalls.addFrame(each);
   return -durationNs;
 }
 

@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs";
 import { nodeAt } from "../../../../scenarios/disk/file-tree.ts";
 import { hashOf } from "../../compile/cache.ts";
-import { BuildError } from "../../compile/go/build-error.ts";
+import { RemovedFromCache } from "../../compile/go/build-error.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { sigterm } from "../../machine/process.ts";
 import { runAlone } from "../../native/alone.ts";
@@ -51,6 +51,6 @@ export function archiveClasses(machine: Machine, commands: readonly NativeComman
 /** @throws BuildError if the cache has lost the archive */
 export function withArchive(command: NativeCommand, hash: string): NativeCommand {
   const [path, realPath] = [`/usr/lib/${fileName}`, keptPathOf(`${hash}.jsa`)];
-  if (!existsSync(realPath)) throw new BuildError(`${realPath} was removed: start the command again`);
+  if (!existsSync(realPath)) throw new RemovedFromCache(`${realPath} was removed`);
   return { ...withOption(command, `-XX:SharedArchiveFile=${path}`), shown: new Map([[path, realPath]]) };
 }

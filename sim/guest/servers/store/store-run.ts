@@ -8,13 +8,13 @@ import { detoursOf } from "../../../../reports/socket-trace.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import { MisuseError } from "../../../../scenarios/program/misuse.ts";
 import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import { factsOf, problemOfVaried } from "../../../../scenarios/store/facts.ts";
 import type { Store } from "../../../../scenarios/store/store.ts";
 import { type CallWorld, type Outcome, type StoreCall, StoreCalls } from "../../../../scenarios/store/store-calls.ts";
 import { errorOf, errorText, isStrayFailure, strayErrorOf } from "../../../../scenarios/store/store-error.ts";
 import { stuckCallText } from "../../../../scenarios/store/stuck-calls.ts";
+import { EscapeError } from "../../../sandbox/escapes.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
 import type { ServerKind } from "../../world/server.ts";
 import { advance, isTimeLimit } from "../../world/watchdog.ts";
@@ -177,7 +177,7 @@ export class StoreRun {
     const stray = strayErrorOf(thrown);
     if (isTimeLimit(thrown))
       this.#failure ??= `${script.name}: its client loops without waiting; make it await a timer`;
-    else if (thrown instanceof MisuseError) this.#refuse(script.withSources(thrown.message.replace(/;.*/s, "")));
+    else if (thrown instanceof EscapeError) this.#refuse(script.withSources(thrown.problem));
     else if (isStrayFailure(stray, script)) this.#failure ??= errorText(stray, script);
     else this.#notePrinted(`unhandled: ${script.withSources(stray.stack || stray.message)}`);
   };

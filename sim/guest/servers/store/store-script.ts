@@ -14,7 +14,7 @@ import { type GivenSettings, Settings } from "../../../../scenarios/store/settin
 import { type Store, store } from "../../../../scenarios/store/store.ts";
 import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { hashOf } from "../../compile/cache.ts";
-import { BuildError } from "../../compile/go/build-error.ts";
+import { RemovedFromCache } from "../../compile/go/build-error.ts";
 import { keepFile, keptPathOf } from "./kept.ts";
 
 export interface StoreCode {
@@ -97,7 +97,7 @@ export function keptScript(planned: PlannedStore) {
   const file = keptPathOf(fileOf(planned));
   const known = loaded.get(file);
   if (known !== undefined) return known;
-  if (!existsSync(file)) throw new BuildError(`${file} was removed: start the command again`);
+  if (!existsSync(file)) throw new RemovedFromCache(`${file} was removed`);
   const stored: StoredScript = JSON.parse(readFileSync(file, "utf8"));
   const read = { stored, script: new StoreScript(stored) };
   loaded.set(file, read);

@@ -9,10 +9,12 @@ import type { ExercisedCluster } from "./exercised-cluster.ts";
 interface Entry extends UnrecordedStep {
   /** The reason for which the call has failed. */
   failure?: string;
+  /** Set for a call that may change something. Calls that differ only in their member have the same value. */
+  readonly change: string | undefined;
 }
 
 /** These change nothing, so they matter only at the end of a story. */
-const routine = /^(?:Range|Status|Authenticate|AuthStatus|HashKV|GET|\w+List|\w+Get|LeaseLeases|LeaseTimeToLive) /;
+const routine = /^(?:Range|Status|Authenticate|AuthStatus|HashKV|GET|\w+List|\w+Get|LeaseLeases|LeaseTimeToLive)$/;
 const changesMax = 12;
 const faultsMax = 8;
 const lastMax = 3;
@@ -26,9 +28,18 @@ export class Journal {
     this.#nowMs = nowMs;
   }
 
-  /** Returns the function that notes the failure of the step. */
-  add(kind: Entry["kind"], text: string): (failure: string) => void {
-    const entry: Entry = { atMs: this.#nowMs(), kind, text };
+  /**
+   * Returns the function that notes the failure of the step.
+   *
+   * @param call its method of gRPC or HTTP, and its fields or its path
+   */
+  add(
+    kind: Entry["kind"],
+    text: string,
+    call?: { readonly method: string; readonly request: string },
+  ): (failure: string) => void {
+    const change = call === undefined || routine.test(call.method) ? undefined : `${call.method} ${call.request}`;
+    const entry: Entry = { atMs: this.#nowMs(), kind, text, change };
     if (!this.#isClosed) this.#entries.push(entry);
     return (failure) => {
       entry.failure = failure;
@@ -47,15 +58,16 @@ export class Journal {
   /** The last changes and faults, and the last steps of any kind. Of calls that differ only in their member, it has the first. */
   get steps(): UnrecordedStep[] {
     const firsts = new Map<string, Entry>();
-    for (const entry of this.#entries.filter(({ kind, text }) => kind === "call" && !routine.test(text))) {
-      const key = entry.text.replace(/ at [^:]*/, "");
-      if (!firsts.has(key)) firsts.set(key, entry);
+    for (const entry of this.#entries) {
+      if (entry.change !== undefined && !firsts.has(entry.change)) firsts.set(entry.change, entry);
     }
     const faults = this.#entries.filter(({ kind }) => kind === "fault").slice(-faultsMax);
     const shown = new Set([...faults, ...[...firsts.values()].slice(-changesMax), ...this.#entries.slice(-lastMax)]);
     return this.#entries
       .filter((entry) => shown.has(entry))
-      .map(({ failure, ...step }) => (failure === undefined ? step : { ...step, text: `${step.text} → ${failure}` }));
+      .map(({ failure, change: _change, ...step }) =>
+        failure === undefined ? step : { ...step, text: `${step.text} → ${failure}` },
+      );
   }
 }
 

@@ -114,7 +114,8 @@ export class MemberApi {
     let route = options.isGrpc === true ? undefined : this.#routeOf(method);
     const what = `${method.name} at ${this.name}${route === undefined ? "" : ` through ${route}`}`;
     const { journal = this.#options.journal } = options;
-    const noteFailure = journal?.add("call", `${what}: ${fieldsText(inits.length === 1 ? inits[0] : inits)}`);
+    const request = fieldsText(inits.length === 1 ? inits[0] : inits);
+    const noteFailure = journal?.add("call", `${what}: ${request}`, { method: method.name, request });
     const overGrpc = () => this.#overGrpc(method, messages, options);
     let responses = route === undefined ? overGrpc() : this.#overJson(method, route, messages, options);
     return {
@@ -137,7 +138,7 @@ export class MemberApi {
   /** @throws CallFailed if there is no complete response */
   *http(verb: string, path: string, options: HttpOptions = {}): Work<Piece> {
     const what = `${verb} ${path} at ${this.name}`;
-    this.#options.journal?.add("call", what);
+    this.#options.journal?.add("call", what, { method: verb, request: path });
     try {
       return yield* wholeOf(this.#send(verb, path, options, ["http2"]));
     } catch (error) {
