@@ -3,7 +3,7 @@
  */
 
 /** Returns the first position at which the condition holds. It must hold for all later positions too. */
-export function firstIndex<Item>(sorted: readonly Item[], holds: (item: Item) => boolean): number {
+export function firstIndex<Item>(sorted: ArrayLike<Item>, holds: (item: Item) => boolean): number {
   let low = 0;
   let high = sorted.length;
   while (low < high) {

@@ -9,7 +9,7 @@ import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
 import { testedText } from "../../scenarios/history/tested.ts";
-import { type IsolationLevel, isolationLevels } from "../../scenarios/workload/transactions/isolation/levels.ts";
+import { type LevelName, levelNames } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../exit-code.ts";
 import { linesOfOrigin, linesOfSteps, violationOf } from "../explain/explanation.ts";
 import { linesOfUntested, untoldOf } from "../explain/untested-text.ts";
@@ -44,7 +44,7 @@ interface Options {
   readonly format?: string;
   readonly workload?: string;
   readonly initialValue?: string;
-  readonly level?: IsolationLevel;
+  readonly level?: LevelName;
   readonly allowNegativeBalances?: boolean;
   readonly budgetS?: number;
   readonly report?: string;
@@ -73,7 +73,7 @@ export function runCheck(argv: readonly string[]): Promise<number> {
       new Option(
         "--level <LEVEL>",
         "the isolation of a Jepsen history's transactions (default: strict-serializable)",
-      ).choices(isolationLevels),
+      ).choices(levelNames),
     )
     .option("--allow-negative-balances", "the bank of a Jepsen history may overdraw its accounts")
     .option(

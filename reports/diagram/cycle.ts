@@ -11,21 +11,44 @@ const meanings: { readonly [kind: string]: string } = {
   rw: "read, then write",
 };
 
+/** A longer cycle or transaction shows only its beginning and its end. */
+const shownMax = 12;
+
+function withoutMiddle<Item, Shown>(
+  items: readonly Item[],
+  show: (item: Item) => Shown,
+  gapOf: (count: number) => Shown,
+): Shown[] {
+  if (items.length <= shownMax + 1) return items.map(show);
+  return [
+    ...items.slice(0, shownMax / 2).map(show),
+    gapOf(items.length - shownMax),
+    ...items.slice(-shownMax / 2).map(show),
+  ];
+}
+
 /** Returns undefined for a violation that is not about isolation. */
-export function cyclePicture({ cycle = [], levels }: Pick<Violation, "cycle" | "levels">): Markup | undefined {
+export function cyclePicture({
+  cycle = [],
+  argument,
+  levels,
+}: Pick<Violation, "cycle" | "argument" | "levels">): Markup | undefined {
   if (cycle.length === 0 && levels === undefined) return undefined;
-  const steps = cycle.map(({ call, name, lines, kind, reason }) =>
-    element(
-      "li",
-      {},
+  const steps = withoutMiddle(
+    cycle,
+    ({ call, name, lines, kind, reason }) =>
       element(
-        "div",
-        { class: "transaction" },
-        element("a", { href: `#call-${call}`, "data-follow": "" }, name),
-        element("code", {}, lines.join("\n")),
+        "li",
+        {},
+        element(
+          "div",
+          { class: "transaction" },
+          element("a", { href: `#call-${call}`, "data-follow": "" }, name),
+          element("code", {}, withoutMiddle(lines, String, (count) => `… ${count} more steps`).join("\n")),
+        ),
+        element("p", {}, element("b", { title: meanings[kind] }, kind), reason),
       ),
-      element("p", {}, element("b", { title: meanings[kind] }, kind), reason),
-    ),
+    (count) => element("li", {}, element("p", {}, `… ${count} more transactions, which --json lists`)),
   );
   const words = levels && [
     levels.meets.map((level) => element("span", { class: "word holds" }, `✓ ${level}`)),
@@ -44,6 +67,10 @@ export function cyclePicture({ cycle = [], levels }: Pick<Violation, "cycle" | "
     steps.length > 0 && [
       element("h2", {}, "Each transaction must precede the next, so no order exists"),
       element("ol", {}, steps),
+    ],
+    argument && [
+      element("h2", {}, "How the order of the writes follows from the reads"),
+      element("code", {}, argument.join("\n")),
     ],
   );
 }

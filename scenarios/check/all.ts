@@ -82,7 +82,8 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
   },
   ...byStoreCheck((workload) => ({
     meaning: workload.texts.meaning,
-    run: ({ history }: CheckContext) => resultOfJudgement(workload.name, workload.check(callsOf(history, workload))),
+    run: ({ history, budget }: CheckContext) =>
+      resultOfJudgement(workload.name, workload.check(callsOf(history, workload), budget.steps)),
   })),
 };
 

@@ -23,7 +23,7 @@ export interface BrokenRule {
 }
 
 /** A broken rule with its evidence, small enough to verify by hand. */
-export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "levels"> {
+export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument" | "levels"> {
   /** Ids of the calls and watches involved, in the order of the history. */
   readonly calls: readonly number[];
   readonly watches: readonly number[];
@@ -223,8 +223,10 @@ export function resultOf(
 }
 
 /** The result of a workload's check. */
-export function resultOfJudgement(name: string, { anomalies, judged, detail, isUndecided }: Judgement): CheckResult {
-  if (isUndecided && anomalies.length === 0) return unknownResult(name, judged, detail);
+export function resultOfJudgement(name: string, judgement: Judgement): CheckResult {
+  const { anomalies, judged, detail, isUndecided, isOutOfSteps } = judgement;
+  if (isUndecided && anomalies.length === 0)
+    return { ...unknownResult(name, judged, detail), ...(isOutOfSteps && { isOutOfSteps }) };
   return resultOf(
     name,
     anomalies.map((anomaly) => ({ ...anomaly, watches: [] })),

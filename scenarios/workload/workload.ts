@@ -47,7 +47,7 @@ export interface CycleStep {
   readonly name: string;
   /** What it did. */
   readonly lines: readonly string[];
-  /** "ww", "wr", "rw" or "real time". */
+  /** "ww", "wr", "rw", "session" or "real time". */
   readonly kind: string;
   readonly reason: string;
 }
@@ -60,10 +60,13 @@ export interface Anomaly {
   /** The part of the store file that is broken. */
   readonly place?: string;
   readonly cycle?: readonly CycleStep[];
-  /** The levels of isolation that the whole history still meets, and the others. `isPartial`: it can hide anomalies. */
+  /** If the reads do not show the order of the writes: how it follows from them, in sentences. Cases are indented. */
+  readonly argument?: readonly string[];
+  /** The levels of isolation that the whole history still meets, and those that it breaks. */
   readonly levels?: {
     readonly meets: readonly string[];
     readonly breaks: readonly string[];
+    /** Only in the saved verdicts of earlier releases: the history can hide anomalies. */
     readonly isPartial?: true;
   };
 }
@@ -75,6 +78,8 @@ export interface Judgement {
   /** Without anomalies: what holds, or why that is undecided. */
   readonly detail: string;
   readonly isUndecided?: true;
+  /** A larger budget may decide it. */
+  readonly isOutOfSteps?: true;
 }
 
 /** What the final reads show of the acknowledged writes. */
@@ -205,7 +210,7 @@ export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Me
   writes(item: Request | Answer): boolean;
   requestText(request: Request): string;
   answerText(answer: Answer): string;
-  check(history: Calls<Request, Answer>): Judgement;
+  check(history: Calls<Request, Answer>, stepsMax: number): Judgement;
   readonly texts: {
     /** What holds if the check passes, and what a history lacks in which it could not have failed. */
     readonly meaning: string;

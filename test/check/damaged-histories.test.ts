@@ -13,7 +13,7 @@ import { storePromises } from "../../scenarios/store/facts.ts";
 import type { StoreCheck } from "../../scenarios/workload/index.ts";
 import { listPromisesOf, lists as listWorkload } from "../../scenarios/workload/lists/lists.ts";
 import { registers } from "../../scenarios/workload/registers/registers.ts";
-import { isolationLevels } from "../../scenarios/workload/transactions/isolation/levels.ts";
+import { implies, isolationLevels } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import * as cluster from "./damage/cluster-damages.ts";
 import { coreRuns } from "./damage/core-runs.ts";
 import * as keys from "./damage/key-damages.ts";
@@ -130,8 +130,8 @@ const stores = [
     const run = (seed: number) => lists.listRun(seed, listPromisesOf({ promises }));
     return { kind: "lists", promises, all: listDamages, run };
   }),
-  ...isolationLevels.map((level, rank) => {
-    const promises = isolationLevels.slice(0, rank + 1);
+  ...isolationLevels.map((level) => {
+    const promises = isolationLevels.filter((other) => implies(level, other));
     return { kind: "transactions", promises, all: ownDamages, run: () => own.workloadRun(level) };
   }),
 ];

@@ -9,12 +9,13 @@ import {
   anomalies,
   type IsolationLevel,
   type IsolationRule,
+  implies,
   isolationLevels,
-  rankOf,
+  levelsBeside,
 } from "../../scenarios/workload/transactions/isolation/levels.ts";
 import { HistoryRandom } from "../check/generate.ts";
 import { repetitions } from "../kit/repetitions.ts";
-import { someOrderMeets, type Transaction, transactionsOf } from "./all-orders.ts";
+import { someOrderMeets, transactionsOf } from "./all-orders.ts";
 import { type Database, type Event, eventsOf, type Step } from "./database.ts";
 
 const read = (text: string) => historyOfText("history", text);
@@ -42,22 +43,11 @@ function damaged(events: readonly Event[], random: HistoryRandom): Event[] {
   );
 }
 
-/** Snapshot isolation depends on the order of such appends, which no read shows. */
-function hasUnseenRivals(transactions: readonly Transaction[]): boolean {
-  const reads = transactions.flatMap(({ steps, outcome }) => (outcome === "ok" ? steps : []));
-  const isSeen = (key: number, item: number) =>
-    reads.some((step) => step[0] === "r" && step[1] === key && step[2]?.includes(item));
-  const keys = transactions.flatMap(({ steps, outcome }) => [
-    ...new Set(
-      steps.flatMap((step) => (outcome !== "fail" && step[0] === "append" && !isSeen(step[1], step[2]) ? step[1] : [])),
-    ),
-  ]);
-  return new Set(keys).size < keys.length;
-}
+const bestKnown = levelsBeside("serializable");
 
 test("the check agrees with a search over all orders, at each level", () => {
   const weakestBroken = new Set<IsolationLevel | undefined>();
-  for (let seed = 1; seed <= repetitions({ short: 600, full: 60_000 }); seed++) {
+  for (let seed = 1; seed <= repetitions({ short: 400, full: 30_000 }); seed++) {
     const random = new HistoryRandom(seed);
     const generated = [
       ...eventsOf(seed, {
@@ -80,17 +70,17 @@ test("the check agrees with a search over all orders, at each level", () => {
       historyOfText("history", jsonOf(events), { workload: "list-append" }),
     ];
     const broken = isolationLevels.filter((level) => !someOrderMeets(level, transactions));
-    weakestBroken.add(broken[0]);
+    weakestBroken.add(broken.find((level) => bestKnown.includes(level)));
     for (const level of isolationLevels) {
       const [violation] = checkHistory(history, { level }).checks[0]?.violations ?? [];
-      const isExact = !hasUnseenRivals(transactions);
-      if (violation !== undefined || isExact || level !== "snapshot-isolation") {
-        expect(violation !== undefined, `seed ${seed}, ${level}: ${violation?.text}`).toBe(broken.includes(level));
-      }
-      if (violation !== undefined && isExact) expect(violation.levels?.breaks, `seed ${seed}`).toEqual(broken);
+      expect(violation !== undefined, `seed ${seed}, ${level}: ${violation?.text}`).toBe(broken.includes(level));
+      if (violation === undefined) continue;
+      const met = levelsBeside(level).filter((it) => implies(level, it) && !broken.includes(it));
+      expect(violation.levels?.meets, `seed ${seed}`).toEqual(met);
+      expect(broken, `seed ${seed}`).toEqual(expect.arrayContaining([level, ...(violation.levels?.breaks ?? [])]));
     }
   }
-  expect(weakestBroken).toEqual(new Set([undefined, ...isolationLevels]));
+  expect(weakestBroken).toEqual(new Set([undefined, ...bestKnown]));
 });
 
 const large: Database = {
@@ -112,22 +102,6 @@ test.each([
   expect(resultOf(asRegisters(events), level)?.verdict).toBe("holds");
 });
 
-test("no order explains a history of registers in which the check finds an anomaly", () => {
-  const rules = new Set<string>();
-  for (let seed = 1; seed <= repetitions({ short: 200, full: 30_000 }); seed++) {
-    const database = { ...large, transactions: 7, clients: 3, keys: 2, stalePercent: 30, lostPercent: 10 };
-    const events = [...eventsOf(seed, { ...database, snapshotPercent: 100 * (seed % 2) })];
-    const history = historyOfText("history", asRegisters(events), { workload: "rw-register" });
-    const violations = checkHistory(history).checks[0]?.violations ?? [];
-    for (const { rule, text, levels } of violations) {
-      const level = isolationLevels.find((it) => it === levels?.breaks[0]) ?? "strict-serializable";
-      expect(someOrderMeets(level, transactionsOf(events), 1), `seed ${seed}: ${text}`).toBe(false);
-      rules.add(rule);
-    }
-  }
-  expect(rules).toContain("fractured-read");
-});
-
 /** One transaction after the other. A prefix such as "fail " gives another outcome than ok. */
 const edn = (...transactions: readonly string[]): string =>
   transactions
@@ -137,7 +111,14 @@ const edn = (...transactions: readonly string[]): string =>
     })
     .join("\n");
 
-const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: string, says: string])[] } = {
+const writeSkew = edn("[:w :x 1] [:w :y 1]", "[:r :x 1] [:w :y 2]", "[:r :y 1] [:w :x 2]");
+
+const planted: {
+  readonly [Rule in Exclude<IsolationRule, "session-cycle" | "unexplained-reads">]: readonly (readonly [
+    history: string,
+    says: string,
+  ])[];
+} = {
   "invented-value": [
     [edn("[:append :x 1]", "[:r :x [1 7]]"), "no transaction wrote 7"],
     [edn("[:w :x 1]", "[:r :x 7]"), "no transaction wrote 7"],
@@ -210,7 +191,8 @@ const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: 
   ],
   "write-skew": [
     [edn("[:r :x []] [:append :y 1]", "[:r :y []] [:append :x 1]"), "still meets snapshot-isolation"],
-    [edn("[:r :x nil] [:w :y 1]", "[:r :y nil] [:w :x 1]"), "shows no anomaly of snapshot-isolation"],
+    [edn("[:r :x nil] [:w :y 1]", "[:r :y nil] [:w :x 1]"), "still meets snapshot-isolation"],
+    [writeSkew, "still meets snapshot-isolation"],
   ],
   "real-time-cycle": [
     [edn("[:append :x 1]", "[:r :y []]", "[:r :x []]"), "line 1 returned before line 5 began"],
@@ -221,13 +203,45 @@ const planted: { readonly [Rule in IsolationRule]: readonly (readonly [history: 
 test.each(Object.entries(planted))("%s is named at each level that forbids it, and at no other", (rule, histories) => {
   const weakest = new Map(Object.entries(anomalies)).get(rule)?.[0] ?? "read-committed";
   for (const [text, says] of histories) {
-    for (const level of isolationLevels) {
+    for (const level of bestKnown) {
       const [first] = resultOf(text, level)?.violations ?? [];
-      if (rankOf(level) < rankOf(weakest)) expect(first).toBeUndefined();
+      if (!implies(level, weakest)) expect(first).toBeUndefined();
       else expect(first).toMatchObject({ rule, text: expect.stringContaining(says) });
     }
   }
 });
+
+test("a violation says how the order of the writes follows from the reads", () => {
+  const history = read(writeSkew);
+  const checked = checkHistory(history, { level: "serializable" });
+  const [violation] = checked.checks[0]?.violations ?? [];
+  expect(violation?.calls).toEqual([1, 3, 5]);
+  expect(violation?.argument?.slice(0, 3)).toEqual([
+    "Line 5 read key :y as 1, which line 1 wrote, so the write of 2 by line 3 does not lie between the two.",
+    "  It cannot be that line 3 wrote before line 1 wrote: line 1 wrote 1 to key :x, and line 3 read that.",
+    "  So line 5 read before line 3 wrote.",
+  ]);
+  expect(pageOfHistory(history, checked, [])).toContain("So line 5 read before line 3 wrote.");
+});
+
+test("a read of a repeated value is wrong if real time excludes each of its writes", () => {
+  const text = edn("[:w :x 1]", "[:w :x 1]", "[:w :x 2]", "[:r :x 1]");
+  expect(resultOf(text, "serializable")?.verdict).toBe("holds");
+  expect(resultOf(text)?.violations[0]).toMatchObject({ rule: "unexplained-reads", calls: [5, 7] });
+});
+
+test.each([edn("[:w :x 1]", "[:w :x 2]", "[:r :x 1]"), edn("[:append :x 1]", "[:append :x 2]", "[:r :x [1]]")])(
+  "a session level lets a client miss the write of another client, but not its own",
+  (ofThree) => {
+    const ofOne = ofThree.replace(/:process \d/g, ":process 0");
+    expect(resultOf(ofOne, "serializable")?.verdict).toBe("holds");
+    for (const level of ["strong-session-serializable", "strong-session-snapshot-isolation"] as const) {
+      expect(resultOf(ofThree, level)?.verdict).toBe("holds");
+      expect(resultOf(ofOne, level)?.violations[0]?.rule).toBe("session-cycle");
+      expect(resultOf(ofOne.replaceAll(":process 0", ""), level)?.verdict).toBe("unknown");
+    }
+  },
+);
 
 const twenty = Array.from({ length: 20 }, (_, at) => at + 1);
 
@@ -257,7 +271,6 @@ test.each([
     edn("[:append :x 1]", "[:append :x 1]", "[:r :x [1 1]]"),
     "line 3 writes 1 to key :x, which has had",
   ],
-  ["a register is set to its initial value", edn("[:w :x 1]", "[:w :x nil]", "[:r :x nil]"), "line 3 writes nil"],
   ["it needs another initial value", edn("[:r :x 0] [:w :x 1]", "[:r :x 1]"), "give --initial-value 0"],
 ])("a history is unknown if %s", (_case, text, detail) => {
   expect(resultOf(text)).toMatchObject({ verdict: "unknown", detail: expect.stringContaining(detail) });

@@ -19,7 +19,7 @@ import { isTested, type Tested, testedOf } from "../../../scenarios/history/test
 import { checkNames } from "../../../scenarios/plan/checks.ts";
 import { isRecord, oneOfTexts, requireShape, wholeNumber } from "../../../scenarios/shape.ts";
 import { storeWorkloads, workloadOf } from "../../../scenarios/workload/index.ts";
-import { type IsolationLevel, isolationLevels } from "../../../scenarios/workload/transactions/isolation/levels.ts";
+import { type LevelName, levelNames } from "../../../scenarios/workload/transactions/isolation/levels.ts";
 import { UsageError } from "../../exit-code.ts";
 import { requireHeap } from "./heap.ts";
 import { type History, historyOfText } from "./read-history.ts";
@@ -33,7 +33,7 @@ export interface CheckOptions {
   /** The value of every register of a Jepsen history before the first call, as EDN, for example "0". Default: nil. */
   readonly initialValue?: string | undefined;
   /** The isolation that the transactions of a Jepsen history must have. Default: "strict-serializable". */
-  readonly level?: IsolationLevel | undefined;
+  readonly level?: LevelName | undefined;
   /** For Jepsen's bank. */
   readonly allowNegativeBalances?: boolean | undefined;
 }
@@ -73,7 +73,7 @@ export function checkHistory(input: History | readonly HistoryEvent[], options: 
   const { steps } = options;
   const startedMs = performance.now();
   if (steps !== undefined) requireShape(wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }), steps, "steps");
-  if (options.level !== undefined) requireShape(oneOfTexts(isolationLevels), options.level, "level");
+  if (options.level !== undefined) requireShape(oneOfTexts(levelNames), options.level, "level");
   const history = historyOfInput(input);
   const { contents } = history;
   requireHeap(history.name, heapBytesFor(contents));
@@ -171,5 +171,6 @@ function heapBytesFor(contents: ParsedHistory): number {
 /** A check and its violations, as indented lines. */
 export const linesOfCheck = ({ verdict, name, detail, violations }: CheckResult): string[] => [
   `  ${verdict.padEnd(8)} ${name}: ${detail}`,
+  ...(violations[0]?.argument ?? []).map((line, at) => `  ${(at === 0 ? "why" : "").padEnd(8)} ${line}`),
   ...violations.slice(1).map(({ rule, text }) => `           ${rule}: ${text}`),
 ];

@@ -19,7 +19,7 @@ export function missingIn(parsed: ParsedHistory, format: FormatName): string[] {
 /** What the checks of these workloads cannot see. They have neither revisions nor watches. */
 const limits: { readonly [workload: string]: readonly string[] } = {
   "list-append": [],
-  "rw-register": ["the order of the writes to a register: some anomalies stay undetected; list-append shows it"],
+  "rw-register": [],
   bank: ["the order of transfers: the loss of a whole transfer stays undetected"],
   counter: [],
   mutex: [],

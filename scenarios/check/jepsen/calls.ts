@@ -13,6 +13,7 @@ export type EventType = "invoke" | "ok" | "fail" | "info";
 
 export interface JepsenEvent {
   readonly line: number;
+  /** Nil if the event names none. */
   readonly process: EdnValue;
   readonly type: EventType;
   /** The operation, as a keyword; nil if the event names none. */
@@ -21,6 +22,8 @@ export interface JepsenEvent {
   readonly key: EdnValue;
   readonly value: EdnValue;
   readonly timeNs: number | undefined;
+  /** The field `:final?`, which marks the reads at the end of a test. */
+  readonly isFinal: boolean;
 }
 
 /** "fail": the operation did not happen. "info" and "open", a call without a return: it may have happened. */
@@ -69,6 +72,10 @@ export class JepsenCalls {
   length = 0;
   /** The history has transactions without `:invoke`, as the examples of Elle do. */
   hasOnlyReturns = false;
+  /** Its clients have no `:process`, so each answer must follow its call. */
+  lacksProcesses = false;
+  /** The calls that have `:final? true`. */
+  readonly finals = new Set<number>();
   /** The last event of the nemesis, until its result follows. */
   #nemesisCall: Pick<JepsenEvent, "f" | "process"> | undefined;
   readonly #nemesisNames: readonly EdnValue[] = [this.values.atom(":nemesis"), this.values.string("nemesis")];
@@ -85,14 +92,19 @@ export class JepsenCalls {
   add(event: JepsenEvent): void {
     const { line, process, type, f } = event;
     const position = this.#events++;
-    const isClient = process >= 0 && type !== "invoke";
+    const isClient = (process >= 0 || process === nil) && type !== "invoke";
     if (this.length === 0 && isClient) this.hasOnlyReturns = new StepReader(this.values).isTransaction(event.value);
     if (this.hasOnlyReturns && type === "invoke")
       throw this.#error(line, position, "no :invoke, because the first transaction has none");
     if (this.hasOnlyReturns && isClient) this.#addCall(event, position);
     const open = this.#open.get(process) ?? -1;
-    if (process < 0 && this.#isNemesis(event, open)) this.#addNemesis(event, position);
-    else if (type === "invoke") {
+    if (process < 0 && this.#isNemesis(event, open)) {
+      this.#addNemesis(event, position);
+      return;
+    }
+    this.#requireProcess(event, position, open);
+    if (event.isFinal) this.finals.add(type === "invoke" ? this.length : open);
+    if (type === "invoke") {
       if (open >= 0) {
         throw this.#error(
           line,
@@ -119,6 +131,7 @@ export class JepsenCalls {
   }
 
   f = (index: number): EdnValue => this.#cell(index, column.f);
+  process = (index: number): EdnValue => this.#cell(index, column.process);
   key = (index: number): EdnValue => this.#cell(index, column.key);
   line = (index: number, end: End = "call"): number => this.#cell(index, end === "call" ? column.line : retLineColumn);
   outcome = (index: number): Outcome => outcomes[this.#cell(index, column.outcome)] as Outcome;
@@ -207,7 +220,7 @@ export class JepsenCalls {
     const [outcome, key, request] = [this.outcome(index), this.key(index), values.text(this.request(index))];
     return {
       id: this.id(index),
-      process: values.text(this.#cell(index, column.process)),
+      process: this.lacksProcesses ? "0" : values.text(this.process(index)),
       f: this.f(index) === nil ? "txn" : this.name(index),
       request: key === nil ? request : `[${values.text(key)} ${request}]`,
       answer: outcome === "ok" ? values.text(this.answer(index)) : undefined,
@@ -233,9 +246,22 @@ export class JepsenCalls {
     return this.#rows[index * rowLength + offset] as number;
   }
 
+  #requireProcess({ line, process, type, f }: JepsenEvent, position: number, open: number): void {
+    if (this.length > 0 && this.lacksProcesses !== (process === nil)) {
+      throw this.#error(line, position, "a :process in each event of a client, or in none");
+    }
+    if (process === nil && (type === "invoke" ? open >= 0 : open < 0 || this.f(open) !== f)) {
+      throw this.#error(
+        line,
+        position,
+        "a :process in each event, because the calls do not alternate with their answers",
+      );
+    }
+  }
+
   /** Other processes with names, which only report and never call, are no clients either. */
   #isNemesis({ process, type }: JepsenEvent, open: number): boolean {
-    return this.#nemesisNames.includes(process) || (type === "info" && open < 0);
+    return this.#nemesisNames.includes(process) || (type === "info" && open < 0 && process !== nil);
   }
 
   #addNemesis(event: JepsenEvent, position: number): void {
@@ -255,6 +281,7 @@ export class JepsenCalls {
     const row = this.length * rowLength;
     if (row === this.#rows.length) this.#rows = enlarged(this.#rows, rowLength);
     if (this.length > 0 && this.line(this.length - 1) === event.line) this.#isOneALine = false;
+    if (this.length === 0) this.lacksProcesses = event.process === nil;
     const rows = this.#rows;
     rows[row + column.line] = event.line;
     rows[row + column.process] = event.process;

@@ -29,9 +29,9 @@ export function jsonEvents(calls: JepsenCalls): JsonSink {
   return (rounded, line, text) => {
     const fields =
       isRounded(rounded["value"]) || isRounded(rounded["key"]) ? withExactIntegers(rounded, text) : rounded;
-    const { process, time } = fields;
+    const { process = null, time } = fields;
     const [type, value] = [eventTypes.get(fields["type"]), values.ofJson(fields["value"])];
-    if (type === undefined || (typeof process !== "number" && typeof process !== "string")) {
+    if (type === undefined || (process !== null && typeof process !== "number" && typeof process !== "string")) {
       throw new FormatError(line, `{"process": N, "type": "invoke", "f": "read", "value": null}, got ${shorten(text)}`);
     }
     const [f, key] = [keywordOf(fields["f"]), values.ofJson(fields["key"])];
@@ -43,6 +43,7 @@ export function jsonEvents(calls: JepsenCalls): JsonSink {
       key,
       value,
       timeNs: Number(time) >= 0 ? Number(time) : undefined,
+      isFinal: fields["final?"] === true || fields["final"] === true,
     });
   };
 }
@@ -115,6 +116,7 @@ export class EdnEvents implements RecordReader {
     }
     let [process, f, key, value] = [nil, nil, nil, nil];
     let typeName: string | undefined;
+    let isFinal = false;
     let timeNs: number | undefined;
     for (reader.at++; reader.hasItem(closeMap); ) {
       const name = this.#keyword();
@@ -124,19 +126,20 @@ export class EdnEvents implements RecordReader {
       else if (name === ":f") f = reader.value(true);
       else if (name === ":value") value = reader.value(true);
       else if (name === ":key") key = reader.value(true);
+      else if (name === ":final?") isFinal = this.#calls.values.text(reader.value(true)) === "true";
       else if (name === ":time" && reader.peek() >= 48 && reader.peek() <= 57) timeNs = Number(reader.token());
       else reader.value(false);
     }
     const type = eventTypes.get(typeName);
-    if (type === undefined || process === nil) {
+    if (type === undefined) {
       reader.at = at;
-      const isNamed = type === undefined && typeName !== undefined;
-      const expected = isNamed
-        ? `:invoke, :ok, :fail or :info, got ${typeName}`
-        : `${eventExample}, got ${reader.excerpt}`;
+      const expected =
+        typeName !== undefined
+          ? `:invoke, :ok, :fail or :info, got ${typeName}`
+          : `${eventExample}, got ${reader.excerpt}`;
       throw new FormatError(line, expected);
     }
-    this.#calls.add({ line, process, type, f, key, value, timeNs });
+    this.#calls.add({ line, process, type, f, key, value, timeNs, isFinal });
   }
 
   /** Passes over any other value, and returns undefined for it. */
@@ -200,7 +203,7 @@ export class LogEvents implements RecordReader {
         : error;
     }
     const process = name.length < 9 && !name.startsWith(":") ? Number(name) : calls.values.atom(name);
-    calls.add({ line, process, type, f: calls.values.atom(f), key: nil, value, timeNs: undefined });
+    calls.add({ line, process, type, f: calls.values.atom(f), key: nil, value, timeNs: undefined, isFinal: false });
   }
 
   #passOver(text: string, mayBeCut: boolean): void {

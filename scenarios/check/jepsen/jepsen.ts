@@ -7,7 +7,7 @@ import { never } from "../../history/operations.ts";
 import { EdnReader, endOfText } from "../../history/text/edn-reader.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { FormatError, shorten } from "../../history/text/records.ts";
-import type { IsolationLevel } from "../../workload/transactions/isolation/levels.ts";
+import type { LevelName } from "../../workload/transactions/isolation/levels.ts";
 import { type CheckResult, noAnswerText, unknownResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { checkMutex } from "./mutex.ts";
@@ -30,7 +30,7 @@ export interface JepsenHistory {
 interface JepsenOptions {
   /** From {@link initialValueOf}. */
   readonly initial?: EdnValue | undefined;
-  readonly level?: IsolationLevel | undefined;
+  readonly level?: LevelName | undefined;
   readonly allowNegativeBalances?: boolean | undefined;
 }
 

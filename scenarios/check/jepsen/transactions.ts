@@ -7,12 +7,10 @@ import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { shorten } from "../../history/text/records.ts";
 import { excerptOf } from "../../workload/texts.ts";
+import { wordsOf } from "../../workload/transactions/isolation/explain.ts";
 import { checkIsolation } from "../../workload/transactions/isolation/isolation.ts";
-import type { IsolationLevel } from "../../workload/transactions/isolation/levels.ts";
-import { groupsOf, type TransactionHistory, TransactionTable } from "../../workload/transactions/isolation/table.ts";
-import { checkIndependentKeys } from "../order/search/independent-keys.ts";
-import { anyValue, noChange } from "../order/search/key-operation.ts";
-import type { DescribedOperation } from "../order/search/one-key.ts";
+import { type LevelName, levelNamed, levels } from "../../workload/transactions/isolation/levels.ts";
+import { type TransactionHistory, TransactionTable } from "../../workload/transactions/isolation/table.ts";
 import { type CheckResult, resultOfJudgement, unknownResult } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
 import { StepReader } from "./steps.ts";
@@ -45,8 +43,8 @@ export function transactionWorkloadOf(calls: JepsenCalls, given: TransactionWork
     const steps = stepsOf(calls, index);
     const wrong = values.kindOf(steps) === "sequence" ? values.itemsOf(steps).find((step) => !fits(step)) : steps;
     if (wrong !== undefined) throw calls.wrongValue(index, wrong, expected);
-    const [asked, answered] = [values.itemsOf(calls.request(index)), values.itemsOf(steps)];
-    const changed = asked.find((step) => isWrite(step) && !answered.includes(step));
+    const [asked, answered] = [values.itemsOf(calls.request(index)), new Set(values.itemsOf(steps))];
+    const changed = asked.find((step) => isWrite(step) && !answered.has(step));
     if (changed === undefined) continue;
     if (!fits(changed)) throw calls.wrongValue(index, changed, expected);
     throw calls.errorAt(index, "return", `an answer with the step ${shorten(values.text(changed))} of its call`);
@@ -60,7 +58,7 @@ const stepsOf = (calls: JepsenCalls, index: number): EdnValue =>
 
 interface Options {
   readonly workload: TransactionWorkload;
-  readonly level: IsolationLevel | undefined;
+  readonly level: LevelName | undefined;
   readonly initial: EdnValue | undefined;
   readonly stepsMax: number;
 }
@@ -70,7 +68,8 @@ export function checkTransactions(calls: JepsenCalls, options: Options): CheckRe
   const result = checkWith(calls, options);
   const invented = result.violations.find(({ rule }) => rule === "invented-value");
   if (invented === undefined || options.workload !== "rw-register" || options.initial !== undefined) return result;
-  const { table } = historyOf(calls, nil);
+  const history = historyOf(calls, nil);
+  const { table } = history;
   const textOf = (step: number): string => `${table.keys[step]} ${table.valueAt(step)}`;
   const written = new Set(table.keys.flatMap((_, step) => (table.isWrite[step] ? textOf(step) : [])));
   const read = table.values.findIndex((value, step) => value !== nil && !written.has(textOf(step)));
@@ -81,26 +80,23 @@ export function checkTransactions(calls: JepsenCalls, options: Options): CheckRe
   );
   if (isOverwritten || checkWith(calls, { ...options, initial }).verdict === "violated") return result;
   const remedy = `if the test begins with that value, give --initial-value ${shellWord(calls.values.text(initial))}`;
-  return unknownResult(result.name, result.judged, `${invented.text.split(". ")[0]}; ${remedy}`);
+  const words = wordsOf(history);
+  const problem = `${words.name(read)} ${words.read(read)}, but no transaction wrote ${words.written(read)} there`;
+  return unknownResult(result.name, result.judged, `${problem}; ${remedy}`);
 }
 
 function checkWith(calls: JepsenCalls, { workload, level, initial = nil, stepsMax }: Options): CheckResult {
   const name = "transactions";
   const history = historyOf(calls, workload === "list-append" ? undefined : initial);
-  const promised = level ?? (calls.hasOnlyReturns ? "serializable" : "strict-serializable");
-  const result = resultOfJudgement(name, checkIsolation(history, promised));
+  const promised = levelNamed(level ?? (calls.hasOnlyReturns ? "serializable" : "strict-serializable"));
+  const result = resultOfJudgement(name, checkIsolation(history, promised, stepsMax));
   if (result.verdict !== "holds") return result;
-  if (promised === "strict-serializable" && calls.hasOnlyReturns) {
-    return unknownResult(
-      name,
-      result.judged,
-      "the history has no :invoke, so it shows no real time; give --level serializable",
-    );
-  }
-  if (promised === "strict-serializable" && workload === "rw-register") {
-    const ofKeys = checkEachRegister(calls, history, initial, stepsMax);
-    if (ofKeys.verdict !== "holds") return { ...ofKeys, name };
-  }
+  const { isolation, order } = levels[promised];
+  const lacking = (what: string) => unknownResult(name, result.judged, `${what}; give --level ${isolation}`);
+  if (order === "real-time" && calls.hasOnlyReturns)
+    return lacking("the history has no :invoke, so it shows no real time");
+  if (order === "session" && calls.lacksProcesses)
+    return lacking("the history has no :process, so it shows no clients");
   return result.judged > 0
     ? result
     : unknownResult(name, 0, "no transaction read a write of another one, so no order could have been wrong");
@@ -117,11 +113,14 @@ function historyOf(calls: JepsenCalls, initial: EdnValue | undefined): Transacti
   for (let index = 0; index < calls.length; index++) {
     const [outcome, group] = [calls.outcome(index), calls.key(index)];
     const call = calls.hasOnlyReturns ? -1 : calls.call(index);
-    table.begin({
-      outcome: outcome === "ok" ? "ok" : outcome === "fail" ? "failed" : "unknown",
-      call,
-      ret: calls.ret(index),
-    });
+    table.begin(
+      {
+        outcome: outcome === "ok" ? "ok" : outcome === "fail" ? "failed" : "unknown",
+        call,
+        ret: calls.ret(index),
+      },
+      calls.lacksProcesses ? undefined : calls.process(index),
+    );
     const ofGroup = numbers.get(group) ?? new Map<EdnValue, number>();
     if (ofGroup.size === 0) numbers.set(group, ofGroup);
     for (const step of values.itemsOf(stepsOf(calls, index))) {
@@ -150,41 +149,4 @@ function historyOf(calls: JepsenCalls, initial: EdnValue | undefined): Transacti
     writtenText: textOf,
     readText,
   };
-}
-
-/**
- * Real time orders the writes of a register, which no read shows. If the transactions are strictly serializable, each key
- * is linearizable with their first reads and last writes.
- */
-function checkEachRegister(
-  calls: JepsenCalls,
-  history: TransactionHistory,
-  initial: EdnValue,
-  stepsMax: number,
-): CheckResult {
-  const { table } = history;
-  const keyCount = table.keys.reduce((count, key) => Math.max(count, key + 1), 0);
-  const { starts, positions } = groupsOf(table.keys, keyCount);
-  const operationsOf = (steps: Int32Array): DescribedOperation[] => {
-    const operations = new Map<number, DescribedOperation>();
-    for (const step of steps) {
-      const [index, value, isWrite] = [table.ownerOf(step), table.valueAt(step), table.isWrite[step]];
-      if (table.outcomes[index] === "failed") continue;
-      const { before = isWrite ? anyValue : ({ type: "is", value } as const), change = noChange } =
-        operations.get(index) ?? {};
-      operations.set(index, {
-        ...{ id: calls.id(index), call: calls.call(index), ret: table.returns[index] ?? never, before },
-        change: isWrite ? { type: "set", value } : change,
-        get text() {
-          return `${history.stepTextsOf(index).join("; ")} (${calls.place(index)})`;
-        },
-      });
-    }
-    return [...operations.values()];
-  };
-  const keys = Array.from({ length: keyCount }, (_, key) => {
-    const steps = positions.subarray(starts[key], starts[key + 1]);
-    return { name: history.keyText(key), size: steps.length, operations: () => operationsOf(steps) };
-  });
-  return checkIndependentKeys({ initial, keys, textOf: (value) => history.readText(Number(value)) }, stepsMax);
 }

@@ -26,6 +26,8 @@ export interface TransactionAnswer {
   readonly op: "transact";
   /** For each step: the items of a read, or null for an append. */
   readonly results: readonly (readonly string[] | null)[];
+  /** The number of the client that `connect` has returned. Only the levels that order each session record it. */
+  readonly session?: number;
 }
 
 export type TransactionCall = Call<TransactionRequest, TransactionAnswer>;
@@ -42,7 +44,7 @@ export function transactionHistoryOf({ calls }: TransactionCalls): TransactionHi
   const [keys, items] = [new Numbering(), new Numbering()];
   const reads: (readonly string[])[] = [];
   for (const call of calls) {
-    table.begin(call);
+    table.begin(call, call.answer?.session);
     for (const [at, step] of call.request.steps.entries()) {
       const read = call.answer?.results[at];
       if (step.op === "append") table.step(true, keys.numberOf(step.key), items.numberOf(step.item));

@@ -2,6 +2,7 @@
  * Transactions over several keys, each of which holds a list. A store promises a level of isolation for them.
  */
 
+import { assert } from "../../../core/index.ts";
 import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
 import { itemsOf } from "../lists/calls.ts";
 import { quoteBytes } from "../texts.ts";
@@ -18,7 +19,7 @@ import {
 } from "./calls.ts";
 import { encounterOf } from "./encounter.ts";
 import { checkIsolation } from "./isolation/isolation.ts";
-import { anomalies, type IsolationLevel, isolationLevels, rankOf } from "./isolation/levels.ts";
+import { anomalies, type IsolationLevel, implies, isolationLevels, levels } from "./isolation/levels.ts";
 import { stepPlanner } from "./planner.ts";
 
 export interface TransactionFile<Client> {
@@ -44,10 +45,17 @@ export const transactions = {
   needs: "transact",
   needsContention: true,
   promises: isolationLevels,
-  problemOf: ({ has, promises }) =>
-    has.includes("transact") && !isolationLevels.some((level) => promises.includes(level))
-      ? `store.promises: transact needs a level; add one of ${isolationLevels.join(", ")}`
-      : undefined,
+  problemOf(store) {
+    if (!store.has.includes("transact")) return undefined;
+    const promised = isolationLevels.filter((level) => store.promises.includes(level));
+    if (promised.length === 0)
+      return `store.promises: transact needs a level; add one of ${isolationLevels.join(", ")}`;
+    const other = promised.find((level) => !implies(levelOf(store), level));
+    return (
+      other &&
+      `store.promises: a run checks one level, and ${levelOf(store)} does not include ${other}; keep one of them, or promise a level that includes both`
+    );
+  },
   checksOf: () => ["transactions"],
 
   requestShapes: {
@@ -63,10 +71,13 @@ export const transactions = {
     }),
   },
   answerShapes: {
-    transact: objectOf({
-      op: name,
-      results: listOf(either({ yes: () => undefined, no: listOf(text) }, (it) => it === null)),
-    }),
+    transact: objectOf(
+      {
+        op: name,
+        results: listOf(either({ yes: () => undefined, no: listOf(text) }, (it) => it === null)),
+      },
+      { session: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }) },
+    ),
   },
   plannerOf(store, random) {
     const stepsOf = stepPlanner(random);
@@ -76,13 +87,15 @@ export const transactions = {
   keysOf: ({ steps }) => steps.map(({ key }) => key),
   simplerOf: (request) => simplerStepsOf(request.steps).map((steps) => ({ ...request, steps })),
   promised: ({ steps }, store) => requestOf(steps, store),
-  invocationOf: ({ steps }, keyOf) => ({
+  invocationOf: ({ steps, level }, keyOf) => ({
     method: "transact",
     args: [steps.map((step) => ({ ...step, key: keyOf(step.key) }))],
-    answerOf(reads: string[][] | "aborted") {
-      if (reads === "aborted") return { refusal: "aborted" };
+    answerOf(result: Committed | "aborted") {
+      if (result === "aborted") return { refusal: "aborted" };
+      const { reads, session } = result;
       let next = 0;
-      return { op: "transact", results: steps.map(({ op }) => (op === "read" ? (reads[next++] ?? []) : null)) };
+      const results = steps.map(({ op }) => (op === "read" ? (reads[next++] ?? []) : null));
+      return { op: "transact", results, ...(levels[level].order === "session" && { session }) };
     },
   }),
   probesOf(prefix, _store, mark) {
@@ -115,7 +128,7 @@ export const transactions = {
           some.map((key) => ({ op: "read", key })),
           store,
         ),
-        isFresh: levelOf(store) === "strict-serializable",
+        isFresh: implies(levelOf(store), "strong-snapshot-isolation"),
         awaited: (answer) => (catchesUp ? missedIn(answer)[0]?.call : undefined),
       };
     });
@@ -128,13 +141,11 @@ export const transactions = {
     )
       ? undefined
       : "in the run without faults no transaction that only reads saw two items that others had appended, so no check could fail; correct transact, or raise failoverMs if reads lag for seconds",
-  check(history) {
+  check(history, stepsMax) {
     // Only a history that a user has put together can have several levels.
-    const rank = history.calls.reduce(
-      (least, { request }) => Math.min(least, rankOf(request.level)),
-      isolationLevels.length - 1,
-    );
-    return checkIsolation(transactionHistoryOf(history), isolationLevels[rank] ?? "read-committed");
+    const level = isolationLevels.findLast((it) => history.calls.every(({ request }) => implies(request.level, it)));
+    assert(level !== undefined, "each level implies the weakest one");
+    return checkIsolation(transactionHistoryOf(history), level, stepsMax);
   },
 
   writes: (item) => ("steps" in item ? item.steps.some(({ op }) => op === "append") : item.results.includes(null)),
@@ -181,11 +192,17 @@ function withPauses([steps]: readonly [readonly TransactionStep[]], wait: Wait |
   return [Object.defineProperty([...steps], Symbol.asyncIterator, { value: iterate })];
 }
 
-function readsOf(result: unknown, _connection: number, [steps]: readonly unknown[]): string[][] | "aborted" {
+/** The checked result of `transact`. */
+export interface Committed {
+  readonly reads: string[][];
+  readonly session: number;
+}
+
+function readsOf(result: unknown, session: number, [steps]: readonly unknown[]): Committed | "aborted" {
   if (result === "aborted") return result;
   notFalse(result);
   const count = Array.isArray(steps) ? steps.filter(({ op }) => op === "read").length : 0;
-  if (Array.isArray(result) && result.length === count) return Array.from(result, itemsOf);
+  if (Array.isArray(result) && result.length === count) return { reads: Array.from(result, itemsOf), session };
   const returned = Array.isArray(result) ? `${result.length} results for ${count} reads` : describeValue(result);
   throw new TypeError(`it returned ${returned}; return an array with the items of each read, or "aborted"`);
 }

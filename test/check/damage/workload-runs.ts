@@ -24,7 +24,7 @@ function transaction(level: IsolationLevel, text: string): Call {
   );
   return [
     { op: "transact", level, steps },
-    { op: "transact", results: parts.map(({ items, reads }) => (reads ? items : null)) },
+    { op: "transact", results: parts.map(({ items, reads }) => (reads ? items : null)), session: 1 },
   ];
 }
 
@@ -89,6 +89,11 @@ const anomaly = (name: string, ...texts: readonly string[]): Damage[] => [
 export const byLevel: { readonly [Level in IsolationLevel]: readonly Damage[] } = {
   "read-committed": anomaly("an intermediate read", "x+a x+b", "x=a"),
   "snapshot-isolation": anomaly("a read skew", "x+a y+b", "x=a y="),
+  "strong-session-read-committed": anomaly("a read of the client's next write", "x=a", "x+a"),
+  "strong-read-committed": anomaly("a read of a later write", "x=a", "x+a"),
+  "strong-session-snapshot-isolation": anomaly("a snapshot without the client's write", "x+a", "x="),
+  "strong-snapshot-isolation": anomaly("a stale snapshot", "x+a", "x="),
+  "strong-session-serializable": anomaly("a client whose reads go back", "x+a", "x=a", "x="),
   serializable: anomaly("a write skew", "x= y+a", "y= x+b"),
   "strict-serializable": anomaly("a stale read", "x+a", "x="),
 };

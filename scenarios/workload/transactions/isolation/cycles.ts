@@ -6,15 +6,21 @@
  *
  * Sources: Cerone and Gotsman, "Analysing Snapshot Isolation" (2016); Tarjan's strongly connected components.
  */
-import { type Dependency, type Graph, kinds } from "./graph.ts";
-import { type Groups, groupsOf } from "./table.ts";
+import { type Dependency, type Graph, isMissedWrite, kinds, kindsOf } from "./graph.ts";
+import type { Level } from "./levels.ts";
+import { type Groups, groupsOf, itemAt } from "./table.ts";
 
 /** The cycles that a search looks for. */
-export interface CycleClass {
-  /** It has only edges of this kind and of earlier ones. */
-  readonly upTo: number;
-  readonly withoutAdjacentRw?: true;
+interface CycleClass {
+  /** One bit for each kind of edge that it may have. */
+  readonly binding: number;
+  readonly withoutAdjacentRw: boolean;
 }
+
+const forbiddenAt = (level: Level): CycleClass => ({
+  binding: kindsOf(level),
+  withoutAdjacentRw: level.isolation === "snapshot-isolation",
+});
 
 const none = -1;
 /** The search for a shorter cycle follows at most this many edges, and then takes the shortest so far. */
@@ -29,8 +35,14 @@ export class CycleSearch {
     this.#edges = groupsOf(graph.froms, graph.nodes);
   }
 
-  /** Returns undefined if the graph has no cycle of that class. */
-  find(wanted: CycleClass): Dependency[] | undefined {
+  /** Whether the graph has a cycle that the level forbids. */
+  has(level: Level): boolean {
+    return this.#componentsOf(forbiddenAt(level)) !== undefined;
+  }
+
+  /** Returns undefined if the graph has no cycle that the level forbids. */
+  find(level: Level): Dependency[] | undefined {
+    const wanted = forbiddenAt(level);
     const components = this.#componentsOf(wanted);
     if (components === undefined) return undefined;
     const column = () => new Int32Array(components.length).fill(none);
@@ -40,16 +52,16 @@ export class CycleSearch {
       if (components[start] !== none) best = this.#cycleThrough(start, best?.length ?? Infinity, walk) ?? best;
       if (best !== undefined && (best.length === 2 || walk.followed > shorteningEdgesMax)) break;
     }
-    return best && withoutDetour(best).map((dependency) => this.#strongest(dependency));
+    return best && withoutDetour(best).map((dependency) => this.#strongest(dependency, wanted));
   }
 
   /** The state to which an edge leads, or `none` if the class forbids the edge there. */
-  #next(state: number, edge: number, { upTo, withoutAdjacentRw }: CycleClass): number {
+  #next(state: number, edge: number, { binding, withoutAdjacentRw }: CycleClass): number {
     const kind = this.#graph.kinds[edge] ?? 0;
     const target = 2 * (this.#graph.tos[edge] ?? 0);
     if (kind === kinds.onward) return target + (state & 1);
-    if (kind > upTo) return none;
-    if (kind !== kinds.rw || withoutAdjacentRw !== true) return target;
+    if ((binding & (1 << kind)) === 0) return none;
+    if (!withoutAdjacentRw || !isMissedWrite(kind)) return target;
     return state & 1 ? none : target + 1;
   }
 
@@ -137,10 +149,13 @@ export class CycleSearch {
   }
 
   /** Two transactions can depend on each other in several ways. The earliest kind gives the anomaly its right name. */
-  #strongest(dependency: Dependency): Dependency {
+  #strongest(dependency: Dependency, { binding, withoutAdjacentRw }: CycleClass): Dependency {
+    const keepsClass = ({ kind }: Dependency): boolean =>
+      (binding & (1 << kind)) !== 0 && !(withoutAdjacentRw && isMissedWrite(kind) && !isMissedWrite(dependency.kind));
     const { starts, positions } = this.#edges;
     return Array.from(positions.subarray(starts[dependency.from], starts[dependency.from + 1]))
       .map((edge) => this.#graph.dependencyOf(edge, edge))
+      .filter(keepsClass)
       .reduce((best, other) => (other.to === best.to && other.kind < best.kind ? other : best), dependency);
   }
 }
@@ -162,7 +177,7 @@ function withoutDetour(cycle: Dependency[]): Dependency[] {
     const earlier = seen.get(from);
     seen.set(from, position);
     if (earlier === undefined) continue;
-    const isInner = cycle.at(earlier - 1)?.kind === kinds.rw;
+    const isInner = isMissedWrite(itemAt(cycle, (earlier || cycle.length) - 1).kind);
     return withoutDetour(isInner ? cycle.slice(earlier, position) : cycle.toSpliced(earlier, position - earlier));
   }
   return cycle;

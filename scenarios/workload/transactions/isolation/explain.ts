@@ -20,9 +20,11 @@ const leads: { readonly [Rule in IsolationRule]?: string } = {
   "long-fork": "transactions see independent writes in different orders",
   "nonadjacent-cycle": "transactions miss writes in a way that no order of snapshots explains",
   "write-skew": "transactions miss each other's writes, so no serial order exists",
+  "unexplained-reads": "no order of the transactions explains their reads",
+  "session-cycle": "no order of the transactions respects the order of each client",
   "real-time-cycle": "no order of the transactions respects real time",
 };
-const kindNames = ["ww", "wr", "ww", "rw", "rw", "real time", "rw"] as const;
+const kindNames = ["ww", "wr", "ww", "rw", "rw", "real time", "rw", "session"] as const;
 
 export function anomalyOfCycle(
   history: TransactionHistory,
@@ -36,18 +38,24 @@ export function anomalyOfCycle(
       ...{ kind: kindNames[kind] ?? "", reason: reasonOf(history, dependency) },
     };
   });
-  const reasons = steps.slice(0, reasonsShownMax).map(({ reason }) => reason);
-  const more = steps.length > reasons.length ? "; …" : "";
-  const text = `${leads[rule]}: ${reasons.join("; ")}${more}`;
+  const text = `${leads[rule]}: ${reasonsText(history, cycle)}`;
   const involved = cycle.flatMap(({ kind, from, toStep }) =>
     kind === kinds.wwBySnapshot ? [from, history.table.ownerOf(toStep)] : from,
   );
   return { rule, text, calls: [...new Set(involved.map(history.idOf))].sort((a, b) => a - b), cycle: steps };
 }
 
-function ruleOf({ table }: TransactionHistory, cycle: readonly Dependency[]): IsolationRule {
+/** Says why each transaction of a way precedes the next. */
+export function reasonsText(history: TransactionHistory, way: readonly Dependency[]): string {
+  const reasons = way.slice(0, reasonsShownMax).map((dependency) => reasonOf(history, dependency));
+  return [...reasons, ...(way.length > reasons.length ? ["…"] : [])].join("; ");
+}
+
+/** Names a cycle by the kinds of its edges. */
+export function ruleOf({ table }: TransactionHistory, cycle: readonly Dependency[]): IsolationRule {
   const count = (kind: number): number => cycle.filter((dependency) => dependency.kind === kind).length;
   if (count(kinds.realTime) + count(kinds.rwByTime) > 0) return "real-time-cycle";
+  if (count(kinds.session) > 0) return "session-cycle";
   if (count(kinds.wwBySnapshot) > 0 && count(kinds.rw) <= 1) return "fractured-read";
   if (count(kinds.rw) + count(kinds.update) === 0) return count(kinds.wr) === 0 ? "write-cycle" : "circular-flow";
   if (count(kinds.rw) <= 1) {
@@ -62,8 +70,9 @@ function ruleOf({ table }: TransactionHistory, cycle: readonly Dependency[]): Is
 function reasonOf(history: TransactionHistory, { kind, from, to, fromStep, toStep }: Dependency): string {
   const [first, second] = [history.nameOf(from), history.nameOf(to)];
   if (kind === kinds.realTime) return `${first} returned before ${second} began`;
-  const { written, wrote, key, read } = wordsOf(history);
-  if (kind === kinds.ww) return `${first} ${wrote(fromStep)} before ${second} appended ${written(toStep)}`;
+  if (kind === kinds.session) return `one client ran ${first} before ${second}`;
+  const { verb, written, wrote, key, read } = wordsOf(history);
+  if (kind === kinds.ww) return `${first} ${wrote(fromStep)} before ${second} ${verb} ${written(toStep)}`;
   if (kind === kinds.wr) return `${first} ${wrote(fromStep)}, and ${second} read that`;
   if (kind === kinds.wwBySnapshot) {
     const reader = history.nameOf(history.table.ownerOf(toStep));
@@ -134,14 +143,17 @@ function contradictionOf(
 }
 
 /** Each returns a part of a sentence about one step. @param positions the items that a read of a long list must show */
-function wordsOf(history: TransactionHistory, positions?: readonly number[]) {
+export function wordsOf(history: TransactionHistory, positions?: readonly number[]) {
   const { table } = history;
   const key = (step: number): string => history.keyText(table.keys[step] ?? 0);
   const written = (step: number): string => history.writtenText(table.valueAt(step));
+  const verb = "initial" in history.data ? "wrote" : "appended";
   return {
+    verb,
+    name: (step: number) => history.nameOf(table.ownerOf(step)),
     key,
     written,
-    wrote: (step: number) => `${"initial" in history.data ? "wrote" : "appended"} ${written(step)} to ${key(step)}`,
+    wrote: (step: number) => `${verb} ${written(step)} to ${key(step)}`,
     read: (step: number) => `read ${key(step)} as ${history.readText(table.valueAt(step), positions)}`,
   };
 }

@@ -4,6 +4,7 @@
  * Where many transactions precede many others, the edges pass through a hub, so that their number stays linear.
  */
 import { firstIndex } from "../../../binary-search.ts";
+import type { Level } from "./levels.ts";
 import type { TransactionTable } from "./table.ts";
 
 /**
@@ -14,11 +15,35 @@ import type { TransactionTable } from "./table.ts";
  * - rw: the first reads a version that a write of the second replaces.
  * - realTime: the first returned before the second was called.
  * - rwByTime: an rw edge, for which only real time shows that the write came after the version that was read.
+ * - session: one client made both, and the first had returned.
  * - onward: leaves a hub, and continues the edge that has led there.
  */
-export const kinds = { ww: 0, wr: 1, wwBySnapshot: 2, update: 3, rw: 4, realTime: 5, rwByTime: 6, onward: 7 } as const;
+export const kinds = {
+  ww: 0,
+  wr: 1,
+  wwBySnapshot: 2,
+  update: 3,
+  rw: 4,
+  realTime: 5,
+  rwByTime: 6,
+  session: 7,
+  onward: 8,
+} as const;
 
-/** A dependency between two transactions, with the steps that cause it. Real time has no steps. */
+/** Such an edge says only that the first transaction took its snapshot before the second committed. */
+export const isMissedWrite = (kind: number): boolean => kind === kinds.rw || kind === kinds.rwByTime;
+
+/** The kinds of edges that an order must respect at a level, as one bit for each. */
+export function kindsOf({ isolation, order }: Level): number {
+  const binding: number[] = [kinds.ww, kinds.wr, kinds.onward];
+  if (isolation !== "read-committed") binding.push(kinds.wwBySnapshot, kinds.update, kinds.rw);
+  if (order !== "any") binding.push(kinds.session);
+  if (order === "real-time") binding.push(kinds.realTime);
+  if (order === "real-time" && isolation !== "read-committed") binding.push(kinds.rwByTime);
+  return binding.reduce((bits, kind) => bits | (1 << kind), 0);
+}
+
+/** A dependency between two transactions, with the steps that cause it. Real time and sessions have no steps. */
 export interface Dependency {
   readonly kind: number;
   readonly from: number;
@@ -78,6 +103,18 @@ export class Graph {
       const ret = returns[at] ?? 0;
       const later = outcomes[at] === "ok" ? firstIndex(calls, (call) => call > ret) : this.transactions;
       if (later < this.transactions) this.#add(kinds.realTime, at, first + later, noStep, noStep);
+    }
+  }
+
+  /** A transaction without an answer may commit after the later ones of its client. */
+  linkBySession(): void {
+    const { sessions, outcomes } = this.#table;
+    const latest = new Map<number, number>();
+    for (const [at, session] of sessions.entries()) {
+      if (session === undefined) continue;
+      const previous = latest.get(session);
+      if (previous !== undefined) this.#add(kinds.session, previous, at, noStep, noStep);
+      if (outcomes[at] === "ok") latest.set(session, at);
     }
   }
 

@@ -2,6 +2,7 @@
  * Transactions as columns of integers, so that a million of them need no objects. Transactions and their steps are
  * numbered in the order in which they were added.
  */
+import { assert } from "../../../../core/index.ts";
 import type { Call } from "../../workload.ts";
 
 export class TransactionTable {
@@ -9,14 +10,18 @@ export class TransactionTable {
   readonly outcomes: Call["outcome"][] = [];
   readonly calls: number[] = [];
   readonly returns: number[] = [];
+  /** The client that has made it, if that is known. */
+  readonly sessions: (number | undefined)[] = [];
   /** By step: its transaction, its key, and what it wrote or read. */
   readonly owners: number[] = [];
   readonly keys: number[] = [];
   readonly values: number[] = [];
   readonly isWrite: boolean[] = [];
+  keyCount = 0;
 
   /** Add transactions in the order of their calls. `call` and `ret` are positions in the history. */
-  begin({ outcome, call, ret }: Pick<Call, "outcome" | "call" | "ret">): void {
+  begin({ outcome, call, ret }: Pick<Call, "outcome" | "call" | "ret">, session: number | undefined): void {
+    this.sessions.push(session);
     this.outcomes.push(outcome);
     this.calls.push(call);
     this.returns.push(ret);
@@ -26,12 +31,17 @@ export class TransactionTable {
   step(isWrite: boolean, key: number, value: number): void {
     this.owners.push(this.outcomes.length - 1);
     this.keys.push(key);
+    this.keyCount = Math.max(this.keyCount, key + 1);
     this.values.push(value);
     this.isWrite.push(isWrite);
   }
 
   ownerOf(step: number): number {
     return this.owners[step] ?? -1;
+  }
+
+  keyAt(step: number): number {
+    return itemAt(this.keys, step);
   }
 
   valueAt(step: number): number {
@@ -77,4 +87,18 @@ export function groupsOf(column: readonly number[], count: number): Groups {
     positions[place] = position;
   }
   return { starts, positions };
+}
+
+/** Returns an item that must exist. */
+export function itemAt<Item>(column: readonly Item[], position: number): Item {
+  const item = column[position];
+  assert(item !== undefined, "the position lies within the column", position);
+  return item;
+}
+
+/** As {@link itemAt}. A function that sees only one type of array is faster. */
+export function intAt(column: Int32Array, position: number): number {
+  const item = column[position];
+  assert(item !== undefined, "the position lies within the column", position);
+  return item;
 }

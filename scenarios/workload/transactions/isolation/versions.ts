@@ -1,6 +1,6 @@
 /*
- * Derives dependencies from the steps of one key at a time, and finds the anomalies that need no cycle. No value is
- * written twice to a key, so a value names its write. A read of a list also shows the order of all its writes.
+ * Derives dependencies from the steps of one key at a time, and finds the anomalies that need no cycle. A value that is
+ * written only once to a key names its write. A read of a list also shows the order of all its writes.
  *
  * A transaction with an unknown outcome has no reads. An edge leaves it only if a read shows one of its writes, which
  * proves its commit. So it never closes a cycle unless it has committed.
@@ -11,7 +11,7 @@ import { firstIndex } from "../../../binary-search.ts";
 import { Graph, kinds, noStep } from "./graph.ts";
 import { linkHiddenWrites } from "./hidden-writes.ts";
 import type { IsolationRule } from "./levels.ts";
-import { groupsOf, type TransactionHistory, type TransactionTable } from "./table.ts";
+import { type Groups, groupsOf, intAt, itemAt, type TransactionHistory, type TransactionTable } from "./table.ts";
 
 /** An anomaly without a cycle: a read, and the step that it contradicts. `item` is the part of the read that is wrong. */
 export interface WrongRead {
@@ -29,36 +29,77 @@ export class Versions {
   readonly wrongReads: WrongRead[] = [];
   /** The number of reads that show a write of another transaction. */
   judged = 0;
-  /** A write whose value its key has had before. That key is left out. */
-  repeatedWrite: number | undefined;
+  /** An append of an item that its list has had before. That list is left out. */
+  repeatedItem: number | undefined;
   /** By step: the previous and the next write of its transaction to its key. */
   readonly ownBefore: Int32Array;
   readonly ownAfter: Int32Array;
   readonly #table: TransactionTable;
   /** By value, for the current key. */
   #writes = new Map<number, number>();
+  /** For the current key: the writes that may have committed, and those of them that repeat a value. */
+  #possible: number[] = [];
+  #repeats: number[] = [];
+  /** By read of a register: the only write that it can have seen, or else all such writes. */
+  readonly #sources: Int32Array;
+  readonly #ambiguous = new Map<number, readonly number[]>();
+  readonly #byKey: Groups;
 
   constructor({ table, data }: TransactionHistory) {
     this.#table = table;
     this.graph = new Graph(table);
     this.ownBefore = new Int32Array(table.keys.length).fill(noStep);
     this.ownAfter = new Int32Array(table.keys.length).fill(noStep);
-    const keyCount = table.keys.reduce((count, key) => Math.max(count, key + 1), 0);
-    const { starts, positions } = groupsOf(table.keys, keyCount);
-    for (let key = 0; key < keyCount; key++) {
-      const reads = this.#readsOf(positions.subarray(starts[key], starts[key + 1]));
-      if (reads === undefined) continue;
+    this.#sources = new Int32Array("initial" in data ? table.keys.length : 0);
+    this.#byKey = groupsOf(table.keys, table.keyCount);
+    for (let key = 0; key < table.keyCount; key++) {
+      const reads = this.#readsOf(this.#stepsOf(key));
       if ("initial" in data) this.#orderRegister(reads, data.initial);
+      else if (this.#repeats.length > 0) this.repeatedItem ??= this.#repeats[0];
       else this.#orderList(reads.map((step) => ({ step, items: data.itemsOf(table.valueAt(step)) })));
     }
     if ("initial" in data) linkHiddenWrites(this.graph, table);
   }
 
-  /** Also notes the writes of the key. Returns undefined if a value does not name one write. */
-  #readsOf(steps: Int32Array): number[] | undefined {
+  /** The writes that may explain a read of a register. `noStep` stands for the initial value. */
+  sourcesOf(read: number): readonly number[] {
+    return this.#ambiguous.get(read) ?? [intAt(this.#sources, read)];
+  }
+
+  /** Whether the register has had the value of this read several times. The graph has no edge for such a read. */
+  isAmbiguous(read: number): boolean {
+    return this.#ambiguous.has(read);
+  }
+
+  get hasAmbiguousReads(): boolean {
+    return this.#ambiguous.size > 0;
+  }
+
+  /** Of the writes to its key that had returned before the call of a read: the one with the latest call, or `noStep`. */
+  lastWriteBefore(read: number): number {
+    const table = this.#table;
+    const call = itemAt(table.calls, table.ownerOf(read));
+    const steps = this.#stepsOf(table.keyAt(read));
+    const hasReturned = (step: number) => !this.#hasFailed(step) && itemAt(table.returns, table.ownerOf(step)) < call;
+    const earlier = steps.subarray(
+      0,
+      firstIndex(steps, (step) => step >= read),
+    );
+    return earlier.findLast((step) => table.isWrite[step] && hasReturned(step)) ?? noStep;
+  }
+
+  #stepsOf(key: number): Int32Array {
+    const { starts, positions } = this.#byKey;
+    return positions.subarray(starts[key], starts[key + 1]);
+  }
+
+  /** Also notes the writes of the key. */
+  #readsOf(steps: Int32Array): number[] {
     const table = this.#table;
     const reads: number[] = [];
     this.#writes = new Map();
+    this.#possible = [];
+    this.#repeats = [];
     /** The first step of the current transaction that has no later write yet. */
     let [waiting, lastWrite] = [0, noStep];
     for (let at = 0; at < steps.length; at++) {
@@ -74,10 +115,8 @@ export class Versions {
       const earlier = this.#writes.get(table.valueAt(step));
       // A client may try a value again after a refusal.
       if (earlier === undefined || this.#hasFailed(earlier)) this.#writes.set(table.valueAt(step), step);
-      else if (!this.#hasFailed(step)) {
-        this.repeatedWrite ??= step;
-        return undefined;
-      }
+      else if (!this.#hasFailed(step)) this.#repeats.push(step);
+      if (!this.#hasFailed(step)) this.#possible.push(step);
     }
     return reads;
   }
@@ -143,9 +182,8 @@ export class Versions {
   /** A register shows only that its initial value is the first, and that an update follows the value that it has read. */
   #orderRegister(reads: readonly number[], initial: number): void {
     const table = this.#table;
-    const ofInitial = this.#writes.get(initial);
-    this.repeatedWrite ??= ofInitial;
-    if (ofInitial !== undefined) return;
+    const writes = this.#possible;
+    const repeated = this.#repeatedValues(initial);
     const byValue = new Map<number, number[]>();
     let previous = noStep;
     for (const read of reads) {
@@ -156,12 +194,18 @@ export class Versions {
       }
       if (previous !== noStep && table.valueAt(previous) !== value) this.#noteChange(previous, read);
       previous = read;
+      const sources = repeated.get(value);
+      if (sources?.some((source) => !this.#isOfOne(source, read))) {
+        this.#ambiguous.set(read, sources);
+        if (value !== initial) this.judged++;
+        continue;
+      }
       const write = value === initial ? noStep : this.#writeOf(read, value);
       if (write === undefined) continue;
+      this.#sources[read] = write;
       if (write !== noStep) this.#linkRead(write, read);
       if (byValue.get(value)?.push(read) === undefined) byValue.set(value, [read]);
     }
-    const writes = [...this.#writes.values()].filter((write) => !this.#hasFailed(write)).sort((a, b) => a - b);
     for (const [value, ofValue] of byValue) {
       const writtenAt = table.returns[table.ownerOf(this.#writes.get(value) ?? noStep)] ?? Number.POSITIVE_INFINITY;
       const first = firstIndex(writes, (write) => (table.calls[table.ownerOf(write)] ?? 0) > writtenAt);
@@ -174,6 +218,16 @@ export class Versions {
         later.filter((write) => write !== noStep),
       );
     }
+  }
+
+  /** By each value that the current register gets more than once: the writes of it that other transactions can see. */
+  #repeatedValues(initial: number): Map<number, number[]> {
+    const table = this.#table;
+    const sources = new Map<number, number[]>(this.#repeats.map((write) => [table.valueAt(write), []]));
+    if (this.#writes.has(initial)) sources.set(initial, [noStep]);
+    for (const write of this.#possible)
+      if (this.ownAfter[write] === noStep) sources.get(table.valueAt(write))?.push(write);
+    return sources;
   }
 
   /** The reads saw one version, and the writes follow it in an unknown order. Two readers that write have lost an update. */
