@@ -9,7 +9,9 @@ import { Recorder } from "../../scenarios/session/recorder.ts";
 import { factsOf, type StoreFacts, validStore } from "../../scenarios/store/facts.ts";
 import { Settings } from "../../scenarios/store/settings.ts";
 import { storeFunctions } from "../../scenarios/store/store-functions.ts";
+import { model } from "../../scenarios/workload/model/model.ts";
 import { type ModelCall, type Rule, searchOrder } from "../../scenarios/workload/model/search.ts";
+import { SimRandom } from "../../sim/random.ts";
 import { HistoryRandom } from "../check/generate.ts";
 import { repetitions } from "../kit/repetitions.ts";
 
@@ -117,6 +119,7 @@ const calls = { add: { run, step }, get: { run, allows: () => true } };
 
 test.each([
   [{ transact: run }, "transact needs a level"],
+  [{ transact: run, promises: ["serializable", "strong-snapshot-isolation"] }, "a run checks one level"],
   [{ afterHealing: { same: run }, promises: ["serializable"] }, '"serializable" is about transactions; add transact'],
   [{ model: { initial: 0, calls }, promises: ["durable"] }, '"durable" does not apply to model'],
   [{ model: { initial: 0, calls: { add: calls.add } } }, "give one call allows"],
@@ -180,4 +183,37 @@ test("a loop with for await over the steps of a transaction makes their pauses",
     { key: "b", waitMs: 3 },
   ]);
   expect(seen).toEqual(["a", 3, "b"]);
+});
+
+test.each([
+  ["queue", (items: unknown[], item: unknown) => [...items, item]],
+  ["stack", (items: unknown[], item: unknown) => [item, ...items]],
+])("the load of a %s is decided, although twelve calls always overlap", (_name, put) => {
+  const take = (items: unknown[]) => items.slice(1);
+  const allows = (items: unknown[], _input: unknown, output: unknown) => output === (items[0] ?? null);
+  const rules = { put: { run, step: put }, take: { run, step: take, allows } };
+  const planner = model.plannerOf(factsOf(fileWith({ model: { initial: [], calls: rules } })), new SimRandom(1));
+  const random = new HistoryRandom(1);
+  const planned = Array.from({ length: 400 }, (_, id) => ({
+    id,
+    at: id + random.below(12),
+    ...planner({ id, isRead: false }),
+  }));
+  const objects = new Map<string, { items: unknown[]; calls: ModelCall[] }>();
+  for (const { id, name, key, input } of planned.sort((a, b) => a.at - b.at)) {
+    const { items = [], calls = [] } = objects.get(key) ?? {};
+    const answer = random.percent(90) && { ret: 2 * (id + 12) + 1, output: items[0] ?? null };
+    calls.push({ id, name, input, call: 2 * id, ...answer });
+    objects.set(key, { items: name === "put" ? put(items, input) : take(items), calls });
+  }
+  const verdicts = Array.from(
+    objects.values(),
+    ({ calls }) =>
+      searchOrder(
+        [],
+        rules,
+        calls.sort((a, b) => a.id - b.id),
+      ).verdict,
+  );
+  expect(new Set(verdicts)).toEqual(new Set(["holds"]));
 });

@@ -5,12 +5,12 @@
  * The model is code, which only the file's process has. So a run ends with one call of `checkModel` for each key. Its
  * answer is part of the history, and the check then needs no file.
  */
-import { someOf } from "../../random-values.ts";
 import { aFunction, byTag, listOf, name, namedOf, objectOf, text, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { anyJson, jsonOf, shownJson } from "../json.ts";
 import { quoteBytes } from "../texts.ts";
 import type { Anomaly, Awaitable, Call, Calls, Judgement, Offer, StoreWorkload } from "../workload.ts";
-import { type ModelCall, type ModelVerdict, type Rule, searchOrder } from "./search.ts";
+import { type CallFacts, callPlanner } from "./planner.ts";
+import { keepsOrder, type ModelCall, type ModelVerdict, type Rule, searchOrder } from "./search.ts";
 
 interface CallOfModel<Client, State> extends Rule<State> {
   /** Makes the call, and returns its output as JSON. Each key is an object of its own, which begins in the initial state. */
@@ -32,11 +32,7 @@ export interface ModelFile<Client, State> {
 
 /** The data of a model. */
 type ModelOffer = Offer & {
-  readonly modelCalls?: readonly {
-    readonly name: string;
-    readonly writes: boolean;
-    readonly inputs?: readonly unknown[];
-  }[];
+  readonly modelCalls?: readonly CallFacts[];
   readonly hasSingleModel?: boolean;
 };
 
@@ -59,8 +55,6 @@ export const modelFunctions = {
   checkModel: { checked: (result: unknown) => result, takes: "no client" },
 } as const;
 
-/** Clients share two keys, which are replaced after this many calls. That bounds the unknown outcomes of one search. */
-const callsPerPair = 120;
 const count = wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const op = name;
 
@@ -96,6 +90,7 @@ export const model = {
         name: call,
         writes: step !== undefined,
         ...(inputs && { inputs: inputs.map(jsonOf) }),
+        ...(keepsOrder(own.initial, own.calls, call, inputs?.map(jsonOf)) && { keepsOrder: true }),
       })),
       hasSingleModel: own.single === true,
     };
@@ -119,14 +114,8 @@ export const model = {
     }),
   },
   plannerOf({ modelCalls = [], hasSingleModel }: ModelOffer, random) {
-    let made = 0;
-    return ({ id, isRead }) => {
-      const fitting = modelCalls.filter(({ writes }) => writes !== isRead);
-      const [call] = someOf(random, fitting.length > 0 ? fitting : modelCalls, 1);
-      const [input = call?.writes ? id : null] = someOf(random, call?.inputs ?? [], 1);
-      const key = `m${hasSingleModel ? 0 : 2 * Math.floor(made++ / callsPerPair) + random.below(2)}`;
-      return { op: "invoke", name: call?.name ?? "", key, input, writes: call?.writes === true };
-    };
+    const callOf = callPlanner(modelCalls, hasSingleModel === true, random);
+    return (slot) => ({ op: "invoke", ...callOf(slot) });
   },
   misfitOf: (request, { modelCalls = [] }: ModelOffer) =>
     request.op === "invoke" && modelCalls.every((call) => call.name !== request.name)
@@ -228,7 +217,7 @@ function checkModel(history: ModelHistory): Judgement {
     return { anomalies, judged, detail: `${judged} outputs fit one order of the calls of each key` };
   const wasSearched = history.calls.some(({ request, answer }) => answer?.op === "checkModel" && request.key === open);
   const reason = wasSearched
-    ? "their search reached its limit; keep states small, and sort what has no order"
+    ? "their search reached its limit; add a call that reads the whole state, give each key an object of its own, or sort the parts of the state whose order does not matter"
     : "the run ended before their search";
   const detail = `the calls of ${quoteBytes(open)} are not checked: ${reason}`;
   return { anomalies, judged, detail, isUndecided: true };

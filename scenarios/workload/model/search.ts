@@ -117,6 +117,29 @@ export function searchOrder(
   return { verdict: "violated", last, state: shownJson(JSON.parse(longest.state)), rejected };
 }
 
+/** Only the pairs of the first few inputs are tried. */
+const triedInputsMax = 6;
+
+/**
+ * Whether the state still shows the order of two calls of this name after two more.
+ *
+ * @param inputs undefined: each call gets its own number
+ * @throws TypeError as {@link searchOrder} does
+ */
+export function keepsOrder(
+  initial: unknown,
+  rules: { readonly [name: string]: Rule },
+  name: string,
+  inputs: readonly unknown[] | undefined,
+): boolean {
+  const model = new Model(rules);
+  const after = (...row: readonly unknown[]): string =>
+    row.reduce((state: string, input) => model.step(state, { name, input }), jsonText(initial, "model.initial has"));
+  if (inputs === undefined) return after(1, 2, 3, 4) !== after(2, 1, 3, 4);
+  const tried = inputs.slice(0, triedInputsMax);
+  return tried.some((a, at) => tried.slice(0, at).some((b) => after(a, b, a, b) !== after(b, a, a, b)));
+}
+
 /** Continues a configuration with an answered call, or with an unanswered one. */
 interface Task {
   readonly from: Configuration;
@@ -191,12 +214,15 @@ class Model {
     this.#rules = rules;
   }
 
-  isRead = ({ name }: ModelCall): boolean => this.#rules[name]?.step === undefined;
+  isRead = ({ name }: Pick<ModelCall, "name">): boolean => this.#rules[name]?.step === undefined;
 
   /** Returns undefined if the model rejects the output. */
   after(state: string, call: ModelCall): string | undefined {
     this.steps++;
-    if (!this.allows(state, call)) return undefined;
+    return this.allows(state, call) ? this.step(state, call) : undefined;
+  }
+
+  step(state: string, call: Pick<ModelCall, "name" | "input">): string {
     if (this.isRead(call)) return state;
     const place = `model.calls.${call.name}.step`;
     const next = blaming(place, () => this.#rules[call.name]?.step?.(JSON.parse(state), call.input));
