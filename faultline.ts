@@ -6,6 +6,7 @@
 import { runWithDescriptors } from "./chaos/member/ports/file-descriptors.ts";
 import { tableLines } from "./core/text.ts";
 import { loadBundled } from "./reports/cli/bundles.ts";
+import { escapeControls } from "./reports/cli/terminal.ts";
 import { exitCodes, runProgram } from "./reports/exit-code.ts";
 
 interface Command {
@@ -167,6 +168,8 @@ async function main([name, ...argv]: readonly string[]): Promise<number> {
     return exitCodes.usage;
   }
   const command = commands.find((other) => other.name === name);
+  // The programs of etcd print stored values exactly as their originals do.
+  if (!command?.name.startsWith("etcd")) for (const stream of [process.stdout, process.stderr]) escapeControls(stream);
   if (command !== undefined) return command.run(argv);
   if (["--help", "-h", "help", "--help-all"].includes(name)) {
     process.stdout.write(usage(name === "--help-all" || argv[0] === "all"));

@@ -4,6 +4,7 @@
  */
 import { Command, InvalidArgumentError } from "commander";
 import { exitCodeOf } from "../exit-code.ts";
+import { eraseLine } from "./terminal.ts";
 
 /** A command that throws after its help or an error, instead of ending the process. */
 export function newCommand(name: string): Command {
@@ -84,12 +85,13 @@ export class Progress {
     if (!force && nowMs - this.#printedMs < 100) return;
     this.#printedMs = nowMs;
     this.#shown = true;
-    process.stderr.write(`\r\x1b[2K${text.slice(0, Math.max(20, (process.stderr.columns ?? 80) - 1))}`);
+    eraseLine(process.stderr);
+    process.stderr.write(text.slice(0, Math.max(20, (process.stderr.columns ?? 80) - 1)));
   }
 
   /** Removes the line. Call it before printing anything else, and at the end. */
   clear(): void {
-    if (this.#shown) process.stderr.write("\r\x1b[2K");
+    if (this.#shown) eraseLine(process.stderr);
     this.#shown = false;
     clearTimeout(this.#timer);
     this.#timer = undefined;

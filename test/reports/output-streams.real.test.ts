@@ -1,7 +1,7 @@
 /*
  * A command keeps its verdict when the reader of its output has ended, or when that output cannot be written.
  */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, openSync } from "node:fs";
 import { join } from "node:path";
@@ -44,4 +44,14 @@ test.skipIf(!existsSync("/dev/full"))("a full disk under the standard output is 
   const [stderr, [code]] = await Promise.all([child.stderr && text(child.stderr), once(child, "exit")]);
   expect(stderr).toMatch(/^faultline: standard output cannot be written \(ENOSPC.*\n$/);
   expect(code).toBe(2);
+});
+
+test("control characters of an input are printed as escapes, and JSON keeps its values", () => {
+  const name = "a\x1b[2J\x9b\u202e.txt";
+  const cwd = temporaryFolder({ [name]: "0 :invoke :write 1\n0 :ok :write 1\n" });
+  const check = (...args: string[]) =>
+    spawnSync(process.execPath, [builtProgram, "check", ...args], { cwd, encoding: "utf8" });
+  expect(check(name).stdout).toContain("a\\x1b[2J\\u009b\\u202e.txt");
+  expect(check("missing\x1b").stderr).toContain("missing\\x1b");
+  expect(JSON.parse(check(name, "--json").stdout).history).toBe(name);
 });
