@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
+import type { Workload } from "../../scenarios/check/jepsen/workload.ts";
 
 /** Each call is "operation request → outcome answer". It has returned before the next begins. */
 const log = (...calls: readonly string[]): string =>
@@ -38,6 +39,10 @@ test.each<[string, string, string, CheckOptions?]>([
   ["bank", "holds", log("read → ok {0 10}", transfer, "read → ok {0 5, 1 5}")],
   ["counter", "unknown", log("read → ok 10", "add 1", "read → ok 11")],
   ["bank", "unknown", log(start, `${transfer} → fail`, start)],
+  ["bank", "unknown", log(transfer, "read → ok [5 4]", "read → ok [5 4]")],
+  ["bank", "bank-total", log(start, "read → ok {0 5, 1 4}")],
+  ["bank", "holds", log(start, "read → ok {0 5, 1 5}"), { initialValue: "10" }],
+  ["counter", "holds", log("increment 3", "decrement", "read → ok 2")],
   ["mutex", "holds", log("acquire", "acquire → fail", "release → info", "acquire")],
   ["mutex", "no-order", log("acquire", "release → fail", "acquire")],
   ["mutex", "unknown", log("acquire", "release")],
@@ -52,4 +57,44 @@ test("a wrong value or option is refused with its place or its remedy", () => {
   expect(() => historyOfText("history", log(transfer, "read → ok 1"))).toThrow("line 4: expected a map from accounts");
   expect(() => checkHistory(counter, { level: "serializable" })).toThrow("leave out the level");
   expect(() => checkHistory(counter, { initialValue: "nil" })).toThrow("not one integer");
+});
+
+const resultOf = (text: string, workload?: Workload) =>
+  checkHistory(historyOfText("history", text, { workload })).checks[0];
+
+test("a change of a bank's total is shown by the two reads around it", () => {
+  const text = log(transfer, "read → ok [5 5]", transfer, "read → ok [0 5]", "read → ok [0 5]");
+  expect(resultOf(text)?.violations).toMatchObject([{ calls: [3, 7], text: expect.stringContaining("from 10 to 5") }]);
+});
+
+/** Each call is "operation value", and then further fields. No event has a process. */
+const maps = (...calls: readonly string[]): string =>
+  calls
+    .flatMap((call) => ["invoke", "ok"].map((type) => `{:type :${type} :f :${call.replace(" ", " :value ")}}\n`))
+    .join("");
+
+test.each<[Workload, string, string]>([
+  ["eventual-counter", "holds", maps("add 3", "read 0", "read 3")],
+  ["eventual-counter", "holds", maps("add 3", "add -1", "read -1", "read 2 :final? true")],
+  ["eventual-counter", "violated", maps("add 3", "read 0 :final? true", "read 3 :final? true")],
+  ["eventual-counter", "violated", maps("add 3", "read 4", "read 3")],
+  ["eventual-counter", "unknown", maps("add 3", "read 0", "add 1")],
+  ["eventual-set", "violated", maps("add 3", "read #{} :final? true", "read #{3} :final? true")],
+])("the final reads of an %s give %s", (workload, verdict, text) => {
+  expect(resultOf(text, workload)?.verdict).toBe(verdict);
+});
+
+test("a stale counter suggests the eventual workload only if its final reads are right", () => {
+  expect(resultOf(maps("add 3", "read 0", "read 3 :final? true"))?.detail).toContain("--workload eventual-counter");
+  expect(resultOf(maps("add 3", "read 0", "read 0 :final? true"))?.detail).not.toContain("--workload");
+});
+
+test("events need a process unless all calls alternate with their answers", () => {
+  const json = [
+    ["write", 1],
+    ["read", 1],
+  ].flatMap(([f, value]) => ["invoke", "ok"].map((type) => ({ type, f, value })));
+  expect(resultOf(JSON.stringify(json))?.verdict).toBe("holds");
+  expect(() => resultOf(maps("add 1").replace(":ok", ":invoke"))).toThrow("line 2: expected a :process in each event");
+  expect(() => resultOf(maps("add 1 :process 0", "read 1"))).toThrow("line 3: expected a :process in each event");
 });

@@ -22,6 +22,7 @@ const limits: { readonly [workload: string]: readonly string[] } = {
   "rw-register": [],
   bank: ["the order of transfers: the loss of a whole transfer stays undetected"],
   counter: [],
+  "eventual-counter": [],
   mutex: [],
 };
 

@@ -43,7 +43,8 @@ export function checkJepsen(history: JepsenHistory, options: JepsenOptions, step
     case "rw-register":
       return checkTransactions(calls, { workload, level, initial, stepsMax });
     case "counter":
-      return checkCounter(calls, amount);
+    case "eventual-counter":
+      return checkCounter(calls, amount, workload === "eventual-counter");
     case "bank":
       return checkBank(calls, { total: amount, allowsNegative: allowNegativeBalances });
     case "mutex":
@@ -106,7 +107,7 @@ function checkWorkload({ calls, workload }: ValueHistory, initial: EdnValue | un
 
 /** Reads an initial value from EDN. Returns what is wrong with it instead, if the history cannot begin with it. */
 export function initialValueOf({ calls, workload }: JepsenHistory, text: string): EdnValue | string {
-  const isSum = workload === "counter" || workload === "bank";
+  const isSum = workload === "counter" || workload === "eventual-counter" || workload === "bank";
   if (!isSum && !["register", "rw-register", "text"].includes(workload))
     return `a ${workload} is always empty at the start`;
   const reader = new EdnReader(calls.values);

@@ -38,7 +38,7 @@ export function refuseOtherRegisters(calls: JepsenCalls, isRead: (index: number)
     const what = `:${calls.name(index)} ${textOf(calls.request(index))} returns ${textOf(calls.answer(index))}`;
     throw new UnsupportedHistory(
       `a workload that is no plain register (${what} in ${calls.place(index, "return")}${why})`,
-      `${supported}; if it is a register, give --workload register`,
+      `${supported}; if it is a register, give --workload register, and for the reads of a bank --workload bank`,
     );
   };
   const changed = calls.find((index) => {

@@ -1,7 +1,7 @@
 /*
  * Checks sets to which clients only add. An element is known once its add or a read that contains it has returned. Every
- * read that is called later must contain it; of an eventually consistent set, only the last read must. No read may
- * contain an element more often than clients have added it.
+ * read that is called later must contain it; of an eventually consistent set, only the last read and those with
+ * `:final? true` must. No read may contain an element more often than clients have added it.
  *
  * Source: the rules of Jepsen's checkers `set` and `set-full`.
  */
@@ -28,7 +28,7 @@ export function checkSets(calls: JepsenCalls, isEventual: boolean): CheckResult 
   }
   const which = isEventual ? `the last of ${reads} reads contains` : `${reads} reads contain`;
   const result = resultOf("set", violations, reads, `${which} all known elements, and only added ones`);
-  if (violations.length === 0 || violations.some(({ rule }) => rule !== "set-stale")) return result;
+  if (isEventual || violations.length === 0 || violations.some(({ rule }) => rule !== "set-stale")) return result;
   const remark = "no element is lost; if the set is only eventually consistent, give --workload eventual-set";
   return { ...result, detail: `${result.detail}; ${remark}` };
 }
@@ -64,7 +64,8 @@ function missingElements(calls: JepsenCalls, { name, adds, reads }: SetHistory, 
   for (const read of reads)
     for (const element of elementsOf(calls, read)) if (knownBy.has(element)) learn(element, read);
   const violations: Violation[] = [];
-  for (const read of isEventual ? reads.slice(-1) : reads.toReversed()) {
+  const fresh = reads.filter((read) => !isEventual || read === reads.at(-1) || calls.finals.has(read));
+  for (const read of fresh.toReversed()) {
     const present = new Set(elementsOf(calls, read));
     const isLast = read === reads.at(-1);
     knownBy.forEach((proof, element) => {

@@ -3,6 +3,7 @@
  *
  * Source: the rules of Jepsen's checkers `counter` and `bank`.
  */
+import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
@@ -31,7 +32,7 @@ function amountOf(calls: JepsenCalls, index: number): bigint {
 
 /** The keys of a JSON object are strings, while its transfers have numbers. */
 const accountOf = ({ values }: JepsenCalls, account: EdnValue): string =>
-  values.stringOf(account) ?? values.text(account);
+  values.text(account).replace(/^"(.*)"$/s, "$1");
 
 function accountsOfTransfer(calls: JepsenCalls, transfer: number): string[] {
   const items = Array.from(calls.values.itemsOf(calls.request(transfer)), (item) => accountOf(calls, item));
@@ -58,21 +59,31 @@ function balancesOf(calls: JepsenCalls, read: number): Map<string, bigint | unde
 }
 
 /** @throws FormatError for a value that the workload cannot have */
-export function requireSums(calls: JepsenCalls, workload: "counter" | "bank"): void {
+export function requireSums(calls: JepsenCalls, workload: "counter" | "eventual-counter" | "bank"): void {
   for (let index = 0; index < calls.length; index++) {
-    if (workload === "counter") amountOf(calls, index);
+    if (workload !== "bank") amountOf(calls, index);
     else if (isRead(calls, index)) balancesOf(calls, index);
   }
 }
 
+/** @param isEventual only the final reads must include the acknowledged adds */
+export function checkCounter(calls: JepsenCalls, initial: bigint | undefined, isEventual: boolean): CheckResult {
+  const result = checkFromAnyStart(calls, initial, isEventual);
+  if (result.verdict !== "violated" || isEventual || checkBounds(calls, initial ?? 0n, true).verdict !== "holds")
+    return result;
+  const right = calls.finals.size > 0 ? "the reads with :final? true are right" : "the last read is right";
+  const remark = `${right}; if the counter is only eventually consistent, give --workload eventual-counter`;
+  return { ...result, detail: `${result.detail}; ${remark}` };
+}
+
 /** A history does not record the value with which its test created the counter. A read before the first add shows it. */
-export function checkCounter(calls: JepsenCalls, initial: bigint | undefined): CheckResult {
-  const result = checkBounds(calls, initial ?? 0n);
+function checkFromAnyStart(calls: JepsenCalls, initial: bigint | undefined, isEventual: boolean): CheckResult {
+  const result = checkBounds(calls, initial ?? 0n, isEventual);
   const read = calls.find((index) => isRead(calls, index) && calls.outcome(index) === "ok");
   if (result.verdict !== "violated" || initial !== undefined || read === undefined) return result;
   const isEarly = calls.find((index) => !isRead(calls, index) && calls.call(index) < calls.ret(read)) === undefined;
   const guess = amountOf(calls, read);
-  if (!isEarly || checkBounds(calls, guess).verdict === "violated") return result;
+  if (!isEarly || checkBounds(calls, guess, isEventual).verdict === "violated") return result;
   return unknownResult(
     "counter",
     result.judged,
@@ -80,11 +91,23 @@ export function checkCounter(calls: JepsenCalls, initial: bigint | undefined): C
   );
 }
 
-/** A read includes each add that had returned before its call, and may include each that was called before its return. */
-function checkBounds(calls: JepsenCalls, initial: bigint): CheckResult {
+/** The answered reads with `:final? true`. In a history without that field: the last read, if it follows all adds. */
+function finalReadsOf(calls: JepsenCalls, group: readonly number[]): number[] {
+  const reads = group.filter((index) => isRead(calls, index) && calls.outcome(index) === "ok");
+  if (calls.finals.size > 0) return reads.filter((read) => calls.finals.has(read));
+  const adds = group.filter((index) => !isRead(calls, index) && calls.outcome(index) === "ok");
+  return reads.slice(-1).filter((read) => adds.every((add) => calls.ret(add) < calls.call(read)));
+}
+
+/** A fresh read includes each add that had returned before its call, and may include each that was called before its return. */
+function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): CheckResult {
   const violations: Violation[] = [];
   let judged = 0;
+  let unread: string | undefined;
   for (const [key, group] of calls.byKey) {
+    const of = key === nil ? "the counter" : `counter ${calls.values.text(key)}`;
+    const fresh = new Set(isEventual ? finalReadsOf(calls, group) : group);
+    if (fresh.size === 0) unread ??= of;
     const events = group
       .filter((index) => calls.outcome(index) === "ok" || (calls.outcome(index) !== "fail" && !isRead(calls, index)))
       .flatMap((index) => [
@@ -101,13 +124,12 @@ function checkBounds(calls: JepsenCalls, initial: bigint): CheckResult {
     for (const { index, isCall } of events) {
       const amount = amountOf(calls, index);
       if (!isRead(calls, index)) (isCall ? called : returned)[amount > 0n ? "up" : "down"] += amount;
-      else if (isCall) atCall.set(index, { ...returned });
+      else if (isCall) atCall.set(index, fresh.has(index) ? { ...returned } : { up: 0n, down: 0n });
       else {
         const { up, down } = atCall.get(index) ?? returned;
         const [least, most] = [initial + up + called.down, initial + down + called.up];
         if (up !== 0n || down !== 0n) judged++;
         if (least <= amount && amount <= most) continue;
-        const of = key === nil ? "the counter" : `counter ${calls.values.text(key)}`;
         const text = `the read of ${of} (${calls.place(index)}) returns ${amount}, but the adds allow only ${least === most ? least : `${least} to ${most}`}`;
         violations.push({
           rule: amount < least ? "counter-low" : "counter-high",
@@ -118,71 +140,103 @@ function checkBounds(calls: JepsenCalls, initial: bigint): CheckResult {
       }
     }
   }
+  if (violations.length === 0 && unread !== undefined)
+    return unknownResult("counter", judged, `no final read of ${unread} succeeded; end the test with a read`);
   if (violations.length === 0 && judged === 0)
     return unknownResult("counter", 0, "no read follows an acknowledged add, so no add could have been missed");
-  return resultOf("counter", violations, judged, `${judged} reads lie within the bounds that the adds allow`);
-}
-
-/** @param options.total undefined: the total that most reads show */
-export function checkBank(
-  calls: JepsenCalls,
-  options: { readonly total: bigint | undefined; readonly allowsNegative: boolean },
-): CheckResult {
-  const violations: Violation[] = [];
-  const totals = new Set<bigint>();
-  let [judged, isGuessed] = [0, false];
-  for (const group of calls.byKey.values()) {
-    const reads = group
-      .filter((index) => isRead(calls, index) && calls.outcome(index) === "ok")
-      .map((index) => {
-        const balances = [...balancesOf(calls, index)];
-        return { index, balances, sum: balances.reduce((sum: bigint, [, balance = 0n]) => sum + balance, 0n) };
-      });
-    const firstTransfer = group.find((index) => !isRead(calls, index) && calls.outcome(index) !== "fail");
-    const beganAt = firstTransfer === undefined ? Number.POSITIVE_INFINITY : calls.call(firstTransfer);
-    const filled = reads.filter(({ balances }) => balances.length > 0);
-    const early = filled.filter(({ index }) => calls.ret(index) < beganAt);
-    const transferred = group.flatMap((index) => accountsOfTransfer(calls, index));
-    const accounts = new Set([...transferred, ...(filled[0]?.balances ?? []).map(([account]) => account)]);
-    isGuessed ||= options.total === undefined && early.length === 0;
-    // Reads before the first transfer show the total even if a later one loses money for good.
-    const total = options.total ?? mostFrequent((early.length > 0 ? early : filled).map(({ sum }) => sum));
-    if (total !== undefined) totals.add(total);
-    if (reads.length > 1 || options.total !== undefined) judged += reads.length - early.length;
-    for (const { index, balances, sum } of reads) {
-      const report = (rule: string, what: string) =>
-        violations.push({
-          rule,
-          text: `the read in ${calls.place(index)} ${what}`,
-          calls: [calls.id(index)],
-          watches: [],
-        });
-      const missing = balances.find(([, balance]) => balance === undefined);
-      const negative = options.allowsNegative ? undefined : balances.find(([, balance = 0n]) => balance < 0n);
-      const extra = balances.find(([account]) => !accounts.has(account));
-      if (balances.length === 0) report("bank-total", "has no accounts");
-      else if (extra) report("bank-total", `has account ${extra[0]}, which neither the first read nor a transfer has`);
-      else if (missing) report("bank-total", `has no balance for account ${missing[0]}`);
-      else if (sum !== total) report("bank-total", `has a total of ${sum} instead of ${total}`);
-      if (negative)
-        report(
-          "bank-negative",
-          `has ${negative[1]} in account ${negative[0]}; if the test allows that, give --allow-negative-balances`,
-        );
-    }
-  }
-  if (violations.length === 0 && judged === 0)
-    return unknownResult("bank", 0, "no two reads lie around or after a transfer, so no total could have been wrong");
   return resultOf(
-    "bank",
+    "counter",
     violations,
     judged,
-    `${judged} reads after a transfer keep the total of ${[...totals].join(", ")}${isGuessed ? "; no read shows the total before the first transfer, so give it with --initial-value" : ""}`,
+    `${judged} ${isEventual ? "final " : ""}reads lie within the bounds that the adds allow`,
   );
 }
 
-function mostFrequent(sums: readonly bigint[]): bigint | undefined {
-  const counts = new Map<bigint, number>();
-  for (const sum of sums) counts.set(sum, (counts.get(sum) ?? 0) + 1);
-  return [...counts].sort(([, a], [, b]) => b - a)[0]?.[0];
+interface BankOptions {
+  /** Undefined: a read before the first transfer must show it. */
+  readonly total: bigint | undefined;
+  readonly allowsNegative: boolean;
+}
+
+interface BankRead {
+  readonly index: number;
+  readonly balances: readonly (readonly [account: string, balance: bigint | undefined])[];
+  readonly sum: bigint;
+}
+
+/** Reads that agree prove nothing about the time before them, so a bank holds only if its first total is known. */
+export function checkBank(calls: JepsenCalls, options: BankOptions): CheckResult {
+  const banks = Array.from(calls.byKey.values(), (group) => {
+    const reads = group
+      .filter((index) => isRead(calls, index) && calls.outcome(index) === "ok")
+      .map((index): BankRead => {
+        const balances = [...balancesOf(calls, index)];
+        return { index, balances, sum: balances.reduce((sum: bigint, [, balance = 0n]) => sum + balance, 0n) };
+      });
+    const transfers = group.filter((index) => !isRead(calls, index));
+    const first = transfers.find((index) => calls.outcome(index) !== "fail");
+    // A history that records no transfers does not show when they began.
+    const beganAt = transfers.length === 0 ? -1 : first === undefined ? never : calls.call(first);
+    return { reads, transfers, late: reads.filter(({ index }) => calls.ret(index) > beganAt) };
+  });
+  const violations = banks.flatMap(({ reads, transfers }) => wrongReadsOf(calls, reads, transfers, options));
+  const judged = banks.reduce((sum, { late }) => sum + late.length, 0);
+  if (violations.length === 0 && judged === 0)
+    return unknownResult("bank", 0, "no read follows a transfer, so no total could have been wrong");
+  const [unproven] = banks.flatMap(({ reads, late }) => (late.length === reads.length ? late.slice(0, 1) : []));
+  if (violations.length === 0 && options.total === undefined && unproven !== undefined) {
+    const problem = `the reads agree on a total of ${unproven.sum}, but none shows the total before the first transfer`;
+    return unknownResult(
+      "bank",
+      judged,
+      `${problem}; if the test begins with that total, give --initial-value ${unproven.sum}`,
+    );
+  }
+  const totals = new Set(banks.flatMap(({ reads }) => reads.map(({ sum }) => sum)));
+  return resultOf("bank", violations, judged, `${judged} reads keep the total of ${[...totals].join(", ")}`);
+}
+
+/** Without a given total, either of two reads that differ can be the wrong one, so a violation names both. */
+function wrongReadsOf(
+  calls: JepsenCalls,
+  reads: readonly BankRead[],
+  transfers: readonly number[],
+  { total, allowsNegative }: BankOptions,
+): Violation[] {
+  const violations: Violation[] = [];
+  const report = (rule: string, text: string, ...shown: readonly BankRead[]) =>
+    violations.push({ rule, text, calls: shown.map(({ index }) => calls.id(index)), watches: [] });
+  const nameOf = ({ index }: BankRead): string => `the read in ${calls.place(index)}`;
+  const first = reads.find(({ balances }) => balances.length > 0);
+  const transferred = transfers.flatMap((index) => accountsOfTransfer(calls, index));
+  const accounts = new Set([...transferred, ...(first?.balances ?? []).map(([account]) => account)]);
+  let previous: BankRead | undefined;
+  for (const read of reads) {
+    const { balances, sum } = read;
+    const missing = balances.find(([, balance]) => balance === undefined);
+    const negative = allowsNegative ? undefined : balances.find(([, balance = 0n]) => balance < 0n);
+    const extra = transfers.length > 0 && balances.find(([account]) => !accounts.has(account));
+    if (balances.length === 0) report("bank-total", `${nameOf(read)} has no accounts`, read);
+    else if (extra && first)
+      report(
+        "bank-total",
+        `${nameOf(read)} has account ${extra[0]}, which neither ${nameOf(first)} nor a transfer has`,
+        first,
+        read,
+      );
+    else if (missing) report("bank-total", `${nameOf(read)} has no balance for account ${missing[0]}`, read);
+    else {
+      if (previous !== undefined && sum !== previous.sum && sum !== total) {
+        const text = `the total changes from ${previous.sum} to ${sum} between ${nameOf(previous)} and ${nameOf(read)}`;
+        report("bank-total", text, previous, read);
+      } else if (total !== undefined && sum !== total)
+        report("bank-total", `${nameOf(read)} has a total of ${sum} instead of ${total}`, read);
+      previous = read;
+    }
+    if (negative) {
+      const remedy = "if the test allows that, give --allow-negative-balances";
+      report("bank-negative", `${nameOf(read)} has ${negative[1]} in account ${negative[0]}; ${remedy}`, read);
+    }
+  }
+  return violations;
 }

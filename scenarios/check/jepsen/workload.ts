@@ -11,12 +11,14 @@ import { StepReader } from "./steps.ts";
 import { integerOf, requireSums } from "./sums.ts";
 import { transactionWorkloadOf } from "./transactions.ts";
 
-/** Only the user can tell "eventual-set" from "set". */
+/** Only the user can tell an eventual workload from its strict form. */
 export const workloadNames = [
   ...(["register", "versioned-register", "text", "set", "eventual-set"] as const),
-  ...(["counter", "bank", "mutex", "list-append", "rw-register"] as const),
+  ...(["counter", "eventual-counter", "bank", "mutex", "list-append", "rw-register"] as const),
 ];
 export type Workload = (typeof workloadNames)[number];
+
+const ofCounter = ["read", "add", "increment", "decrement", "incr", "decr", "inc", "dec"];
 
 const operationsOf: { readonly [Name in Workload]: readonly (readonly string[])[] } = {
   register: [
@@ -27,7 +29,8 @@ const operationsOf: { readonly [Name in Workload]: readonly (readonly string[])[
   text: [["get", "put", "append"]],
   set: [["read", "add"]],
   "eventual-set": [["read", "add"]],
-  counter: [["read", "add", "incr", "decr", "inc", "dec"]],
+  counter: [ofCounter],
+  "eventual-counter": [ofCounter],
   bank: [["read", "transfer"]],
   mutex: [["acquire", "release"]],
   // Their values tell them, whatever their operation is called.
@@ -69,7 +72,7 @@ export function workloadOf(calls: JepsenCalls, given: Workload | undefined): Wor
   const isRead = readTestOf(calls);
   if (workload === "set" || workload === "eventual-set") refuseOtherSets(calls, isRead);
   if (workload === "register" && given === undefined) refuseOtherRegisters(calls, isRead);
-  if (workload === "counter" || workload === "bank") requireSums(calls, workload);
+  if (workload === "counter" || workload === "eventual-counter" || workload === "bank") requireSums(calls, workload);
   requireForms(calls, workload);
   return workload;
 }
@@ -116,7 +119,9 @@ function byValues(calls: JepsenCalls, possible: readonly Workload[]): Workload {
   const isRead = readTestOf(calls);
   const [only, other] = possible;
   if (only !== undefined && other === undefined) return only;
+  if (possible.includes("counter") && !possible.includes("set")) return "counter";
   if (!possible.includes("register") && possible.includes("counter") && isOfCounter(calls)) return "counter";
+  if (possible.includes("bank") && showsBalances(calls)) return "bank";
   // A client cannot know the version when it calls, so each call has nil in its place.
   const lacksVersion = (index: number): boolean =>
     !values.isTuple(calls.request(index), 2) || values.itemOf(calls.request(index), 0) !== nil;
@@ -125,6 +130,16 @@ function byValues(calls: JepsenCalls, possible: readonly Workload[]): Workload {
   // Both registers and sets have reads. If nothing else was called, the answers tell.
   const showsNoSet = (index: number): boolean => !isRead(index) || values.text(calls.answer(index)) !== "#{}";
   return possible.includes("register") && calls.find(showsNoSet) !== undefined ? "register" : "set";
+}
+
+/** For a history with only reads: whether one of them returns a map from several accounts to integers. */
+function showsBalances(calls: JepsenCalls): boolean {
+  const { values } = calls;
+  const isOfBank = (answer: EdnValue): boolean =>
+    values.kindOf(answer) === "map" &&
+    values.itemsOf(answer).length >= 4 &&
+    values.itemsOf(answer).every((item, at) => at % 2 === 0 || integerOf(calls, item) !== undefined);
+  return calls.find((index) => isOfBank(calls.answer(index))) !== undefined;
 }
 
 /** Sets have the same operations. Without an answered read, only the adds tell: those of a set are all different. */
