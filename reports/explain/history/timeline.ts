@@ -163,10 +163,12 @@ function clientLanes(pairs: readonly ShownPair[], endMs: number, evidence: Reado
     retiredAtMs: number | undefined;
   }[] = [];
   const laneOfClient = new Map<number, (typeof lanes)[number]>();
+  /** The lanes that have ever had an unknown outcome. No other lane can be continued. */
+  const reusable: typeof lanes = [];
   for (const { call, returned } of pairs) {
     let lane = laneOfClient.get(call.client);
     if (lane === undefined) {
-      lane = lanes.find(
+      lane = reusable.find(
         ({ caller, retiredAtMs }) => caller === call.caller && retiredAtMs !== undefined && retiredAtMs <= call.atMs,
       );
       if (lane === undefined) {
@@ -191,7 +193,9 @@ function clientLanes(pairs: readonly ShownPair[], endMs: number, evidence: Reado
       evidence.has(call.id) ? 1 : 0,
       call.kind,
     ]);
-    if (outcome === 2) lane.retiredAtMs = toMs;
+    if (outcome !== 2) continue;
+    lane.retiredAtMs = toMs;
+    if (!reusable.includes(lane)) reusable.push(lane);
   }
   // The lanes of one client of a program stand together.
   const callers = [...new Set(lanes.map(({ caller }) => caller))];

@@ -50,8 +50,11 @@ function atStore(event: HistoryEvent): HistoryEvent {
   return event.type === "call" ? { ...event, member: storeLane } : event;
 }
 
+/** The timeline still marks all calls of a larger violation. */
+const stepsMax = 40;
+
 function evidenceSteps(history: readonly ShownEvent[], checks: readonly CheckResult[]): StoryStep[] {
-  const evidence = new Set(firstViolationOf({ checks })?.calls);
+  const evidence = new Set(firstViolationOf({ checks })?.calls.slice(-stepsMax));
   return pairOperations(history)
     .filter(({ call }) => evidence.has(call.id))
     .map(({ call, returned }) => {
