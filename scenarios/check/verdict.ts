@@ -121,7 +121,7 @@ export const orderShownMax = 8;
 export const explainingStepsMax = 200_000;
 
 /** The verdict of one check on one history, with its evidence. */
-export interface CheckResult {
+export interface CheckResult extends Pick<Judgement, "untestedParts"> {
   readonly name: string;
   readonly verdict: VerdictWord;
   /** One sentence: what was checked, or what was found. */
@@ -224,15 +224,13 @@ export function resultOf(
 
 /** The result of a workload's check. */
 export function resultOfJudgement(name: string, judgement: Judgement): CheckResult {
-  const { anomalies, judged, detail, isUndecided, isOutOfSteps } = judgement;
-  if (isUndecided && anomalies.length === 0)
-    return { ...unknownResult(name, judged, detail), ...(isOutOfSteps && { isOutOfSteps }) };
-  return resultOf(
-    name,
-    anomalies.map((anomaly) => ({ ...anomaly, watches: [] })),
-    judged,
-    detail,
-  );
+  const { anomalies, judged, detail, isUndecided, ...further } = judgement;
+  const violations = anomalies.map((anomaly) => ({ ...anomaly, watches: [] }));
+  const isUnknown = isUndecided && anomalies.length === 0;
+  return {
+    ...(isUnknown ? unknownResult(name, judged, detail) : resultOf(name, violations, judged, detail)),
+    ...further,
+  };
 }
 
 /** The result of a check that looks into the members instead of the history, and ends at the first broken rule. */

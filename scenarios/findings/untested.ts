@@ -19,16 +19,21 @@ export interface Untested {
   readonly isLasting?: true;
 }
 
-/** The checks that judged nothing, or reached no verdict. */
+/** The checks that judged nothing, or reached no verdict, and the untested parts of all checks. */
 export const untestedChecks = (checks: readonly CheckResult[]): Untested[] =>
   checks
     .filter((check) => !hasEvidence(check))
-    .map(({ name, verdict, detail }) => ({
-      kind: name === runCompleteCheck ? "interruption" : name === "situations" ? "situation" : "check",
-      name,
-      reason: detail,
-      ...(verdict === "unknown" && { isRequired: true }),
-    }));
+    .map(
+      ({ name, verdict, detail }): Untested => ({
+        kind: name === runCompleteCheck ? "interruption" : name === "situations" ? "situation" : "check",
+        name,
+        reason: detail,
+        ...(verdict === "unknown" && { isRequired: true }),
+      }),
+    )
+    .concat(
+      checks.flatMap((check) => check.untestedParts ?? []).map((part) => ({ kind: "check", ...part, isLasting: true })),
+    );
 
 /** The skipped faults and settings of a history, and the flags that were dropped or renamed. */
 export function untestedIn(history: readonly HistoryEvent[]): Untested[] {

@@ -80,6 +80,10 @@ export interface Judgement {
   readonly isUndecided?: true;
   /** A larger budget may decide it. */
   readonly isOutOfSteps?: true;
+  /** The names of the parts of the check that had evidence. */
+  readonly parts?: readonly string[];
+  /** The parts for which calls were made, none of which succeeded. */
+  readonly untestedParts?: readonly { readonly name: string; readonly reason: string }[];
 }
 
 /** What the final reads show of the acknowledged writes. */

@@ -2,6 +2,7 @@
  * The check of isolation: against a search over all orders, and on a planted anomaly of each kind.
  */
 import { expect, test } from "vitest";
+import { linesOfUntestedReasons } from "../../reports/explain/untested-text.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../reports/files/history/history-page.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
@@ -318,4 +319,21 @@ test("the page draws the cycle with its reasons, and the levels", () => {
   expect(page).toMatch(
     /✓ snapshot-isolation.*✗ serializable.*>rw<\/b>line 1 read key &quot;&lt;x&gt;&quot; without 1/s,
   );
+});
+
+test("transactions on several keys that never commit are listed as not tested, with the reason", () => {
+  const aborted = ["[:w :x 1]", "fail [:w :x 2] [:w :y 2]", "[:r :x 1] [:r :y nil]"];
+  const linesOf = (text: string) => linesOfUntestedReasons({ ...checkHistory(read(text)), problems: [] });
+  expect(linesOf(edn(...aborted))).toEqual([
+    expect.stringContaining("each transaction that writes several keys was aborted"),
+  ]);
+  expect(linesOf(edn(...aborted, "[:w :x 3] [:w :y 3]"))).toEqual([]);
+});
+
+test("the page shortens a long cycle", () => {
+  const ring = Array.from({ length: 100 }, (_, key) => `[:r ${key} nil] [:w ${(key + 1) % 100} 1]`);
+  const history = read(edn(...ring));
+  const page = pageOfHistory(history, checkHistory(history), []);
+  expect(page.match(/class="transaction"/g)).toHaveLength(12);
+  expect(page).toContain("… 88 more transactions");
 });

@@ -7,6 +7,7 @@ import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { shorten } from "../../history/text/records.ts";
 import { excerptOf } from "../../workload/texts.ts";
+import { type Attempt, partsOfAttempts } from "../../workload/transactions/commits.ts";
 import { wordsOf } from "../../workload/transactions/isolation/explain.ts";
 import { checkIsolation } from "../../workload/transactions/isolation/isolation.ts";
 import { type LevelName, levelNamed, levels } from "../../workload/transactions/isolation/levels.ts";
@@ -89,7 +90,10 @@ function checkWith(calls: JepsenCalls, { workload, level, initial = nil, stepsMa
   const name = "transactions";
   const history = historyOf(calls, workload === "list-append" ? undefined : initial);
   const promised = levelNamed(level ?? (calls.hasOnlyReturns ? "serializable" : "strict-serializable"));
-  const result = resultOfJudgement(name, checkIsolation(history, promised, stepsMax));
+  const result = resultOfJudgement(name, {
+    ...checkIsolation(history, promised, stepsMax),
+    ...partsOfAttempts(attemptsOf(calls)),
+  });
   if (result.verdict !== "holds") return result;
   const { isolation, order } = levels[promised];
   const lacking = (what: string) => unknownResult(name, result.judged, `${what}; give --level ${isolation}`);
@@ -100,6 +104,18 @@ function checkWith(calls: JepsenCalls, { workload, level, initial = nil, stepsMa
   return result.judged > 0
     ? result
     : unknownResult(name, 0, "no transaction read a write of another one, so no order could have been wrong");
+}
+
+function* attemptsOf(calls: JepsenCalls): Generator<Attempt> {
+  const { values } = calls;
+  const reader = new StepReader(values);
+  const stepOf = (step: EdnValue) => ({ isWrite: reader.kindOf(step) !== "read", key: values.itemOf(step, 1) });
+  for (let index = 0; index < calls.length; index++) {
+    yield {
+      hasCommitted: calls.outcome(index) === "ok",
+      steps: Array.from(values.itemsOf(stepsOf(calls, index)), stepOf),
+    };
+  }
 }
 
 /** @param initial of each register; undefined: the keys are lists */

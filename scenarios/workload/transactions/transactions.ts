@@ -17,6 +17,7 @@ import {
   type TransactionStep,
   transactionHistoryOf,
 } from "./calls.ts";
+import { partsOfAttempts } from "./commits.ts";
 import { encounterOf } from "./encounter.ts";
 import { checkIsolation } from "./isolation/isolation.ts";
 import { anomalies, type IsolationLevel, implies, isolationLevels, levels } from "./isolation/levels.ts";
@@ -145,7 +146,11 @@ export const transactions = {
     // Only a history that a user has put together can have several levels.
     const level = isolationLevels.findLast((it) => history.calls.every(({ request }) => implies(request.level, it)));
     assert(level !== undefined, "each level implies the weakest one");
-    return checkIsolation(transactionHistoryOf(history), level, stepsMax);
+    const attempts = history.calls.map(({ outcome, request }) => ({
+      hasCommitted: outcome === "ok",
+      steps: request.steps.map(({ op, key }) => ({ isWrite: op === "append", key })),
+    }));
+    return { ...checkIsolation(transactionHistoryOf(history), level, stepsMax), ...partsOfAttempts(attempts) };
   },
 
   writes: (item) => ("steps" in item ? item.steps.some(({ op }) => op === "append") : item.results.includes(null)),

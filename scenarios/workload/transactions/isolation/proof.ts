@@ -22,7 +22,7 @@ export function anomalyOfRefutation(problem: Problem, refutation: Refutation): I
   const argument: string[] = [];
   for (const line of linesOfProof(problem, facts, refutation)) {
     if (argument.push(line) <= linesMax) continue;
-    argument[linesMax] = `… The whole argument has ${calls.length} transactions, which the page and --json list.`;
+    argument[linesMax] = `… The whole argument has ${calls.length} transactions, which --json lists.`;
     break;
   }
   let last = refutation;

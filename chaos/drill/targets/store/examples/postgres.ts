@@ -15,6 +15,7 @@ const weakest = hasStandby ? standbyLevel : level;
 const promise = setting("promise", [
   weakest === "repeatable-read" ? "snapshot-isolation" : weakest,
   ...(["read-committed", "snapshot-isolation", "serializable", "strict-serializable"] as const),
+  ...(["strong-session-snapshot-isolation", "strong-session-serializable"] as const),
 ]);
 
 /**
