@@ -86,7 +86,7 @@ describe("registers with versions", () => {
 
 test.each([
   [edn("write | 1", "write | 2", "read | nil | #{1 2}"), "no plain register"],
-  [edn("read | nil | {0 50, 1 50}", "read | nil | {0 45, 1 55}"), "no plain register"],
+  [edn("read | nil | [50 50]", "read | nil | [45 55]"), "no plain register"],
   [edn("write | 1 | :done"), "no plain register"],
   [edn("add | 1", "read | nil | #{1 ...}"), "did not print in full"],
   [edn("broadcast | 1"), "a broadcast"],
