@@ -96,5 +96,6 @@ test("events need a process unless all calls alternate with their answers", () =
   ].flatMap(([f, value]) => ["invoke", "ok"].map((type) => ({ type, f, value })));
   expect(resultOf(JSON.stringify(json))?.verdict).toBe("holds");
   expect(() => resultOf(maps("add 1").replace(":ok", ":invoke"))).toThrow("line 2: expected a :process in each event");
+  expect(() => resultOf(maps("add 1").replace(":add", ":read"))).toThrow("the client, which has an open :read");
   expect(() => resultOf(maps("add 1 :process 0", "read 1"))).toThrow("line 3: expected a :process in each event");
 });

@@ -126,7 +126,8 @@ export class JepsenCalls {
         this.values.text(f),
         open < 0 ? "no open call" : `an open ${this.values.text(this.f(open))}`,
       ];
-      throw this.#error(line, position, `an open ${name} of process ${this.values.text(process)}, which has ${has}`);
+      const client = process === nil ? "the client" : `process ${this.values.text(process)}`;
+      throw this.#error(line, position, `an open ${name} of ${client}, which has ${has}`);
     }
   }
 
@@ -246,11 +247,11 @@ export class JepsenCalls {
     return this.#rows[index * rowLength + offset] as number;
   }
 
-  #requireProcess({ line, process, type, f }: JepsenEvent, position: number, open: number): void {
+  #requireProcess({ line, process, type }: JepsenEvent, position: number, open: number): void {
     if (this.length > 0 && this.lacksProcesses !== (process === nil)) {
       throw this.#error(line, position, "a :process in each event of a client, or in none");
     }
-    if (process === nil && (type === "invoke" ? open >= 0 : open < 0 || this.f(open) !== f)) {
+    if (process === nil && (type === "invoke" ? open >= 0 : open < 0)) {
       throw this.#error(
         line,
         position,
