@@ -28,6 +28,7 @@ import { RunPool } from "../../chaos/program/run-pool.ts";
 import { confirming, realRunner, type TrialRunner } from "../../chaos/program/trial-runner.ts";
 import { UncaughtErrors } from "../../chaos/program/uncaught.ts";
 import { TrialThreads } from "../../chaos/program/virtual/threads.ts";
+import { JsonOutput } from "../../reports/campaign/json-output.ts";
 import { runVerb } from "../../reports/cli/command.ts";
 import { applyNoShrink, namesEtcdBuild } from "../../reports/cli/flags.ts";
 import { countOf, requireAtMost, seedsOf } from "../../reports/cli/seeds.ts";
@@ -56,8 +57,9 @@ const jobsDefaultMax = 8;
 
 /** @param argv after the command @returns the exit code of the process */
 export function run(argv: readonly string[]): Promise<number> {
+  const json = new JsonOutput();
   return runVerb(runCommand(), argv, async (words: readonly string[], given: RunFlags) => {
-    const line = { flags: applyNoShrink(given), before: argv.slice(0, -words.length) };
+    const line = { flags: applyNoShrink(given), before: argv.slice(0, -words.length), json };
     const misplaced = whyNoGoCommand(words);
     if (misplaced !== undefined) throw new UsageError(misplaced);
     const patterns = patternsIn(words);
@@ -66,8 +68,8 @@ export function run(argv: readonly string[]): Promise<number> {
     const args = words.slice(patterns.length);
     const runOne = (written: string): Promise<Ended> =>
       runJob([written, ...args], { ...line, name: packageNameOf(written) });
-    return runPackages({ patterns, args, flags: line.flags, runOne });
-  });
+    return runPackages({ patterns, args, flags: line.flags, json, runOne });
+  }).finally(() => json.flush());
 }
 
 /** Its folder, because several packages of a module may have the same last name. */
@@ -75,6 +77,7 @@ const packageNameOf = (written: string): string =>
   relative(".", written.endsWith(".go") ? dirname(written) : written) || basename(resolve());
 
 interface CommandLine {
+  readonly json: JsonOutput;
   readonly flags: RunFlags;
   /** The words between `faultline run` and the command. */
   readonly before: readonly string[];
@@ -106,7 +109,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
   const supervisor = new Supervisor();
   let threads: TrialThreads<Packages> | undefined;
   const name = line.name ?? nameOf(main === undefined ? words : [main.folder, ...words.slice(1)]);
-  const printer = new RunPrinter(flags, { name, command: faultlineLine(["run", ...before, ...written]) });
+  const printer = new RunPrinter(flags, { name, command: faultlineLine(["run", ...before, ...written]) }, line.json);
   const tally = new ProgramTally(checksOf(flags));
   const ended = (code: number): Ended => ({
     code,
@@ -152,7 +155,7 @@ async function runJob(written: readonly string[], line: CommandLine): Promise<En
     process.stderr.write(`faultline: ${error.message}\n`);
     return ended(exitCodes.broken);
   } finally {
-    printer.flush();
+    printer.close();
     await threads?.close();
     await supervisor.close();
     uncaught.close();

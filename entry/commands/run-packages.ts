@@ -2,9 +2,11 @@
  * `faultline run -- ./...`: runs the tests of several Go packages, each as a command of its own. As under `go test`, a
  * failed package does not stop the others. One page and one JUnit file tell all results.
  */
+
 import { Interruption } from "../../chaos/cluster/process/interruption.ts";
 import type { RunFlags } from "../../chaos/program/commands/options.ts";
 import { linesOfVerdict } from "../../reports/campaign/ending.ts";
+import type { JsonOutput } from "../../reports/campaign/json-output.ts";
 import { exitCodeOf, exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../reports/explain/campaign/campaign.ts";
 import type { ListedRun } from "../../reports/explain/campaign/causes.ts";
@@ -28,6 +30,7 @@ interface PackagesJob {
   readonly patterns: readonly string[];
   readonly args: readonly string[];
   readonly flags: RunFlags;
+  readonly json: JsonOutput;
   /** @throws UsageError, with a `NoCallError` as its cause if the tests do not use the store */
   readonly runOne: (written: string) => Promise<Ended>;
 }
@@ -69,7 +72,9 @@ export async function runPackages(job: PackagesJob): Promise<number> {
   for (const written of withoutTests) say(`no tests ${written}`);
   for (const [written, { word, untested }] of results)
     say(`${word.padEnd(8)} ${written}${word === noCall ? `: ${untested[0]?.reason}` : ""}`);
-  say(`overview ${writeCampaign(flags.out, campaign)}`);
+  const page = writeCampaign(flags.out, campaign);
+  say(`overview ${page}`);
+  if (flags.json) job.json.conclude("packages", campaign.judgement, page);
   for (const line of linesOfVerdict(campaign)) say(line);
   if (all.length > 0 && all.every(({ word }) => word === noCall))
     throw new UsageError(`no test of ${patterns.join(" ")} has called the store; tests find it in $ETCD_ENDPOINTS`);

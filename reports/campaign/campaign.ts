@@ -96,13 +96,16 @@ class Campaign {
     await this.#unlessBroken(() => shrinkCauses(this.#list, { ...this.#order, progress: this.#progress }));
     const campaign = this.#judge(wasInterrupted);
     const notes: string[] = [];
+    let page: string | undefined;
     try {
-      this.#writeResults(campaign, runsMs, notes);
+      page = this.#writeResults(campaign, runsMs, notes);
     } catch (thrown) {
       this.#error ??= { thrown };
     }
     // A shard without any seed has done all that it was asked to do.
     const isIdle = shard !== undefined && campaign.planned === 0 && !campaign.isSearch && !wasInterrupted;
+    const hasEndedEarly = this.#error !== undefined || this.#counts.done < this.#askedRuns;
+    if (this.#order.json) this.#json.end(isIdle || hasEndedEarly ? undefined : campaign.judgement, page);
     if (isIdle) this.#progress.print([...notes, "no seed belongs to this shard"]);
     else process[text].write(`${linesOfEnding(campaign, { notes, runsMs }).join("\n")}\n`);
     if (this.#error !== undefined) throw this.#error.thrown;
@@ -154,16 +157,20 @@ class Campaign {
     if (added === undefined) return false;
     const { run, directory } = added;
     if (isFailure(run)) this.#counts.failed += 1;
-    if (this.#order.json) this.#json.print(run, directory);
+    if (this.#order.json) this.#json.print(run, directory, this.#counts.done >= this.#askedRuns);
     return run.verdict === "violated" && isFailure(run);
+  }
+
+  /** The number of runs outside searches. */
+  get #askedRuns(): number {
+    return this.#order.stages.reduce((sum, { extent }) => sum + (typeof extent === "number" ? extent : 0), 0);
   }
 
   #judge(wasInterrupted: boolean): JudgedCampaign {
     const { stages, coverage } = this.#order;
     const { runs, unlisted } = this.#list;
-    const asked = stages.reduce((sum, { extent }) => sum + (typeof extent === "number" ? extent : 0), 0);
     const isSearch = stages.some(({ extent }) => typeof extent !== "number");
-    const planned = Math.max(asked, this.#counts.done + (this.#error !== undefined && isSearch ? 1 : 0));
+    const planned = Math.max(this.#askedRuns, this.#counts.done + (this.#error !== undefined && isSearch ? 1 : 0));
     return judgeCampaign({
       runs,
       unlisted,
@@ -174,11 +181,10 @@ class Campaign {
     });
   }
 
-  /** @param notes receives a line for each result, as soon as it is written */
-  #writeResults(campaign: JudgedCampaign, runsMs: number, notes: string[]): void {
+  /** @param notes receives a line for each result, as soon as it is written @returns the path of the overview */
+  #writeResults(campaign: JudgedCampaign, runsMs: number, notes: string[]): string | undefined {
     const { out, page: name, shard, causes, known, view } = this.#order;
     const { isSearch, planned = 0, judgement } = campaign;
-    this.#json.end();
     const hasPage = isSearch === true || (planned > 1 && (out !== undefined || judgement.failed.length > 0));
     const page = hasPage ? writeCampaign(this.#out, campaign, name) : undefined;
     const foundAfterMs = (cause: string): number => (this.#list.foundAtMs.get(cause) ?? this.#beganMs) - this.#beganMs;
@@ -194,6 +200,7 @@ class Campaign {
       this.#writeShard();
       notes.push(`shard    ${shard.blob}`);
     }
+    return page;
   }
 
   #writeShard(): void {

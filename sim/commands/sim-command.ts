@@ -98,7 +98,9 @@ export function run(argv: readonly string[]): Promise<number> {
         `it gets the first failed runs of each cause, and a single run in any case (default: ${defaultOut})`,
       ),
     )
-    .addOption(flag("--json", "one object for each seed, and for each other run that fails"))
+    .addOption(
+      flag("--json", "one object for each seed, and for each other run that fails; the last has the field command"),
+    )
     .addOption(
       new Option(
         "--exhaustive",

@@ -165,6 +165,24 @@ test("a search of the simulator that keeps going makes all its runs", async () =
   expect([code, namesOfRuns(stdout)], stderr).toEqual([1, ["mine 1", "mine 2", "mine 3"]]);
 });
 
+test.for([
+  ["--search-runs 2", [undefined]],
+  ["--seeds 2", [1, 2]],
+] as const)("the last JSON object of sim %s has the reasons for all that was not tested", async ([flag, seeds]) => {
+  const folder = temporaryFolder({ "holds.ts": shortScenario("holds") });
+  const { stdout } = await printedFor(
+    `sim --from ${folder}/holds.ts ${flag} --jobs 1 --json --shard 1/1 --out ${folder}/out`,
+  );
+  const objects = stdout
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  const { untested } = JSON.parse((await printedFor(`merge ${folder}/out --json --out ${folder}/all`)).stdout);
+  expect(untested).toContainEqual(expect.objectContaining({ reason: expect.any(String) }));
+  expect(objects.map(({ seed }) => seed)).toEqual(seeds);
+  expect(objects.at(-1)).toMatchObject({ verdict: "holds", command: { verdict: "holds", runs: 2, untested } });
+});
+
 test("a drill leaves the channel to the parent process alone", async () => {
   const listeners = process.listeners("disconnect");
   expect(await printedFor("drill --probe")).toMatchObject({ code: 0 });

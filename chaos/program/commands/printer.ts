@@ -5,6 +5,7 @@
 
 import { dirname } from "node:path";
 import { linesOfVerdict } from "../../../reports/campaign/ending.ts";
+import type { JsonOutput } from "../../../reports/campaign/json-output.ts";
 import { Progress } from "../../../reports/cli/command.ts";
 import { exitCodes } from "../../../reports/exit-code.ts";
 import { type JudgedCampaign, judgeCampaign } from "../../../reports/explain/campaign/campaign.ts";
@@ -51,14 +52,14 @@ export class RunPrinter {
   readonly #counted: ListedRun[] = [];
   /** The causes of the warnings so far. Each is explained once. */
   readonly #warned = new Set<string | undefined>();
-  /** The JSON of the newest run, which may be the last. */
-  #pending: object | undefined;
+  readonly #json: JsonOutput;
   #hasNamedTarget = false;
   #found: ReturnType<typeof explain> | undefined;
   readonly #progress = new Progress();
   #activity = "running";
 
-  constructor(flags: RunFlags, test: TestName) {
+  constructor(flags: RunFlags, test: TestName, json: JsonOutput) {
+    this.#json = json;
     this.#flags = flags;
     this.#test = test;
   }
@@ -152,16 +153,13 @@ export class RunPrinter {
         : linesOfVerdict(this.campaign);
     if (isJudged) for (const line of ending) this.#say(line);
     this.#progress.clear();
-    if (json && isJudged)
-      this.#pending = { ...(this.#pending ?? { verdict }), command: { verdict, untested, page: page ?? null } };
+    if (json && isJudged) this.#json.conclude("command", judgement, page);
     return isJudged ? exitCodeOfJudgement(judgement) : exitCodes.passed;
   }
 
   /** Call this last, also after an error. */
-  flush(): void {
+  close(): void {
     this.#progress.clear();
-    if (this.#pending !== undefined) process.stdout.write(`${JSON.stringify(this.#pending)}\n`);
-    this.#pending = undefined;
   }
 
   #printFailure(failure: ProgramFailure, { judgement: { untested } }: JudgedCampaign): ReturnType<typeof explain> {
@@ -194,8 +192,8 @@ export class RunPrinter {
     const named = { ...run, ...originOf(aimed), scenario: this.#test.name };
     if (this.#flags.json) {
       const more = { ...(aimed && { situation: aimed }), ...(warnings.length > 0 && { warnings }) };
-      this.flush();
-      this.#pending = { ...jsonOfRun(named, report && dirname(report)), ...more };
+      this.#progress.clear();
+      this.#json.add({ ...jsonOfRun(named, report && dirname(report)), ...more });
       this.#showProgress();
       return;
     }

@@ -96,6 +96,17 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(none).toMatchObject({ code: 2, stderr: expect.stringContaining("no test ran, because none matches") });
   });
 
+  test("the last JSON object of ./... names the packages that were not tested", async () => {
+    const folder = moduleOf({
+      "data_test.go": testFile("Data", "os.Getpid()", '"os"'),
+      "plain/x.go": "package plain\n",
+    });
+    const { stdout } = await runIn(folder, ["--json"], `${folder}/...`);
+    const { command, packages } = JSON.parse(stdout);
+    expect([command.verdict, packages.verdict]).toEqual(["holds", "holds"]);
+    expect(packages.untested).toContainEqual(expect.objectContaining({ reason: "the package has no tests" }));
+  });
+
   test("./... runs each package with its flags, names each test, and writes one JUnit file", async () => {
     const other = (name: string, body: string, imports = ""): string =>
       `package ${name}\nimport ("testing"; ${imports})\nfunc TestIt(t *testing.T) { ${body} }\n`;
