@@ -1,6 +1,7 @@
 /*
  * The property that the steps of a failed run are true and complete, and equal in all reports.
  */
+
 import { expect } from "vitest";
 import { runEventsOf } from "../../reports/diagram/events.ts";
 import { selectEvents } from "../../reports/diagram/select.ts";
@@ -8,34 +9,21 @@ import { explanationOf, firstViolationOf, linesOfExplanation } from "../../repor
 import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
 import { escapeHtml } from "../../reports/html.ts";
 import { pageOf } from "../../reports/page/page.ts";
+import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
-import { isRepairName } from "../../scenarios/plan/faults.ts";
-import type { RunResult } from "../../scenarios/run.ts";
+import { type FaultName, isFaultName, isRepairName } from "../../scenarios/plan/faults.ts";
+import type { RunResult, StoryStep } from "../../scenarios/run.ts";
 
 /** Takes the run for a shrunk one, of which each fault must be a step. A run without a violation has no steps. */
 export function expectTrueSteps(whole: RunResult, name: string): void {
   const run = { ...whole, shrinking: { parts: 1, partsBefore: 1 } };
   const [explanation, violation] = [explanationOf(run), firstViolationOf(run)];
+  const isViolated = run.verdict === "violated" || run.checks.some(({ verdict }) => verdict === "violated");
+  expect(explanation !== undefined, `${name}: a run has an explanation exactly if it is violated`).toBe(isViolated);
   if (explanation === undefined) return;
   const { history } = run;
   const { steps } = explanation;
-  const timesOf = (kind: string) => steps.filter((step) => step.kind === kind).map(({ atMs }) => atMs);
-
-  const faults = history.filter((event) => event.type === "fault");
-  const made = faults.filter(({ fault, result, members, site }) => {
-    return (
-      (result === "done" || fault === "operation") && !isRepairName(fault) && members.length > 0 && site === undefined
-    );
-  });
-  expect
-    .soft(timesOf("fault"), `${name}: each fault is a step`)
-    .toEqual(expect.arrayContaining(made.map(({ atMs }) => atMs)));
-  expect
-    .soft(
-      faults.map(({ atMs }) => atMs),
-      `${name}: each step has happened`,
-    )
-    .toEqual(expect.arrayContaining(timesOf("fault")));
+  expect.soft(faultMistakesOf(steps, history), `${name}: the steps have the faults of the history`).toEqual([]);
 
   const evidence = steps.flatMap(({ call, isEvidence }) => (isEvidence && call) || []);
   const drawn = selectEvents(runEventsOf(shownHistoryOf(history), run.trace), { violation, steps, rowsMax: 30 });
@@ -60,4 +48,53 @@ export function expectTrueSteps(whole: RunResult, name: string): void {
   const [terminal, page] = [linesOfExplanation(explanation).join("\n"), pageOf(whole, { shrunk: run })];
   const missing = steps.filter(({ text }) => !terminal.includes(text) || !page.includes(escapeHtml(text)));
   expect.soft(missing, `${name}: the terminal and the page have each step`).toEqual([]);
+}
+
+/** Pairs each step about a fault with an event of its own. Returns the steps and the made faults that are left over. */
+export function faultMistakesOf(steps: readonly StoryStep[], history: readonly HistoryEvent[]): string[] {
+  const untold = new Set(history.filter((event) => event.type === "fault"));
+  const mistakes: string[] = [];
+  for (const { atMs, text } of steps.filter(({ kind }) => kind === "fault")) {
+    const event = [...untold].find((it) => it.atMs === atMs && describes(text, it));
+    if (event === undefined) mistakes.push(`did not happen at ${atMs} ms: ${text}`);
+    else untold.delete(event);
+  }
+  const missing = [...untold].filter(needsStep);
+  return [...mistakes, ...missing.map(({ atMs, fault, members }) => `has no step at ${atMs} ms: ${fault} ${members}`)];
+}
+
+const needsStep = ({ fault, result, members, site }: FaultEvent): boolean =>
+  (result === "done" || fault === "operation") && !isRepairName(fault) && members.length > 0 && site === undefined;
+
+/** The words by which a reader knows the usual faults. They are written here again, so that a wrong phrase cannot pass. */
+const wordsOfFaults: { readonly [Name in FaultName]?: RegExp } = {
+  kill: /is killed|loses power/,
+  killAll: /^all members (?:are killed|lose power)/,
+  restart: /started again/,
+  pause: /is paused/,
+  resume: /pause of .* ends/,
+  isolate: /cut off/,
+  cutOneWay: /messages from .* are lost/,
+  partition: /partitioned/,
+  healNetwork: /links work again/,
+  terminate: /shut down/,
+  shutDown: /shut down/,
+  fillDisk: /is full/,
+  stall: /stalls/,
+  healAll: /^all faults end/,
+};
+
+const nodesIn = (text: string): readonly string[] => [...new Set(text.match(/\bn\d+\b/g))];
+
+/** Whether the text has the kind, the outcome and the nodes of the event. The order of the nodes is that of a link. */
+function describes(text: string, { fault, result, members, powerLoss, started = [], detail }: FaultEvent): boolean {
+  const named = nodesIn(text);
+  const namesFirst = (nodes: readonly string[]): boolean => nodes.every((node, position) => named[position] === node);
+  if (named.some((node) => !members.includes(node) && !nodesIn(detail).includes(node))) return false;
+  if (result === "skipped") return text.endsWith(`: ${detail}`) && namesFirst(members);
+  if (!isFaultName(fault) || wordsOfFaults[fault]?.test(text) === false) return false;
+  if (/loses? power/.test(text) !== (powerLoss === true)) return false;
+  if (fault === "healAll") return named.join() === started.join();
+  if (fault === "partition") return text.endsWith(detail);
+  return ["killAll", "healNetwork", "linkLaw", "disarmAlarms"].includes(fault) || namesFirst(members);
 }

@@ -1,8 +1,14 @@
 /*
  * Short searches of the example `raft-kv`, and of its copies with a planted mistake. `.ci/run` runs this file.
+ *
+ * The example is not free of bugs: longer searches find three in its library, and one has a kept plan here. Its runs that
+ * hold only show that the findings below come from the planted mistakes, and that ordinary faults raise no false alarm.
  */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import type { Untested } from "../../scenarios/findings/untested.ts";
+import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -15,6 +21,7 @@ function search(file: string, runs: number) {
     String(runs),
     "--no-keep-going",
     "--no-shrink",
+    "--json",
     "--drills",
     "0",
     "--out",
@@ -23,12 +30,64 @@ function search(file: string, runs: number) {
   return printedBy(() => run(["sim", "--target", file, ...flags]));
 }
 
+const failovers = `
+import { at, scenario, workload } from "faultline";
+
+export default scenario({
+  name: "failovers",
+  cluster: { voters: 3 },
+  workload: workload({ clients: 3, operationsPerSecond: 15, operations: { put: 1, get: 1 } }),
+  faults: [
+    at(1_000).powerLoss("leader"), at(7_000).restart("all"),
+    at(10_000).isolate("leader"), at(16_000).healNetwork(),
+    at(19_000).pause("leader"), at(25_000).resume("all"),
+    at(28_000).powerLossOfAll(), at(28_500).restart("all"),
+  ],
+  durationMs: 35_000,
+});`;
+
+/** Whether a put begins and succeeds within these events. */
+function hasWrite(events: readonly HistoryEvent[]): boolean {
+  const puts = events.flatMap((event) => (event.type === "call" && event.operation.op === "put" ? event.id : []));
+  return events.some((event) => event.type === "return" && event.outcome === "ok" && puts.includes(event.id));
+}
+
 const noGo = whyNoGo();
 
 describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
-  test("holds, and reaches the server's own points", async () => {
-    const { code, stderr } = await search(join(raftKvFolder, "kv.ts"), 6);
+  test("the first runs, which find each mistake, hold without one and give their checks evidence", async () => {
+    const { code, stdout, stderr } = await search(join(raftKvFolder, "kv.ts"), 6);
     expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +6 runs, 0 failed/ms)]);
+    const untested: readonly Untested[] = JSON.parse(stdout).command.untested;
+    // Only later runs of a search have an idle period.
+    expect(untested.filter(({ kind, name }) => kind === "check" && name !== "idle")).toEqual([]);
+  });
+
+  test("it holds and takes writes while its leader is down, cut off or paused, and after all nodes lose power", async () => {
+    const folder = temporaryFolder({ "failovers.ts": failovers });
+    const flags = `--from ${folder}/failovers.ts --seed 1 --no-shrink --drills 0 --json --out ${folder}/out`.split(" ");
+    const { code, stdout, stderr } = await printedBy(() =>
+      run(["sim", "--target", join(raftKvFolder, "kv.ts"), ...flags]),
+    );
+    expect(code, stderr).toBe(0);
+    const lines = readFileSync(join(JSON.parse(stdout).run, "history.jsonl"), "utf8")
+      .trimEnd()
+      .split("\n");
+    const history: readonly HistoryEvent[] = lines.map((line) => JSON.parse(line));
+    const made = history.flatMap((event, position) =>
+      event.type === "fault" && event.result === "done" ? { fault: event.fault, position } : [],
+    );
+    const periods = made.map(({ fault, position }, turn) => [
+      fault,
+      hasWrite(history.slice(position, made[turn + 1]?.position)),
+    ]);
+    expect(Object.fromEntries(periods)).toMatchObject({
+      kill: true,
+      isolate: true,
+      pause: true,
+      killAll: false,
+      restart: true,
+    });
   });
 
   test("a kept plan shows the deadlock of its library's pipeline", async () => {
