@@ -25,7 +25,7 @@ import { type Link, linksBetween, type Machines, type Operator } from "./machine
 import type { End } from "./process-ends.ts";
 import { type ExitReason, isCrash } from "./process-exit.ts";
 import type { OnMissedLimit } from "./run-on.ts";
-import { atOnce, ready, Turns, type Work } from "./work.ts";
+import { atOnce, computed, ready, Turns, type Work } from "./work.ts";
 
 /** What the table needs for the faults that it begins itself. */
 export interface TableWorld extends Pick<InterruptWorld, "nowMs" | "later"> {
@@ -270,14 +270,18 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
   damageLog: onMember((name, _, { machines }) => machines.own.damageLog?.(name) ?? lacking()),
   flipValue: onMember((name, _, { machines }) => machines.own.flipValue?.(name) ?? lacking()),
 
-  clockJump: onMember(function* (name, { byMs }, { machines }) {
-    machines.jumpClock(name, byMs);
-    return `its wall clock jumps by ${byMs} ms`;
-  }),
-  clockDrift: onMember(function* (name, { ppm }, { machines }) {
-    machines.driftClock(name, ppm);
-    return `its clock runs ${ppm} ppm faster`;
-  }),
+  clockJump: onMember((name, { byMs }, { machines }) =>
+    computed(() => {
+      machines.jumpClock(name, byMs);
+      return `its wall clock jumps by ${byMs} ms`;
+    }),
+  ),
+  clockDrift: onMember((name, { ppm }, { machines }) =>
+    computed(() => {
+      machines.driftClock(name, ppm);
+      return `its clock runs ${ppm} ppm faster`;
+    }),
+  ),
 
   stall: (fault, { machines }) =>
     withMembers<FaultResult | undefined>(fault.target, machines, (names) => {
@@ -306,10 +310,11 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
     withOperator(run, (operator) =>
       withMember("leader", run.machines, (leader) => operator.enableDowngrade(leader, version)),
     ),
-  *disarmAlarms(_, { machines }) {
-    machines.operator?.disarm({ isHealing: false });
-    return { members: machines.names, detail: "NOSPACE alarms are disarmed for some seconds" };
-  },
+  disarmAlarms: (_, { machines }) =>
+    computed(() => {
+      machines.operator?.disarm({ isHealing: false });
+      return { members: machines.names, detail: "NOSPACE alarms are disarmed for some seconds" };
+    }),
   operation: (fault, run) => {
     const { machines } = run;
     const { operations } = machines;
@@ -461,13 +466,15 @@ function* askOperator(fault: MembershipFault, operator: Operator, machines: Mach
 }
 
 /** Makes the fault after all earlier ones of this sort. Of the other faults, only `healAll` waits for it. */
-function* besideOthers(fault: Fault, run: Run, making: Work<FaultResult>): Work<undefined> {
-  const phase = run.endedPhases;
-  function* inTurn(): Work {
-    run.log.record(fault, run.endedPhases === phase ? yield* making : skipped(phaseEnded));
-  }
-  run.world.launch(run.turns.take(inTurn()));
-  return undefined;
+function besideOthers(fault: Fault, run: Run, making: Work<FaultResult>): Work<undefined> {
+  return computed(() => {
+    const phase = run.endedPhases;
+    function* inTurn(): Work {
+      run.log.record(fault, run.endedPhases === phase ? yield* making : skipped(phaseEnded));
+    }
+    run.world.launch(run.turns.take(inTurn()));
+    return undefined;
+  });
 }
 
 const restore = ({ machines, log }: Run): Work =>

@@ -74,13 +74,14 @@ export const within = <Result>(
     });
   });
 
-/** Work that waits for nothing. */
-export const atOnce = (step?: () => void): Work => waitFor((done) => done(step?.()));
+/** Work that waits for nothing. Its step runs only when the work is started. */
+export const atOnce = (step?: () => void): Work => computed(() => step?.());
+
+/** As `atOnce`, for a step with a result. */
+export const computed = <Result>(step: () => Result): Work<Result> => waitFor((done) => done(step()));
 
 /** Work whose result is known already. */
-export function* ready<Result>(result: Result): Work<Result> {
-  return result;
-}
+export const ready = <Result>(result: Result): Work<Result> => computed(() => result);
 
 /** Waits for that time on the world's clock. */
 export const sleep = (later: Later, delayMs: number): Work => waitFor((done) => later(delayMs, done));

@@ -11,7 +11,7 @@ import { diskTraps, type Occasion } from "../../../scenarios/drive/interrupts.ts
 import type { Link, Machines, OwnFaults } from "../../../scenarios/drive/machines.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
 import type { Run } from "../../../scenarios/drive/run.ts";
-import { atOnce, launch, type Work } from "../../../scenarios/drive/work.ts";
+import { atOnce, computed, launch, type Work } from "../../../scenarios/drive/work.ts";
 import type { Fault, FaultOf, Interrupt, LinkParameters } from "../../../scenarios/plan/faults.ts";
 import { type CriticalMoment, isDiskMoment } from "../../../scenarios/plan/moments.ts";
 import { excepts } from "../../../scenarios/store/contract.ts";
@@ -108,15 +108,19 @@ export class GuestMachines implements Machines {
     return names.map((name) => this.#node(name).kill({ powerLoss: true }) ?? "");
   }
 
-  *kill(names: readonly string[]): Work {
-    for (const name of names) this.#node(name).kill({ powerLoss: false });
+  kill(names: readonly string[]): Work {
+    return atOnce(() => {
+      for (const name of names) this.#node(name).kill({ powerLoss: false });
+    });
   }
 
   shutDown: Machines["shutDown"] = (name, withinMs, missed) => this.#node(name).shutDown(withinMs, missed);
 
-  *start(names: readonly string[]): Work<readonly string[]> {
-    for (const name of names) this.#node(name).start();
-    return [];
+  start(names: readonly string[]): Work<readonly string[]> {
+    return computed(() => {
+      for (const name of names) this.#node(name).start();
+      return [];
+    });
   }
 
   cut = (links: readonly Link[]): Work =>
@@ -125,34 +129,46 @@ export class GuestMachines implements Machines {
   healLinks = (among: readonly string[]): Work =>
     atOnce(() => this.#links.heal((a, b) => among.includes(a) && among.includes(b)));
 
-  *slowLinks(names: readonly string[], { delayMs, bytesPerSecond }: FaultOf<"slowLinks">): Work {
-    this.#links.delay(linksOf(names), delayMs);
-    this.#links.set(linksOf(names), { bytesPerSecond });
+  slowLinks(names: readonly string[], { delayMs, bytesPerSecond }: FaultOf<"slowLinks">): Work {
+    return atOnce(() => {
+      this.#links.delay(linksOf(names), delayMs);
+      this.#links.set(linksOf(names), { bytesPerSecond });
+    });
   }
 
-  *setLinks(law: LinkParameters): Work<string> {
-    this.#links.set(everyLink, settingsOf(law));
-    return `delay ${law.minDelayMs}..${law.maxDelayMs} ms, ${law.lossPpm} ppm of packets lost`;
+  setLinks(law: LinkParameters): Work<string> {
+    return computed(() => {
+      this.#links.set(everyLink, settingsOf(law));
+      return `delay ${law.minDelayMs}..${law.maxDelayMs} ms, ${law.lossPpm} ppm of packets lost`;
+    });
   }
 
-  *slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): Work {
-    this.#stage.diskFaults.addRule(name, ruleOf(fault));
+  slowDisk(name: string, fault: FaultOf<"slowDisk" | "slowFile">): Work {
+    return atOnce(() => {
+      this.#stage.diskFaults.addRule(name, ruleOf(fault));
+    });
   }
 
-  *failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Work {
-    this.#stage.diskFaults.addRule(name, ruleOf(fault));
-    this.#node(name).times.isDiskRepaired = false;
+  failDisk(name: string, fault: FaultOf<"failSync" | "failFile">): Work {
+    return atOnce(() => {
+      this.#stage.diskFaults.addRule(name, ruleOf(fault));
+      this.#node(name).times.isDiskRepaired = false;
+    });
   }
 
-  *fillDisk(name: string): Work<string> {
-    const { machine, times } = this.#node(name);
-    machine.disk.tree.freeBytes = 0;
-    times.isDiskRepaired = false;
-    return "its disk is full";
+  fillDisk(name: string): Work<string> {
+    return computed(() => {
+      const { machine, times } = this.#node(name);
+      machine.disk.tree.freeBytes = 0;
+      times.isDiskRepaired = false;
+      return "its disk is full";
+    });
   }
 
-  *freeDisk(name: string): Work {
-    this.#node(name).machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
+  freeDisk(name: string): Work {
+    return atOnce(() => {
+      this.#node(name).machine.disk.tree.freeBytes = Number.POSITIVE_INFINITY;
+    });
   }
 
   *repairDisk(name: string): Work {
@@ -161,13 +177,15 @@ export class GuestMachines implements Machines {
     yield* this.freeDisk(name);
   }
 
-  *damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): Work<FaultResult> {
-    const node = this.#node(name);
-    node.kill({ powerLoss: false });
-    const result = damage(node.files, this.#stage.random);
-    node.machine.disk.tree.syncAll();
-    node.times.isDamaged ||= result.skipped !== true;
-    return result;
+  damageFiles(name: string, damage: (files: DataFiles, random: Random) => FaultResult): Work<FaultResult> {
+    return computed(() => {
+      const node = this.#node(name);
+      node.kill({ powerLoss: false });
+      const result = damage(node.files, this.#stage.random);
+      node.machine.disk.tree.syncAll();
+      node.times.isDamaged ||= result.skipped !== true;
+      return result;
+    });
   }
 
   jumpClock = (name: string, byMs: number): void => this.#node(name).machine.clock.jump(byMs);
@@ -178,9 +196,11 @@ export class GuestMachines implements Machines {
     this.#node(name).resetDrift();
   }
 
-  *watch({ after: moment, count }: Interrupt, begin: (occasion: Occasion) => void): Work {
-    if (!isDiskMoment(moment)) return;
-    this.#stage.diskFaults.addTrap({ ...diskTraps[moment], count, id: this.#traps.push(begin) - 1 });
+  watch({ after: moment, count }: Interrupt, begin: (occasion: Occasion) => void): Work {
+    return atOnce(() => {
+      if (!isDiskMoment(moment)) return;
+      this.#stage.diskFaults.addTrap({ ...diskTraps[moment], count, id: this.#traps.push(begin) - 1 });
+    });
   }
 
   /** A disk holds a call of that member. */
@@ -188,8 +208,10 @@ export class GuestMachines implements Machines {
     this.#traps[id]?.({ member, release: () => this.#stage.diskFaults.removeTrap(id) });
   }
 
-  *endWaits(): Work {
-    for (const id of this.#traps.keys()) this.#stage.diskFaults.removeTrap(id);
+  endWaits(): Work {
+    return atOnce(() => {
+      for (const id of this.#traps.keys()) this.#stage.diskFaults.removeTrap(id);
+    });
   }
 
   readonly own: OwnFaults = {

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
 import type { GrpcClientOptions } from "../../../../scenarios/drive/clients/grpc-client.ts";
 import type { BesideLoad, MakeFault } from "../../../../scenarios/drive/server.ts";
-import { atOnce, ready } from "../../../../scenarios/drive/work.ts";
+import { atOnce, computed, ready } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { ExerciseName } from "../../../../scenarios/plan/exercises.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -86,10 +86,11 @@ function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault)
     kill: (name) => atOnce(() => named(name).kill({ powerLoss: false })),
     shutDown: (name, withinMs) => named(name).shutDown(withinMs),
     start: (name, flags = []) => atOnce(() => named(name).startWith(flags)),
-    *writeFile(name, text) {
-      for (const { machine } of nodes) storeFile(machine.disk.tree, { name, text });
-      return `/${name}`;
-    },
+    writeFile: (name, text) =>
+      computed(() => {
+        for (const { machine } of nodes) storeFile(machine.disk.tree, { name, text });
+        return `/${name}`;
+      }),
     aliasOf: (url) => {
       const member = nodes.find(({ peerUrl }) => peerUrl === url);
       return member && `http://${member.name}:${peerPort}`;

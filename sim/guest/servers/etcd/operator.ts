@@ -54,17 +54,18 @@ export function operatorOf(stage: Stage, nodes: readonly EtcdMember[], clients: 
     members: nodes.flatMap((node, position) => (clients[position] ? memberOf(node, clients[position]) : [])),
     mayRaiseAlarms: needsOperator(plan),
     releases: () => ready((plan.builds ?? []).map(releaseOf)),
-    *apply(change) {
-      for (const node of named(...change.remove)) {
-        node.membership = "nevermore";
-        node.isRemoved = true;
-      }
-      for (const node of named(...change.promote)) node.isLearner = false;
-      for (const node of named(...joiningOf(change))) {
-        node.membership = "now";
-        node.isLearner = change.addLearners.includes(node.name);
-        join(node);
-      }
-    },
+    apply: (change) =>
+      atOnce(() => {
+        for (const node of named(...change.remove)) {
+          node.membership = "nevermore";
+          node.isRemoved = true;
+        }
+        for (const node of named(...change.promote)) node.isLearner = false;
+        for (const node of named(...joiningOf(change))) {
+          node.membership = "now";
+          node.isLearner = change.addLearners.includes(node.name);
+          join(node);
+        }
+      }),
   });
 }
