@@ -5,7 +5,6 @@
 import { statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type ClusterCertificates, makeCertificates } from "./certificates.ts";
-import type { Command } from "./link/links.ts";
 import type { ProxyLinks } from "./link/proxy-links.ts";
 import type { InitialCluster, MemberAddresses } from "./member-flags.ts";
 import { crashReason, lastLinesOf } from "./process/crash-reason.ts";
@@ -84,15 +83,16 @@ export class LocalMembers extends Supervisor {
   /** Starts the member's process, connected to its links and its log. */
   async launch(
     name: string,
-    start: Command & Pick<ProcessStart, "env" | "cwd" | "onGone" | "mayLeaveGroup">,
+    start: Omit<ProcessStart, "name" | "logFile"> & Partial<Pick<ProcessStart, "logFile">>,
   ): Promise<void> {
     const logFile = this.logFileOf(name);
     this.#logOffsets.set(name, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
-    const onGone = (pid: number): void => {
+    const onGone: ProcessStart["onGone"] = (ends) => {
       this.links.noteProcess(name, undefined);
-      start.onGone?.(pid);
+      return start.onGone?.(ends);
     };
-    await this.start({ ...start, ...this.links.commandAt(name, start), name, logFile, onGone });
+    const others = (start.others ?? []).map((other) => ({ ...other, ...this.links.commandAt(name, other) }));
+    await this.start({ logFile, ...start, ...this.links.commandAt(name, start), name, others, onGone });
     this.links.noteProcess(name, this.identityOf(name));
   }
 

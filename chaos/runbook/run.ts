@@ -21,7 +21,8 @@ import {
 } from "../../scenarios/runbooks/runbook.ts";
 import { type Site, workstationVariables } from "../../scenarios/runbooks/site.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
-import { type ProcessEnd, statusOf } from "../cluster/process/supervisor.ts";
+import { statusOf } from "../cluster/process/running-command.ts";
+import type { ProcessEnd } from "../cluster/process/supervisor.ts";
 import { checkHistory } from "../drill/observe/check-history.ts";
 import { Load } from "./load.ts";
 import { LocalSite, type LocalSiteOptions } from "./local-site.ts";

@@ -131,14 +131,18 @@ function spanOf({ firstMs, lastMs, during, crashes, next }: LossEvidence, histor
 }
 
 /** The step has the time of the event that shows the member as down, so that the diagram finds it. */
-function crashSteps(history: readonly HistoryEvent[], { member, message, logged, endedAtMs }: Violation): TimedStep[] {
+function crashSteps(
+  history: readonly HistoryEvent[],
+  { member, message, logged, endedAtMs, isOfChild }: Violation,
+): TimedStep[] {
   if (member === undefined || endedAtMs === undefined) return [];
   const downs = history.flatMap((event) =>
     event.type === "role" && event.member === member && event.role === "down" ? event.atMs : [],
   );
   const atMs = downs.findLast((ms) => ms <= endedAtMs && ms > endedAtMs - slowMs) ?? endedAtMs;
   const words = logged === undefined ? message : logged.map(({ text }) => text).join("; ") || "its log names no reason";
-  return [{ atMs, kind: "member", actor: member, text: `${member} ends by itself: ${words}`, isEvidence: true }];
+  const who = isOfChild ? `a child process of ${member}` : member;
+  return [{ atMs, kind: "member", actor: member, text: `${who} ends by itself: ${words}`, isEvidence: true }];
 }
 
 /** A broken assertion or a recovered panic. */

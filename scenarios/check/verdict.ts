@@ -72,6 +72,10 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly isLate?: true;
   /** For a crash: an error of the disk would excuse it, if the process had ended sooner. */
   readonly followsDiskError?: true;
+  /** For a crash: a panic, a runtime error or a signal such as SIGSEGV has caused it, and not a wrong command. */
+  readonly showsBug?: true;
+  /** For a crash: only a child process has ended, and its member has gone on. */
+  readonly isOfChild?: true;
   /** The last writes of the same key whose outcome is unknown. No result of theirs would explain the evidence. */
   readonly openCalls?: readonly number[];
   /** For the first violation of linearizability, unless the search for it reaches its limit. */

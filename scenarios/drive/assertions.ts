@@ -1,7 +1,7 @@
 /*
- * The check of a Go program's own assertions: its calls of the package `assert` in Antithesis' SDK. Faultline compiles its
- * own code in place of that package (sim/guest/compile/package-overlay), which reports them as JSON. As in the SDK, the
- * message is the identity of an assertion.
+ * The check of a program's own assertions, which it makes with an SDK of Antithesis. Faultline compiles its own code in
+ * place of the SDK for Go (sim/guest/compile/package-overlay), and sdk-output.ts reads the output of all others. As in the
+ * SDKs, the message is the identity of an assertion.
  */
 import { type CheckResult, resultOf, type Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
@@ -15,7 +15,7 @@ export interface Assertion {
   readonly message: string;
   /** False for Unreachable, true for Reachable. Null: the program only declares the assertion, at its start. */
   readonly condition: boolean | null;
-  /** Begins with the path of its module. */
+  /** In Go, it begins with the path of its module. */
   readonly file: string;
   readonly line: number;
   /** The beginning of their JSON. Empty unless the assertion is broken and has some. */

@@ -9,6 +9,7 @@ import type { End } from "./process-ends.ts";
 
 /** One observation of a node. */
 export type NodeEvent =
+  /** Any process of the node has ended: a command, or one of its descendants. */
   | { readonly type: "ended"; readonly node: string; readonly end: End; readonly atMs: number }
   /** A process has logged an exception. It may have handled it, and the event can come before or after its end. */
   | ({ readonly type: "exception"; readonly node: string; readonly entry: ExceptionEntry } & Circumstances)

@@ -32,6 +32,8 @@ export interface Exit {
   readonly status: ExitStatus;
   /** The file name of its program. Absent if Faultline has killed the whole node, or if the node can only have one. */
   readonly program?: string | undefined;
+  /** An end is reported again, with the same id, if it becomes that of a wrapper or of the whole node. */
+  readonly processId?: number | undefined;
   /** Another process of the node has started it, and the node goes on without it. */
   readonly isChild?: boolean | undefined;
   /** Of the thread that has crashed, innermost first. Only native guests have this field and the next two. */
@@ -66,6 +68,16 @@ export const isSuccess = (status: ExitStatus): boolean => status.type === "code"
 /** Whether one of these signals has ended the process. */
 export const isSignal = (status: ExitStatus, ...names: readonly string[]): boolean =>
   status.type === "signal" && names.includes(status.signal);
+
+/** Whether a process that has got SIGTERM has ended without an error. */
+export const isOrderly = (status: ExitStatus): boolean => isSuccess(status) || isSignal(status, "SIGTERM");
+
+/** Whether it has ended by a signal for a wrong address or instruction. */
+export const isFault = (status: ExitStatus): boolean => isSignal(status, "SIGSEGV", "SIGBUS", "SIGILL", "SIGFPE");
+
+/** Whether it has ended by a fault or an abort. Processes use the other signals to end each other. */
+export const isCrashSignal = (status: ExitStatus): boolean =>
+  isFault(status) || isSignal(status, "SIGABRT", "SIGTRAP", "SIGSYS");
 
 /** For example "exit code 1" or "SIGABRT". */
 export function statusText(status: ExitStatus): string {

@@ -6,7 +6,7 @@
 import type { Violation } from "../check/verdict.ts";
 import type { Exit } from "./exit.ts";
 import { crashViolation } from "./logs/crash-log.ts";
-import { type ExitReason, isCrash } from "./process-exit.ts";
+import { type EndedProcess, type ExitReason, isCrash, reasonOfExit } from "./process-exit.ts";
 
 export const stayUpCheck = "members-stay-up";
 
@@ -15,10 +15,15 @@ export interface End extends Exit {
   readonly reason: ExitReason;
   /** It had got SIGTERM. */
   readonly wasAsked: boolean;
-  /** A panic or a signal such as SIGSEGV has ended it. Only the simulator sets this field. */
-  readonly showsBug?: boolean;
   /** Its last lines. A killed process needs none. */
   readonly log: readonly string[];
+}
+
+/** Applies the rule of process-exit.ts to a process that has ended without a kill. */
+export function endOf(exit: Exit, circumstances: Omit<EndedProcess, keyof Exit>): End {
+  const { log, wasAsked = false } = circumstances;
+  const reason = reasonOfExit({ ...circumstances, status: exit.status, isChild: exit.isChild });
+  return { ...exit, reason, wasAsked, log };
 }
 
 /** The end of a node that Faultline has killed. */

@@ -3,8 +3,9 @@
  * mechanism, and ends with its fault. Every other end is a crash.
  */
 
+import { type Exit, isCrashSignal, isFault, isOrderly, isSuccess } from "./exit.ts";
 import { prematureJoin } from "./join-rules.ts";
-import { crashReasonIn, isRuntimeError } from "./logs/crash-log.ts";
+import { crashReasonIn, endingEntryIn, isRuntimeError, isUncaught } from "./logs/crash-log.ts";
 
 export interface Pause {
   readonly fromMs: number;
@@ -12,7 +13,7 @@ export interface Pause {
 }
 
 /** What a world knows about one process. All times are on one clock. */
-export interface EndedProcess {
+export interface EndedProcess extends Pick<Exit, "status" | "isChild"> {
   readonly startedAtMs: number;
   readonly endedAtMs: number;
   /** They include the stalls of its threads, and may overlap. */
@@ -23,8 +24,6 @@ export interface EndedProcess {
   readonly isDiskRepaired: boolean;
   /** It began on files that a fault had damaged or deleted. */
   readonly isDamaged?: boolean;
-  /** Its exit code, or the signal that ended it. */
-  readonly status: number | string | null;
   /** It had got SIGTERM. */
   readonly wasAsked?: boolean;
   /** It had got SIGKILL, but has ended in another way. */
@@ -47,6 +46,8 @@ export interface EndedProcess {
 type Excuse =
   /** Faultline has sent SIGKILL. */
   | "killed"
+  /** A child has returned an exit code or was killed, which its parent must handle. */
+  | "childEnd"
   /** It has ended without an error after SIGTERM. */
   | "stopped"
   /** It has reported an error after SIGTERM, as many servers do for their closed listener. `shutDown` forbids that. */
@@ -74,28 +75,36 @@ export const stopsWithinMs = 5_000;
 /** After the repair, only an exit that was already in progress is legal. */
 export const exitTakesMsMax = 1_000;
 
-/** A shell reports an end by SIGTERM as 143. */
-const orderlyEnds: readonly EndedProcess["status"][] = [0, 143, "SIGTERM"];
-/** The kernel sends these for a wrong address or instruction. A shell adds 128 to their numbers. */
-const fatalSignals: readonly EndedProcess["status"][] = ["SIGSEGV", 139, "SIGBUS", 135, "SIGILL", 132, "SIGFPE", 136];
-const abortSignals: readonly EndedProcess["status"][] = ["SIGABRT", 134];
-
-/** Whether a process has ended as after a bug, and not as after a wrong flag or a missing file. */
+/** Whether a process has ended by a signal such as SIGABRT, a runtime error, a panic or an uncaught exception. */
 export const showsBug = (status: EndedProcess["status"], log: readonly string[]): boolean =>
-  fatalSignals.includes(status) || abortSignals.includes(status) || isRuntimeError(log) || hasPanic(log);
+  isCrashSignal(status) || (mayFollowFromLog(status) && (isRuntimeError(log) || isUncaught(log) || endsWithPanic(log)));
+
+/** With GOTRACEBACK=none, a panic of Go has no stack. */
+const endsWithPanic = (log: readonly string[]): boolean => endingEntryIn(log)?.lines[0].startsWith("panic: ") === true;
+
+/** As `showsBug`, before a cluster serves. Many servers then report a wrong flag or a missing module by an exception. */
+export const showsBugAtStart = ({ status, log }: Pick<EndedProcess, "status" | "log">): boolean =>
+  (showsBug(status, log) && endingEntryIn(log)?.exception?.kind !== "error") || isFault(status);
+
+/** An error in the log explains neither a success nor a signal such as SIGKILL. */
+const mayFollowFromLog = (status: Exit["status"]): boolean => status.type !== "signal" && !isSuccess(status);
+
+const isSentByOthers = (status: Exit["status"]): boolean =>
+  status.type === "signal" && status.sender === "otherProcess";
 
 export function reasonOfExit(ended: EndedProcess): ExitReason {
   const { status, log, wasAsked = false, stopMs } = ended;
-  if (wasAsked && orderlyEnds.includes(status)) return "stopped";
+  if (ended.isChild === true && (isSentByOthers(status) || !showsBug(status, log))) return "childEnd";
+  if (wasAsked && isOrderly(status)) return "stopped";
   // A program may decide to stop after an error. A nil pointer or a wrong index is no such decision.
-  if (fatalSignals.includes(status) || isRuntimeError(log)) return "crash";
+  if (isFault(status) || isRuntimeError(log)) return "crash";
   if (ended.wasKilled === true) return "killed";
   if (ended.isRemoved === true) return "removal";
   if (ended.hasFailpoints === true && hasFailpointPanic(log)) return "failpoint";
   const ranMs = ended.reportsBug === true ? Number.POSITIVE_INFINITY : ranSinceFailureMs(ended);
   if (ranMs <= (stopMs ?? (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs))) return "disk";
   // A server may find the damage at its start, or whenever it first reads that place. No repair ends this fault.
-  if (ended.isDamaged === true && status !== 0) return "damage";
+  if (ended.isDamaged === true && !isSuccess(status)) return "damage";
   if (ended.hasSkippedTime === true) return "skippedTime";
   if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(log) ?? "")) return "prematureJoin";
   if (wasAsked) return ended.reportsBug === true || showsBug(status, log) ? "crash" : "errorAtStop";
@@ -104,10 +113,6 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
 }
 
 export const isCrash = (reason: ExitReason): boolean => ["slowExit", "lateExit", "crash"].includes(reason);
-
-/** The words of Go and of Rust. */
-const hasPanic = (log: readonly string[]): boolean =>
-  log.some((line) => /^(?:panic: |fatal error: |thread .* panicked at )/.test(line));
 
 export const hasFailpointPanic = (log: readonly string[]): boolean =>
   log.some((line) => line.includes("panic: failpoint panic"));

@@ -10,6 +10,7 @@ import { withRemedies } from "../check/remedies.ts";
 import type { CheckResult } from "../check/verdict.ts";
 import { verdictOfRun } from "../findings/run-verdict.ts";
 import { checkSituations, situationsOf } from "../findings/situations.ts";
+import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent, HistoryMeta } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import type { LeftOut, Plan } from "../plan/plan.ts";
@@ -63,6 +64,8 @@ export interface WorldFindings {
   readonly ofHistory: readonly CheckResult[];
   /** The checks that only this world has. They must include `run-complete` unless the run is complete. */
   readonly ofWorld: readonly CheckResult[];
+  /** What this world cannot see of the checks that it has. */
+  readonly untested?: readonly Untested[];
   /** Returns the functions in which a node is blocked. Only the simulator knows them. */
   readonly blockedIn?: (name: string) => readonly string[];
   readonly installedSnapshots?: number | undefined;
@@ -231,7 +234,7 @@ export class Run {
     ].map(this.#withRemedies);
     const explained = logs?.explainHalts(all, found.blockedIn) ?? all;
     const checks = found.revise?.(explained) ?? explained;
-    const untested = [this.#server, ofNodes, this.#beside].flatMap((each) => each?.untested ?? []);
+    const untested = [this.#server, ofNodes, this.#beside, found].flatMap((each) => each?.untested ?? []);
     const leftOut = [...(plan.leftOut ?? []), ...(isComplete ? [] : checksCutOff(plan, checks))];
     const verdict = verdictOfRun({
       ...{ checks, history, plan: { ...plan, leftOut } },

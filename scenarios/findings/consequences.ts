@@ -34,7 +34,9 @@ export class Consequences {
     this.#hasAlarm = damages.length > 0 && history.some(showsCorruption);
     const crashes = checks.find(({ name }) => name === "members-stay-up")?.violations ?? [];
     this.#crashes = crashes;
-    this.#down = new Set(crashes.filter((crash) => isDownAfterHealing(history, crash)).map(({ member }) => member));
+    this.#down = new Set(
+      crashes.filter((crash) => !crash.isOfChild && isDownAfterHealing(history, crash)).map(({ member }) => member),
+    );
   }
 
   includes(check: string, violation: Violation): boolean {

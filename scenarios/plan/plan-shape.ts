@@ -248,7 +248,11 @@ export const planShape = objectOf(
         fetch: oneOfTexts(["node"]),
         native: objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },
-          { version: name, classArchives: listOf(objectOf({ members: listOf(name), hash: name })) },
+          {
+            version: name,
+            hasSdkOutput: trueOrFalse,
+            classArchives: listOf(objectOf({ members: listOf(name), hash: name })),
+          },
         ),
       },
     ),

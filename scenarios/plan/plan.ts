@@ -185,6 +185,8 @@ export interface NativePrograms {
   readonly processor: string;
   /** As the command `version` of the file prints it. */
   readonly version?: string;
+  /** The guests get the variables of Antithesis' SDKs. That moves their memory, so the plans of earlier releases lack it. */
+  readonly hasSdkOutput?: boolean;
   /** The files in the cache with which the JVMs of these members start faster. */
   readonly classArchives?: readonly { readonly members: readonly string[]; readonly hash: string }[];
 }

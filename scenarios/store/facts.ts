@@ -68,6 +68,14 @@ const word: Shape = (value, place) => (typeof value === "number" || value === ""
 export const commandShape = listOf(word);
 const nodesMax = 9;
 const nodeCount = wholeNumber({ min: 1, max: nodesMax });
+const logPattern: Shape = (value, place) =>
+  typeof value !== "string" || /^$|^\/|\/$|\*\*|(?:^|\/)\.\.(?:\/|$)/.test(value)
+    ? {
+        place,
+        problem: `${describeValue(value)} names no files in a node's directory`,
+        remedy: 'give a relative path without ".." and "**", such as "logs/*.log"',
+      }
+    : undefined;
 const goPackages: Shape = (value, place) => {
   if (!isRecord(value) || Object.keys(value).length === 0) {
     return { place, problem: "it names no command", remedy: 'write { kv: "./cmd/kv" }' };
@@ -105,6 +113,7 @@ const storeShape = objectOf(
     failoverMs: wholeNumber({ min: 100, max: 60_000 }),
     version: commandShape,
     install: name,
+    logs: listOf(logPattern),
     go: goPackages,
     ...Object.fromEntries(storeFunctions.filter(isOfFile).map((each) => [each, aFunction])),
     ...workloadFields,

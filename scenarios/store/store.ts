@@ -102,6 +102,8 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   readonly version?: StoreCommand;
   /** The shell command that installs the server. The drill prints it if the server is missing. */
   readonly install?: string;
+  /** Files that belong to the log of a node, relative to its directory. `*` stands for any part of a name: "logs/*.log". */
+  readonly logs?: readonly string[];
   /**
    * The Go package of each program that `start` names: a folder relative to this file, such as "./cmd/kv", or a package
    * with its version, such as "example.com/kv/cmd/kv@v1.2.0". The simulator and the drill compile it.

@@ -117,12 +117,9 @@ const isOfServer = ({ name, violations }: CheckResult): boolean =>
 /** Whether this is the run of a trial, which has no faults. */
 export const isTrial = ({ scenario }: Pick<RunResult, "scenario">): boolean => scenario === trialScenario;
 
-/** Whether a node has ended with a panic or a fatal error of Go. Other ends may come from a wrong command in the file. */
+/** Whether a node has ended with a panic or a runtime error. Other ends may come from a wrong command in the file. */
 export const hasCrashed = ({ checks }: Pick<RunResult, "checks">): boolean =>
-  checks.some(
-    ({ name, violations }) =>
-      name === "members-stay-up" && violations.some(({ message = "" }) => /^(?:panic|fatal error): /.test(message)),
-  );
+  checks.some(({ name, violations }) => name === "members-stay-up" && violations.some(({ showsBug }) => showsBug));
 
 /** Each order of plain writes explains their answers, and those of reads that may be stale. */
 const promisesUnseenOrder = ({ promises, has }: StoreFacts): boolean =>

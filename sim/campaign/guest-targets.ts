@@ -50,8 +50,12 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
 function asItRan<Changed extends Plan>({ store: original }: Plan, changed: Changed): Changed {
   if (original === undefined || changed.store === undefined) return changed;
   const { fetch, native: present, ...store } = changed.store;
-  const withoutArchives = ({ classArchives: _archives, ...programs }: NativePrograms): NativePrograms => programs;
-  const native = present && (original.native?.classArchives ? present : withoutArchives(present));
+  const asBefore = ({ classArchives, hasSdkOutput, ...programs }: NativePrograms): NativePrograms => ({
+    ...programs,
+    ...(original.native?.hasSdkOutput && hasSdkOutput && { hasSdkOutput }),
+    ...(original.native?.classArchives && classArchives && { classArchives }),
+  });
+  const native = present && asBefore(present);
   return { ...changed, store: { ...store, ...(original.fetch && fetch && { fetch }), ...(native && { native }) } };
 }
 

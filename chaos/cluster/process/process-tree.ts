@@ -154,3 +154,10 @@ export function unlessGone<Result>(body: () => Result): Result | undefined {
 
 const isGoneOrForeign = (error: unknown): boolean =>
   error instanceof Error && "code" in error && ["ENOENT", "ESRCH", "EACCES", "EPERM"].includes(String(error.code));
+
+/** The paths behind descriptor 2 of a process, and of the descendants that first threads have started. Empty without /proc. */
+export function errorFilesOf(pid: number): string[] {
+  const target = unlessGone(() => readlinkSync(`/proc/${pid}/fd/2`));
+  const children = readProc(pid, `task/${pid}/children`)?.match(/\d+/g) ?? [];
+  return [...(target?.startsWith("/") ? [target] : []), ...children.map(Number).flatMap(errorFilesOf)];
+}

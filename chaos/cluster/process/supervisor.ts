@@ -4,61 +4,44 @@
  * temporary directories on `close`, or else after the end of this process. It knows nothing about clusters.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
-import { closeSync, openSync, rmSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "../../../core/index.ts";
 import { shellWord } from "../../../core/text.ts";
-import { type ExitStatus, statusOfCommand } from "../../../scenarios/drive/exit.ts";
+import { isOrderly, statusText } from "../../../scenarios/drive/exit.ts";
 import { ExitGuard } from "./exit-guard.ts";
-import { type ProcessIdentity, ProcessTree, sendSignal } from "./process-tree.ts";
+import { type ProcessIdentity, ProcessTree } from "./process-tree.ts";
+import { type CommandEnd, type CommandStart, RunningCommand, statusOf } from "./running-command.ts";
 import { createTemporaryDirectory } from "./temporary-directory.ts";
 
-export interface ProcessStart {
+export interface ProcessStart extends CommandStart {
   readonly name: string;
-  readonly command: string;
-  readonly args: readonly string[];
-  readonly env: { readonly [variable: string]: string | undefined };
-  readonly logFile: string;
-  /** Default: the working directory of this process. */
-  readonly cwd?: string;
-  /** Its children may have sessions of their own, as those of PostgreSQL. Kills and pauses then search for them. */
-  readonly mayLeaveGroup?: boolean | undefined;
-  /** Called when the process has ended, before `onEnd`. */
-  readonly onGone?: (pid: number) => void;
+  /** Further commands under this name. All end with the first one that ends, but after SIGTERM each gets its time. */
+  readonly others?: readonly CommandStart[];
+  /** Called when all commands have ended, before `onEnd`. The end that counts for all comes first. It must not reject. */
+  readonly onGone?: (ends: readonly [TimedEnd, ...TimedEnd[]]) => unknown;
 }
-export interface ProcessEnd {
+export interface ProcessEnd extends CommandEnd {
   readonly name: string;
-  /** "exit code 1", "SIGKILL". */
+  /** For messages: "exit code 1", "SIGKILL". */
   readonly how: string;
-  readonly exitCode: number | null;
-  readonly signal: NodeJS.Signals | null;
-  /** Whether the supervisor ended the process, or expected it to end by itself. */
-  readonly expected: boolean;
-  /** The last signal with which the supervisor has asked it to end. */
-  readonly askedBy?: "SIGTERM" | "SIGKILL";
 }
 
-/** The end of a real process in the terms of all worlds. */
-export function statusOf({ exitCode, signal }: Pick<ProcessEnd, "exitCode" | "signal">): ExitStatus {
-  if (signal !== null) return { type: "signal", signal };
-  return exitCode === null ? { type: "unseen" } : statusOfCommand(exitCode);
+/** The end of one among the commands of a start. */
+export interface TimedEnd {
+  readonly end: CommandEnd;
+  readonly position: number;
+  readonly pid: number;
+  /** On the wall clock. */
+  readonly atMs: number;
 }
 
 export type ProcessState = "running" | "paused" | "down";
 
 interface ProcessRun {
-  readonly pid: number;
-  readonly tree: ProcessTree;
-  readonly mayLeaveGroup: boolean;
+  readonly commands: readonly RunningCommand[];
   readonly ended: Promise<ProcessEnd>;
-  /** The first process has ended, and its children go on. */
-  isOrphaned?: true;
   paused: boolean;
-  endExpected: boolean;
-  /** The last signal that asked the processes to end. */
-  endSignal?: "SIGTERM" | "SIGKILL";
 }
 
 export interface SupervisorOptions {
@@ -99,13 +82,18 @@ export class Supervisor {
   }
 
   pidOf(name: string): number | undefined {
-    return this.#runs.get(name)?.pid;
+    return this.pidsOf(name)[0];
+  }
+
+  /** One for each command. Empty if it is down. */
+  pidsOf(name: string): readonly number[] {
+    return this.#runs.get(name)?.commands.map(({ pid }) => pid) ?? [];
   }
 
   /** What another thread needs to find the process and its children. */
   identityOf(name: string): ProcessIdentity | undefined {
-    const run = this.#runs.get(name);
-    return run && { pid: run.pid, treeId: run.tree.variables.FAULTLINE_TREE_ID };
+    const first = this.#runs.get(name)?.commands[0];
+    return first && { pid: first.pid, treeId: first.tree.variables.FAULTLINE_TREE_ID };
   }
 
   lastEndOf(name: string): ProcessEnd | undefined {
@@ -113,61 +101,40 @@ export class Supervisor {
   }
 
   /**
-   * Starts a process and appends its output to the log file. The process gets its own process group, so that Ctrl-C at
-   * the terminal reaches only this process, which then stops its processes in order.
+   * Starts the commands, and appends their output to their log files.
    *
    * @throws when the command cannot be run
    */
   async start(start: ProcessStart): Promise<void> {
     if (this.#closed) throw new Error(`${start.name} is not started: the supervisor is closed`);
     if (this.#runs.has(start.name)) throw new Error(`${start.name} is running already`);
-    const log = openSync(start.logFile, "a");
-    const tree = new ProcessTree();
-    const marker = start.mayLeaveGroup === true ? [tree.openMarker(dirname(start.logFile))] : [];
-    // This process may be killed before it learns the child's id.
-    this.#updateGuard(tree.killScript);
-    const child = spawn(start.command, [...start.args], {
-      // The assertions of a Go server write to the log by its name.
-      env: { ...start.env, ...tree.variables, FAULTLINE_NODE_LOG: resolve(start.logFile) },
-      cwd: start.cwd,
-      stdio: ["ignore", log, log, ...marker],
-      detached: true,
-    });
-    for (const file of [log, ...marker]) closeSync(file);
-    if (child.pid !== undefined) this.#keep(start, child, child.pid, tree);
-    else this.#updateGuard();
-    await once(child, "spawn").catch((error: Error) => {
-      throw new Error(`${start.command} cannot be run: ${error.message}`);
-    });
+    const commands: RunningCommand[] = [];
+    for (const each of [start, ...(start.others ?? [])]) {
+      const tree = new ProcessTree();
+      // This process may be killed before it learns the child's id.
+      this.#updateGuard(tree.killScript, ...commands.map((command) => command.tree.killScript));
+      const started = RunningCommand.start(each, tree);
+      if (started instanceof RunningCommand) commands.push(started);
+      else {
+        send({ commands }, "SIGKILL");
+        this.#updateGuard();
+        throw new Error(await started);
+      }
+    }
+    this.#runs.set(start.name, { commands, ended: this.#awaitEnd(start, commands), paused: false });
+    this.#updateGuard();
+    this.#onStart?.(start.name);
   }
 
-  /** Registers the process before its start is confirmed, so that `close` always finds it. */
-  #keep(
-    { name, onGone, mayLeaveGroup = false }: ProcessStart,
-    child: ChildProcess,
-    pid: number,
-    tree: ProcessTree,
-  ): void {
-    tree.adopt(pid);
-    const ended = new Promise<ProcessEnd>((resolve) => {
-      child.once("exit", async (exitCode, signal) => {
-        const own = { how: signal ?? `exit code ${exitCode}`, exitCode, signal };
-        // A scan is too slow for each kill. Only a script that succeeds may have left a daemon outside its group.
-        const hasChildren = sendSignal(-pid, 0) || ((exitCode === 0 || mayLeaveGroup) && tree.scan().length > 0);
-        const last = hasChildren ? await endOfChildren(run, own) : own;
-        const end = { name, ...last, expected: run.endExpected, ...(run.endSignal && { askedBy: run.endSignal }) };
-        if (this.#runs.get(name) === run) this.#runs.delete(name);
-        this.#lastEnds.set(name, end);
-        this.#updateGuard();
-        onGone?.(pid);
-        this.#onEnd(end);
-        resolve(end);
-      });
-    });
-    const run: ProcessRun = { pid, tree, mayLeaveGroup, ended, paused: false, endExpected: false };
-    this.#runs.set(name, run);
+  async #awaitEnd({ name, onGone }: ProcessStart, commands: readonly RunningCommand[]): Promise<ProcessEnd> {
+    const ends = await endsOf(commands);
+    await onGone?.(ends);
+    const end = { name, how: statusText(statusOf(ends[0].end)), ...ends[0].end };
+    this.#runs.delete(name);
+    this.#lastEnds.set(name, end);
     this.#updateGuard();
-    this.#onStart?.(name);
+    this.#onEnd(end);
+    return end;
   }
 
   /** Waits for the end of the process. If it is down, returns its last end. */
@@ -187,7 +154,7 @@ export class Supervisor {
   async kill(name: string): Promise<void> {
     const run = this.#runs.get(name);
     if (run === undefined) return;
-    run.endExpected = true;
+    this.expectEnd(name);
     send(run, "SIGKILL");
     await run.ended;
   }
@@ -196,7 +163,7 @@ export class Supervisor {
   async stop(name: string, withinMs = this.#gracefulMs): Promise<boolean> {
     const run = this.#runs.get(name);
     if (run === undefined) return true;
-    run.endExpected = true;
+    this.expectEnd(name);
     this.resume(name);
     send(run, "SIGTERM");
     const isInTime = await Promise.race([run.ended.then(() => true), delay(withinMs, false, { ref: false })]);
@@ -206,8 +173,7 @@ export class Supervisor {
 
   /** Sets whether an end of the process is expected from now on. */
   expectEnd(name: string, isExpected = true): void {
-    const run = this.#runs.get(name);
-    if (run !== undefined) run.endExpected = isExpected;
+    for (const command of this.#runs.get(name)?.commands ?? []) command.isEndExpected = isExpected;
   }
 
   /** Sends SIGSTOP. Returns false if the process is down or already paused. */
@@ -241,7 +207,7 @@ export class Supervisor {
   }
 
   #updateGuard(...moreKills: readonly string[]): void {
-    const kills = [...this.#runs.values()].map(({ tree }) => tree.killScript);
+    const kills = [...this.#runs.values()].flatMap(({ commands }) => commands).map(({ tree }) => tree.killScript);
     // A process that is being killed can still create a file, which makes the first removal fail.
     const removals = this.#directories.map(shellWord).map((path) => `rm -rf ${path} || { sleep 1; rm -rf ${path}; }`);
     this.#guard.set([...kills, ...moreKills, ...removals].join("; "));
@@ -249,27 +215,19 @@ export class Supervisor {
 }
 
 /** Returns false if all processes have ended. */
-function send(run: ProcessRun, signal: NodeJS.Signals): boolean {
-  if (signal === "SIGTERM" || signal === "SIGKILL") run.endSignal = signal;
-  // After SIGTERM, a server ends its children itself.
-  const isForGroup = run.isOrphaned === undefined && (!run.mayLeaveGroup || signal === "SIGTERM");
-  if (isForGroup) return sendSignal(-run.pid, signal);
-  if (signal === "SIGKILL") run.tree.kill();
-  else run.tree.signal(signal);
-  return true;
-}
+const send = ({ commands }: Pick<ProcessRun, "commands">, signal: NodeJS.Signals): boolean =>
+  commands.map((command) => command.send(signal)).includes(true);
 
-type Ending = Pick<ProcessEnd, "how" | "exitCode" | "signal">;
-
-/**
- * Waits for the children that outlive their parent: a server in the background, or one that still shuts down. A parent
- * that fails takes them along, or a forgotten helper would hide the crash of the server.
- */
-async function endOfChildren(run: ProcessRun, parent: Ending): Promise<Ending> {
-  const hasFailed = parent.exitCode !== 0 && run.endSignal === undefined;
-  run.isOrphaned = true;
-  if (hasFailed || run.endSignal === "SIGKILL") run.tree.kill();
-  await run.tree.ended(Number.POSITIVE_INFINITY);
-  if (hasFailed || run.endSignal === "SIGTERM") return parent;
-  return { how: run.endSignal ?? "in the background", exitCode: null, signal: run.endSignal ?? null };
+/** Puts the end that counts for all first: an unasked one, or else a kill, or else an error after SIGTERM. */
+async function endsOf(commands: readonly RunningCommand[]): Promise<readonly [TimedEnd, ...TimedEnd[]]> {
+  const ends = commands.map(async ({ ended, pid }, position): Promise<TimedEnd> => {
+    const end = await ended;
+    if (end.askedBy === undefined) send({ commands }, "SIGKILL");
+    return { end, position, pid, atMs: Date.now() };
+  });
+  const rankOf = ({ end }: TimedEnd): number =>
+    [end.askedBy === undefined, end.askedBy === "SIGKILL", !isOrderly(statusOf(end)), true].indexOf(true);
+  const [first, ...others] = (await Promise.all(ends)).sort((a, b) => rankOf(a) - rankOf(b) || a.atMs - b.atMs);
+  assert(first !== undefined, "a start has a command");
+  return [first, ...others];
 }

@@ -25,6 +25,7 @@ import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { hasCrashed } from "../../../scenarios/store/trial.ts";
 import { Interruption } from "../../cluster/process/interruption.ts";
 import { type Ability, capabilityLines, capabilitySummary, type NetworkKind, whyNot } from "../machine/abilities.ts";
 import { findNamespaceEntry, isInside, runInside, whenOuterEnds } from "../machine/enter-namespaces.ts";
@@ -254,7 +255,7 @@ async function runDrills(
       process.stdout.write(
         `${flags.json === true ? JSON.stringify({ ...machine, api, warning: warned?.warning }) : text}\n`,
       );
-      return exitCodes.passed;
+      return warned !== undefined && hasCrashed(warned.run) ? exitCodes.failed : exitCodes.passed;
     }
     const summary = `${title} ${capabilitySummary(capabilities, target.possibleAbilities)}`;
     process.stderr.write(`${[summary, ...lines].join("\n")}\n`);

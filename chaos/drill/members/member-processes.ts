@@ -5,25 +5,28 @@
 
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { cp } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Random } from "../../../core/index.ts";
+import { assert, type Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
+import type { NodeEvent } from "../../../scenarios/drive/events.ts";
 import type { FaultResult } from "../../../scenarios/drive/fault-effect.ts";
 import { crashReasonIn, noSpaceLine } from "../../../scenarios/drive/logs/crash-log.ts";
 import type { Signs } from "../../../scenarios/drive/observed-effect.ts";
-import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
-import { type EndedProcess, ProcessTimes, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
+import { type End, endOf, killedBy } from "../../../scenarios/drive/process-ends.ts";
+import { type EndedProcess, ProcessTimes } from "../../../scenarios/drive/process-exit.ts";
 import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import { programOf } from "../../../scenarios/store/command.ts";
 import { ClusterError } from "../../cluster/cluster-error.ts";
 import { freePorts } from "../../cluster/link/free-ports.ts";
 import type { Command } from "../../cluster/link/links.ts";
 import { ProxyLinks } from "../../cluster/link/proxy-links.ts";
 import { LocalMembers } from "../../cluster/local-members.ts";
 import type { InitialCluster, MemberAddresses } from "../../cluster/member-flags.ts";
-import { type ProcessEnd, type ProcessStart, statusOf } from "../../cluster/process/supervisor.ts";
+import { type CommandEnd, type CommandStart, statusOf } from "../../cluster/process/running-command.ts";
+import type { ProcessStart, TimedEnd } from "../../cluster/process/supervisor.ts";
 import type { Environment } from "../../cluster/programs.ts";
 import { failpointVariable } from "../../cluster/stock-etcd.ts";
 import { disguiseAsOriginal } from "../../member/bootstrap/original-mark.ts";
@@ -37,12 +40,15 @@ import { NamespaceLinks } from "../link/namespace-links.ts";
 import { type Ability, whyNot } from "../machine/abilities.ts";
 import { WallClocks } from "../machine/wall-clock.ts";
 import type { ClusterOptions, SettingNote } from "./cluster-options.ts";
+import { NodeOutput, type OutputSetup } from "./node-output.ts";
 
-/** Returns the command that starts a member, and the settings that this command lacks. */
+/** Returns the command that starts a member, the settings that it lacks, and any further commands of that member. */
 export type Launcher = (
   member: MemberAddresses & Pick<PlannedMember, "config" | "flags">,
   cluster: InitialCluster,
-) => Promise<Command & { readonly env: Environment; readonly notes: readonly SettingNote[] }>;
+) => Promise<
+  Command & { readonly env: Environment; readonly notes: readonly SettingNote[]; readonly others?: readonly Command[] }
+>;
 
 /** What the members run. */
 export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup"> {
@@ -57,6 +63,8 @@ export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup"> {
   readonly stopMs?: number | undefined;
   /** Its messages are not known. So its log is not checked. */
   readonly hasUnknownLog?: boolean;
+  /** Only the nodes of a store have it. Others write straight to their logs. */
+  readonly output?: OutputSetup;
   /**
    * The members dial each other directly, on these ports. Only network namespaces can then break their links. Absent:
    * they have one peer port, and advertise the address that the drill gives them.
@@ -90,8 +98,9 @@ export class MemberProcesses extends LocalMembers {
   /** `host:port` by member. Empty if the plan sets no failpoint. */
   readonly #failpointAddresses = new Map<string, string>();
   readonly #times = new Map<string, ProcessTimes>();
-  /** The rule needs the time of an end, so each is decided once, when it occurs. */
-  readonly #ends = new WeakMap<ProcessEnd, End>();
+  /** By member: the ends of the commands of its last start. The first one counts for the member. */
+  readonly #ends = new Map<string, readonly [End, ...End[]]>();
+  readonly #outputs = new Map<string, NodeOutput>();
   /** Members that have changed to another release. */
   readonly #launchers = new Map<string, Launcher>();
   /** The last change of each member's process or files. Interrupts make their faults beside those of the plan. */
@@ -189,32 +198,46 @@ export class MemberProcesses extends LocalMembers {
     this.expectEnd(name);
   }
 
-  /** Says why the process has ended. The first call must come at its end. */
-  endOf(ended: ProcessEnd): End {
-    const { name, signal, askedBy } = ended;
-    if (askedBy === "SIGKILL" && signal === "SIGKILL") return killedBy("SIGKILL");
-    const known = this.#ends.get(ended);
-    if (known !== undefined) return known;
-    const log = this.lastLog(name);
-    const end = {
-      status: statusOf(ended),
-      log,
-      wasAsked: askedBy === "SIGTERM",
-      reason: reasonOfExit(this.#factsOf(ended, log)),
-    };
-    this.#ends.set(ended, end);
-    return end;
+  /** Says why the commands of the member have ended the last time. The first end counts for the member. */
+  endsOf(name: string): readonly [End, ...End[]] {
+    const ends = this.#ends.get(name);
+    assert(ends !== undefined, "only a member that has ended is asked for its end");
+    return ends;
   }
 
-  #factsOf({ name, exitCode, signal, askedBy, expected }: ProcessEnd, log: readonly string[]): EndedProcess {
+  /** What the SDKs of all processes have reported. @throws ClusterError if a part of a member's output is missing */
+  assertionEvents(): Extract<NodeEvent, { type: "assertion" }>[] {
+    return [...this.#outputs].flatMap(([node, { assertions, failure }]) => {
+      if (failure !== undefined)
+        throw new ClusterError(
+          `the drill cannot gather the log of ${node}, so the run shows nothing: ${messageOf(failure)}`,
+        );
+      const hasDiskFailed = this.disks.failedAtMs(node, this.lastLog(node)) !== undefined;
+      return assertions.map((assertion) => ({ type: "assertion", node, assertion, hasDiskFailed }));
+    });
+  }
+
+  async #noteEnds(name: string, commands: readonly Command[], ends: readonly [TimedEnd, ...TimedEnd[]]): Promise<void> {
+    const [output, times] = [this.#outputs.get(name), this.#timesOf(name).ended()];
+    const programs = commands.map(({ command, args }) => basename(programOf([command, ...args])));
+    for (const { pid } of ends) this.clocks.forget(pid);
+    await output?.end();
+    const judged = ({ end, position, atMs: endedAtMs }: TimedEnd): End => {
+      if (end.askedBy === "SIGKILL" && end.signal === "SIGKILL") return killedBy("SIGKILL");
+      const log = output?.linesOf(position) ?? this.lastLog(name);
+      const exit = { status: statusOf(end), program: output && programs[position] };
+      return endOf(exit, { ...times, endedAtMs, ...this.#factsOf(name, end, log) });
+    };
+    this.#ends.set(name, [judged(ends[0]), ...ends.slice(1).map(judged)]);
+  }
+
+  #factsOf(name: string, { exitCode, askedBy, expected }: CommandEnd, log: readonly string[]) {
     // Faultline's member ends with one of these codes because of its disk, and in its start also with the system's error.
     const mayBeDisk =
       exitCode === exitCodes.disk || exitCode === exitCodes.failed || noSpaceLine.test(crashReasonIn(log) ?? "");
     return {
-      ...this.#timesOf(name).ended(),
       log,
       failedAtMs: this.disks.failedAtMs(name, log),
-      status: exitCode ?? signal,
       wasAsked: askedBy === "SIGTERM",
       wasKilled: askedBy === "SIGKILL",
       stopMs: this.setup.stopMs,
@@ -222,7 +245,7 @@ export class MemberProcesses extends LocalMembers {
       reportsBug: this.setup.hasFaultPoints === true && !mayBeDisk,
       hasFailpoints: this.#failpointAddresses.has(name),
       hasJoined: this.#joinedAmong.has(name),
-    };
+    } satisfies Partial<EndedProcess>;
   }
 
   #timesOf(name: string): ProcessTimes {
@@ -292,6 +315,35 @@ export class MemberProcesses extends LocalMembers {
     });
   }
 
+  async #launchAll(name: string, commands: readonly [Command, ...Command[]], env: Environment): Promise<void> {
+    const output = this.#outputOf(name);
+    await output?.begin([...commands.flatMap(({ args }) => args), ...Object.entries(env).map((it) => it.join("="))]);
+    const startOf = (command: Command): CommandStart => {
+      const start = { ...command, env, mayLeaveGroup: this.setup.mayLeaveGroup, logFile: this.logFileOf(name) };
+      return output?.add(start) ?? start;
+    };
+    this.#timesOf(name).started();
+    try {
+      await this.launch(name, {
+        ...startOf(commands[0]),
+        others: commands.slice(1).map(startOf),
+        onGone: (ends) => this.#noteEnds(name, commands, ends),
+      });
+    } catch (error) {
+      await output?.end();
+      throw error;
+    }
+  }
+
+  #outputOf(name: string): NodeOutput | undefined {
+    const { output: setup } = this.setup;
+    if (setup !== undefined && !this.#outputs.has(name)) {
+      const paths = { dataDir: this.addressOf(name).dataDir, scratch: this.directory, logFile: this.logFileOf(name) };
+      this.#outputs.set(name, new NodeOutput({ ...setup, ...paths, pids: () => this.pidsOf(name) }));
+    }
+    return this.#outputs.get(name);
+  }
+
   async #start(name: string, launcher: Launcher, flags: readonly string[]): Promise<void> {
     const member = this.addressOf(name);
     const planned = this.#options.planned.find((candidate) => candidate.name === name);
@@ -305,22 +357,15 @@ export class MemberProcesses extends LocalMembers {
     const among = this.#joinedAmong.get(name);
     const initial = this.#options.planned.flatMap((other) => (other.joins === true ? [] : other.name));
     const cluster = among === undefined ? this.clusterOf(initial, "new") : this.clusterOf(among, "existing");
-    const { notes, env, command, args } = await launcher({ ...planned, ...member }, cluster);
+    const { notes, env, command, args, others = [] } = await launcher({ ...planned, ...member }, cluster);
     for (const note of notes) this.#options.onSetting?.(note);
     await this.disks.beforeStart(name);
-    this.#timesOf(name).started();
-    await this.launch(name, {
-      command,
-      args: [...args, ...flags],
-      env: {
-        ...env,
-        ...this.points.environmentOf(name),
-        ...this.clocks.environmentOf(name),
-        [failpointVariable]: this.#failpointAddresses.get(name),
-        ...(planned.etcdVerify && { ETCD_VERIFY: planned.etcdVerify }),
-      },
-      mayLeaveGroup: this.setup.mayLeaveGroup,
-      onGone: (pid) => this.clocks.forget(pid),
+    await this.#launchAll(name, [{ command, args: [...args, ...flags] }, ...others], {
+      ...env,
+      ...this.points.environmentOf(name),
+      ...this.clocks.environmentOf(name),
+      [failpointVariable]: this.#failpointAddresses.get(name),
+      ...(planned.etcdVerify && { ETCD_VERIFY: planned.etcdVerify }),
     }).catch((error: unknown) => {
       throw new ClusterError(`${name} cannot be started: ${messageOf(error)}`);
     });
@@ -337,8 +382,7 @@ export class MemberProcesses extends LocalMembers {
   /** The member must be running or paused. Returns undefined if it had to be killed after that time. */
   async shutDown(name: string, withinMs: number): Promise<End | undefined> {
     const isInTime = await this.stop(name, withinMs);
-    const end = await this.ended(name);
-    return isInTime ? this.endOf(end) : undefined;
+    return isInTime ? this.endsOf(name)[0] : undefined;
   }
 
   /**

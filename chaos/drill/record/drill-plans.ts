@@ -13,9 +13,14 @@ import { longestWriteGap } from "../../../reports/explain/history/summary.ts";
 import { fileNameOf, RunDirectory, summaryOf } from "../../../reports/files/run-directory.ts";
 import { pathBesideFailures } from "../../../reports/files/run-path.ts";
 import { scenarioNamed } from "../../../scenarios/catalog/index.ts";
-import { lackingResult, runCompleteCheck } from "../../../scenarios/check/verdict.ts";
+import { lackingResult, resultOf, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { violationOfCrash } from "../../../scenarios/drive/checks/crashes.ts";
+import { statusText } from "../../../scenarios/drive/exit.ts";
+import { stayUpCheck } from "../../../scenarios/drive/process-ends.ts";
 import { verdictOfRun } from "../../../scenarios/findings/run-verdict.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
+import { unreported } from "../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
@@ -25,6 +30,7 @@ import { ClusterError, OptionError } from "../../cluster/cluster-error.ts";
 import { seededRandom } from "../../member/random.ts";
 import type { Machine } from "../machine/abilities.ts";
 import { ToolError } from "../machine/tools.ts";
+import { StartCrash } from "../members/start-crash.ts";
 import { callWithHistory } from "../observe/history-thread.ts";
 import type { Target } from "../targets/target.ts";
 import { runDrill } from "../world/world.ts";
@@ -176,13 +182,32 @@ async function runOrFail(
       tested: await options.target.tested(plan.members, []),
       ...(options.network === "netns" ? { network: options.network } : {}),
       plan,
-      history: [],
-      ...verdictOfRun({ checks: [lackingResult(runCompleteCheck, error.message)], history: [] }),
+      ...(error instanceof StartCrash
+        ? resultOfCrash(error, options)
+        : {
+            history: [],
+            ...verdictOfRun({ checks: [lackingResult(runCompleteCheck, error.message)], history: [] }),
+            failure: error,
+          }),
       wallMs: Math.round(performance.now() - beganMs),
       operations: 0,
-      failure: error,
     };
   }
+}
+
+/** As in the simulator, the history of a crash at the first start has only that crash. */
+function resultOfCrash({ node, end }: StartCrash, { plan, target, sink }: Parameters<typeof runDrill>[0]) {
+  const [{ scenario, seed }, members] = [plan, plan.members.map(({ name }) => name)];
+  const history: HistoryEvent[] = [
+    { type: "meta", format: 1, scenario, seed, world: "real", target: target.name, members, startRevision: unreported },
+    { type: "life", atMs: 0, member: node, event: "ended", detail: statusText(end.status), byItself: true },
+  ];
+  for (const event of history) sink(event);
+  const checks = [
+    resultOf(stayUpCheck, [violationOfCrash({ node, end, atMs: 0 })], members.length, ""),
+    unknownResult(runCompleteCheck, 0, `${node} crashed before the cluster served`),
+  ];
+  return { history, ...verdictOfRun({ checks, history }) };
 }
 
 /** The command that repeats the run by its seed. Undefined for a plan from a file, and for the shorter ones of `all`. */

@@ -2,6 +2,8 @@
  * Opens a target whose members the drill starts on this machine. All faults of processes, links, disks and clocks then
  * work, whatever program the members run.
  */
+
+import { showsBugAtStart } from "../../../scenarios/drive/process-exit.ts";
 import { withProbability } from "../../../scenarios/random-values.ts";
 import { ClusterError, LateStartError, RecurringError } from "../../cluster/cluster-error.ts";
 import { retryTakenPorts } from "../../cluster/link/free-ports.ts";
@@ -12,6 +14,7 @@ import { LoadClient } from "../load/load-client.ts";
 import { Cluster, type Connections } from "../members/cluster.ts";
 import type { ClusterOptions } from "../members/cluster-options.ts";
 import { MemberProcesses, type MemberSetup } from "../members/member-processes.ts";
+import { StartCrash } from "../members/start-crash.ts";
 import type { OpenTarget } from "./target.ts";
 
 export interface LocalSetup extends MemberSetup, Pick<Connections, "mayLackLeader"> {
@@ -69,7 +72,7 @@ async function start(setup: LocalSetup, options: ClusterOptions, create: Create)
       await cluster.close();
       cluster = new Cluster(processes, { ...setup, clients }, options);
     }
-    const pids = () => processes.names.flatMap((name) => processes.pidOf(name) ?? []);
+    const pids = () => processes.names.flatMap((name) => processes.pidsOf(name));
     const readyMs = performance.now();
     const closeRun = async () => {
       await close();
@@ -94,9 +97,10 @@ async function startAll(cluster: Cluster, processes: MemberProcesses): Promise<v
     const dead = initial.find((name) => processes.stateOf(name) === "down");
     if (dead === undefined) return;
     const reason = `(${processes.lastEndOf(dead)?.how}): ${processes.crashReason(dead) ?? "its log is empty"}`;
-    throw new ClusterError(
-      `member ${dead} ended while the cluster started ${reason}; see ${logFileOf(dead)}${lastLogLines(logFileOf(dead))}`,
-    );
+    const message = `member ${dead} ended while the cluster started ${reason}; see ${logFileOf(dead)}${lastLogLines(logFileOf(dead))}`;
+    const [end] = processes.endsOf(dead);
+    const isBugOfStore = showsBugAtStart(end) && processes.setup.output !== undefined;
+    throw isBugOfStore ? new StartCrash(message, dead, end) : new ClusterError(message);
   });
   if (late !== undefined)
     throw new LateStartError(late.problem + lastLogLines(logFileOf(late.silent[0] ?? initial[0] ?? "")));

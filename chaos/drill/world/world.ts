@@ -5,6 +5,7 @@
 
 import type { Random } from "../../../core/index.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
+import { gapsInRealTime } from "../../../scenarios/drive/checks/crashes.ts";
 import { lacksInRealTime } from "../../../scenarios/drive/checks/row.ts";
 import { type Outcome, skipped } from "../../../scenarios/drive/fault-effect.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
@@ -216,7 +217,8 @@ class DrillWorld {
 
   noteEnd(ended: ProcessEnd): void {
     const [run, { cluster, processes }, { name }] = [this.run, this.#target, ended];
-    const end = processes?.endOf(ended) ?? killedBy("SIGKILL");
+    const [end, ...others] = processes?.endsOf(name) ?? [killedBy("SIGKILL")];
+    for (const other of others) run.note({ type: "ended", node: name, end: other, atMs: this.#nowMs() });
     // The server that has survived its kill still has the port, so the new process fails.
     const hasSurvived = ({ fault, result }: Outcome): boolean =>
       result.wasIgnored === true && fault.fault !== "pause" && result.members.includes(name);
@@ -258,11 +260,13 @@ class DrillWorld {
       mayLoseState: mayLoseState(options),
       hasDiskFailed: (name, log) => processes?.disks.failedAtMs(name, log) !== undefined,
     });
+    for (const event of processes?.assertionEvents() ?? []) run.note(event);
     const planned = await checkHistory(history, plan, signal);
     let tooBusy: string | undefined;
     const result = run.result({
       ofHistory: revise?.(planned) ?? planned,
       ofWorld: run.isComplete ? [] : [this.#incomplete()],
+      untested: processes?.setup.output === undefined ? [] : gapsInRealTime,
       installedSnapshots: logs?.snapshots,
       revise: (all) => {
         const promised = target.facilities.includes("ownMember") ? all : withoutUnpromised(all, history);

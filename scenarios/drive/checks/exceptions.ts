@@ -70,7 +70,8 @@ function isUnexpected(exception: Exception): boolean {
   return isUncaught && !isBrokenConnection(exception) && !isInterruption(exception) && !followsPanic(exception);
 }
 
-const hasFailed = ({ status, reason }: End): boolean => reason !== "stopped" && !isSuccess(status);
+const hasFailed = ({ status, reason }: End): boolean =>
+  reason !== "stopped" && reason !== "childEnd" && !isSuccess(status);
 
 const lastWordsOf = (node: string, { log }: End): LastWords => ({
   node,

@@ -5,8 +5,8 @@
 import type { Violation } from "../../check/verdict.ts";
 import type { Outcome } from "../fault-effect.ts";
 import { shutdownError } from "../process-ends.ts";
-import { isCrash } from "../process-exit.ts";
 import { conclusionOf } from "./conclusion.ts";
+import { CrashedProcesses } from "./crashes.ts";
 import type { NodeCheck } from "./row.ts";
 
 /** It judges each end after SIGTERM. */
@@ -16,18 +16,18 @@ export const shutdowns: NodeCheck<"machines"> = {
   needs: ["machines"],
   isOfServer: true,
   begin({ outcomes }) {
-    const crashes: Violation[] = [];
+    const crashed = new CrashedProcesses();
     let ends = 0;
     return {
       note(event) {
         if (event.type !== "ended" || !event.end.wasAsked) return;
-        ends += 1;
-        if (isCrash(event.end.reason)) crashes.push(shutdownError(event.node, event.end, event.atMs));
+        if (!event.end.isChild) ends += 1;
+        crashed.note(event);
       },
       conclude() {
         const orderly = outcomes().filter(({ fault, result }) => fault.fault === "shutDown" && result.skipped !== true);
         return conclusionOf({
-          violations: [...crashes, ...orderly.flatMap(disordersOf)],
+          violations: [...crashed.violations, ...orderly.flatMap(disordersOf)],
           judged: Math.max(ends, orderly.length),
           evidence:
             orderly.length > 0

@@ -21,7 +21,8 @@ type LoggedError = NonNullable<Violation["logged"]>[number];
 export class NodeLogs {
   /** Receives each line that is no assertion. */
   onLine: ((node: string, line: string) => void) | undefined;
-  readonly #readers = new Map<string, ExceptionReader<Circumstances>>();
+  /** By node and process, because the line of one process may fall into the report of another. */
+  readonly #readers = new Map<string, Map<number | undefined, ExceptionReader<Circumstances>>>();
   readonly #emit: (event: NodeEvent) => void;
   /** By node and identity: the last errors of its present process. */
   readonly #errors = new Map<string, Map<string, LoggedError>>();
@@ -30,22 +31,28 @@ export class NodeLogs {
     this.#emit = emit;
   }
 
-  /** Call it before the first line of each process. */
+  /** Call it before the first line of each start. */
   started(node: string): void {
-    this.#readers.get(node)?.flush();
-    this.#readers.set(
-      node,
-      new ExceptionReader((entry, circumstances) => this.#emit({ type: "exception", node, entry, ...circumstances })),
-    );
+    this.#flush(node);
+    this.#readers.set(node, new Map());
     this.#errors.set(node, new Map());
   }
 
-  /** Takes the lines of a node in order. */
-  read(node: string, line: string, circumstances: Circumstances = {}): void {
+  /** One of several processes of the node writes no more lines. */
+  ended(node: string, processId: number | undefined): void {
+    this.#readers.get(node)?.get(processId)?.flush();
+    this.#readers.get(node)?.delete(processId);
+  }
+
+  /** Takes the lines of a node in order. Only the simulator knows their processes. */
+  read(node: string, line: string, circumstances: Circumstances = {}, processId?: number): void {
     if (!this.#readers.has(node)) this.started(node);
     const reported = assertionIn(line);
     if (reported !== undefined) this.#emit({ type: "assertion", node, ...reported, ...circumstances });
-    else if (!isAssertionLine(line)) this.#readOwn(node, line, circumstances);
+    else if (!isAssertionLine(line)) {
+      this.#readerOf(node, processId).read(line, circumstances);
+      this.#readOwn(node, line, circumstances);
+    }
   }
 
   /** Emits an alarm that only one kind of server knows. */
@@ -55,7 +62,7 @@ export class NodeLogs {
 
   /** Emits the events that further lines could still have changed. Call it after the last line. */
   close(): void {
-    for (const reader of this.#readers.values()) reader.flush();
+    for (const node of this.#readers.keys()) this.#flush(node);
   }
 
   /**
@@ -82,9 +89,21 @@ export class NodeLogs {
     return checks.map((it) => (findsHangs(it) ? { ...it, violations: it.violations.map(explained) } : it));
   }
 
+  #flush(node: string): void {
+    for (const reader of this.#readers.get(node)?.values() ?? []) reader.flush();
+  }
+
+  #readerOf(node: string, processId: number | undefined): ExceptionReader<Circumstances> {
+    const readers = this.#readers.get(node);
+    const reader =
+      readers?.get(processId) ??
+      new ExceptionReader((entry, circumstances) => this.#emit({ type: "exception", node, entry, ...circumstances }));
+    readers?.set(processId, reader);
+    return reader;
+  }
+
   #readOwn(member: string, line: string, circumstances: Circumstances): void {
     this.onLine?.(member, line);
-    this.#readers.get(member)?.read(line, circumstances);
     const errors = this.#errors.get(member);
     if (errors === undefined || !mayReportError(line) || isStackLine(line)) return;
     const [entry, { atMs }] = [logLineOf(line), circumstances];

@@ -3,18 +3,34 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
+import type { Exit } from "../../../scenarios/drive/exit.ts";
 import type { Descriptor } from "./descriptors.ts";
 import type { Machine } from "./machine.ts";
 
 export const sigterm = 15;
 
+/** The end of one process of a guest. */
+export interface GuestExit extends Exit {
+  /** The exit code that a shell would report. */
+  readonly code: number;
+  /** The last lines that can explain it. Absent: all lines of the guest. */
+  readonly log?: readonly string[];
+}
+
 /** What every kind of guest gets for its start. */
 export interface Launch {
   readonly machine: Machine;
   readonly random: Random;
-  /** Receives the lines of the standard output and error. */
-  onLine(line: string): void;
-  onExit(code: number): void;
+  /** Whether the lines in the file with this absolute path belong to the log. */
+  isLogFile?(path: string): boolean;
+  /** Receives the lines of the standard output, the standard error and the log files. */
+  onLine(line: string, processId?: number): void;
+  /** Receives what the simulator itself has to say about a process. It is for readers, and no check sees it. */
+  onRemark?(text: string): void;
+  /** The whole guest has ended with this process. */
+  onExit(exit: GuestExit): void;
+  /** A process has ended while others may go on. */
+  onProcessExit?(exit: GuestExit): void;
   /** Runs once for each place and outcome of the program's own assertions. Undefined: a process that has some starts. */
   onAssertion?(assertion: Assertion | undefined): void;
   /** Runs before each call that sends bytes or changes a file. It may kill the process. */

@@ -38,7 +38,7 @@ export function runAlone(machine: Machine, launch: (start: Start) => GuestProces
     machine,
     random: new SimRandom(0),
     onLine: (line) => lines.push(line),
-    onExit: (code) => {
+    onExit: ({ code }) => {
       exitCode = code;
     },
     giveUp: (reason) => {

@@ -2,12 +2,13 @@
  * The unmodified Linux programs of one node, from their start to their end. They are real processes under ptrace, but
  * their time, sockets, files, signals and threads are those of a simulated machine.
  */
-import { StringDecoder } from "node:string_decoder";
-import type { GuestProcess, Launch } from "../machine/process.ts";
+
+import { isOrderly } from "../../../scenarios/drive/exit.ts";
+import type { GuestExit, GuestProcess, Launch } from "../machine/process.ts";
 import { sigterm } from "../machine/process.ts";
 import { callTable } from "./calls/table.ts";
 import { type NativeCommand, startCommand } from "./command.ts";
-import { CrashNotes } from "./crash.ts";
+import { ExitNotes, initId } from "./exits.ts";
 import { Output } from "./files/pipes.ts";
 import { Caller } from "./kernel/caller.ts";
 import { Execution, type ExecutionOptions, type MadeCall } from "./kernel/execution.ts";
@@ -18,6 +19,7 @@ import { mountSystemFiles } from "./kernel/system-files.ts";
 import type { Thread } from "./kernel/thread.ts";
 import { ended, Obstacle } from "./linux/errors.ts";
 import { supervisor } from "./linux/supervisor.ts";
+import { ProcessLogs } from "./logs.ts";
 
 /** What each start of a node gets. */
 export interface Start extends Launch {
@@ -35,9 +37,6 @@ export interface NativeOptions extends Start {
   readonly computeMsMax?: number;
 }
 
-/** The code with which a shell reports a status of wait(2). */
-const exitCodeOf = (status: number): number => (status & 0x7f ? 128 + (status & 0x7f) : status >> 8);
-
 let calls: ExecutionOptions["calls"] | undefined;
 
 /** Starts its commands at once. The caller must end it with `kill`, unless it exits. */
@@ -49,29 +48,42 @@ export class NativeGuest implements GuestProcess {
   readonly kernel: Kernel;
   readonly #options: NativeOptions;
   readonly #executions = new WeakMap<Thread, Execution>();
-  readonly #crashes = new CrashNotes();
-  readonly #decoder = new StringDecoder();
+  readonly #logs: ProcessLogs;
+  readonly #notes: ExitNotes;
   readonly #unpin = supervisor().pin();
-  #commands: readonly Process[] = [];
-  #unfinishedLine = "";
+  /** Those that still run. */
+  readonly #commands = new Set<Process>();
+  /** The first end of a command with an error after SIGTERM. */
+  #failure: GuestExit | undefined;
   #isShuttingDown = false;
   #hasEnded = false;
 
   constructor(options: NativeOptions) {
     const { machine, random, commands } = options;
     this.#options = options;
+    this.#logs = new ProcessLogs({
+      ...options,
+      // A line may make the world kill the node.
+      onLine: (line, processId) => this.#hasEnded || options.onLine(line, processId),
+    });
+    this.#notes = new ExitNotes(this.#logs);
     this.kernel = new Kernel({
       machine,
       random,
       step: this.#step,
       beforeEffect: this.#beforeEffect,
-      onEnd: this.#onEnd,
+      observer: {
+        onWrite: (process, written) => this.#logs.note(process, written),
+        onSignal: (process, info) => this.#notes.noteSignal(process, info),
+        beforeEnd: this.#beforeEnd,
+        onEnd: this.#onEnd,
+      },
     });
     mountSystemFiles(this.kernel);
     machine.disk.attach();
-    const output = new Output((bytes) => this.#print(bytes));
+    const output = new Output((bytes) => machine.timeline.note(`print ${machine.name}`, bytes));
     this.#guarded(() => {
-      this.#commands = commands.map((command) => startCommand(this.kernel, command, output));
+      for (const command of commands) this.#commands.add(startCommand(this.kernel, command, output));
     });
   }
 
@@ -90,9 +102,13 @@ export class NativeGuest implements GuestProcess {
 
   signal(signal: number): void {
     this.#isShuttingDown ||= signal === sigterm;
+    this.#send(signal, [...this.#commands]);
+  }
+
+  #send(signal: number, processes: readonly Process[]): void {
     // The signal may end the node at once, which its sender does not expect.
     this.#options.machine.timeline.later(0, () => {
-      for (const process of this.#commands) this.kernel.signal(process, { signal, code: origin.user, sender: 1 });
+      for (const process of processes) this.kernel.signal(process, { signal, code: origin.user, sender: initId });
     });
   }
 
@@ -120,13 +136,15 @@ export class NativeGuest implements GuestProcess {
       calls,
       computeMsMax,
       onCall: (call) => {
-        this.#crashes.noteCall(process, call);
+        this.#notes.noteCall(process, call);
         onCall?.(call);
       },
-      onFault: (fault) => this.#crashes.noteFault(process, thread, fault),
+      onFault: (fault) => this.#notes.noteFault(process, thread, fault),
       onLongSpin: () => {
         const place = `0x${thread.tracee.registers.instructionAt.toString(16)}`;
-        this.#report(`faultline has seen thread ${thread.id} of ${process.name} spin for a second at ${place}`);
+        this.#options.onRemark?.(
+          `faultline has seen thread ${thread.id} of ${process.name} spin for a second at ${place}`,
+        );
       },
     });
     this.#executions.set(thread, execution);
@@ -151,27 +169,28 @@ export class NativeGuest implements GuestProcess {
     if (this.#hasEnded) throw ended;
   };
 
-  readonly #onEnd = (process: Process): void => {
-    for (const line of this.#crashes.reportOf(process)) this.#report(line);
-    const statuses = this.#commands.flatMap(({ endStatus }) => endStatus ?? []);
-    if (this.#hasEnded || statuses.length < (this.#isShuttingDown ? this.#commands.length : 1)) return;
-    if (this.#unfinishedLine !== "") this.#print(Buffer.from("\n"));
-    if (this.#hasEnded) return;
-    this.kill(false);
-    this.#options.onExit(exitCodeOf(statuses.find((status) => status !== 0) ?? 0));
+  readonly #beforeEnd = (process: Process, status: number): void => {
+    const { current, processes } = this.kernel;
+    if (this.isRunning && current?.process === process) this.#notes.noteLastStep(process, current.thread, status);
+    if (!this.#isShuttingDown || status !== sigterm || !this.#commands.has(process)) return;
+    // A wrapper such as `sh` dies of SIGTERM without passing it on. Its children take its place, as in a drill.
+    const heirs = [...processes.values()].filter((it) => it.parent === process && it.endStatus === undefined);
+    for (const heir of heirs) this.#commands.add(heir);
+    if (heirs.length > 0) this.#send(sigterm, heirs);
   };
 
-  /** Adds a line of the simulator to the node's log. */
-  #report(line: string): void {
-    this.#print(Buffer.from(`${this.#unfinishedLine && "\n"}${line}\n`));
-  }
-
-  /** A line may make the world kill the node. */
-  #print(bytes: Buffer): void {
-    const { machine, onLine } = this.#options;
-    machine.timeline.note(`print ${machine.name}`, bytes);
-    const lines = `${this.#unfinishedLine}${this.#decoder.write(bytes)}`.split("\n");
-    this.#unfinishedLine = lines.pop() ?? "";
-    for (const line of lines) if (!this.#hasEnded) onLine(line);
-  }
+  readonly #onEnd = (process: Process): void => {
+    const { machine, onExit, onProcessExit } = this.#options;
+    this.#logs.flush(process);
+    if (this.#hasEnded) return;
+    const isChild = !this.#commands.delete(process);
+    const exit = this.#notes.exitOf(process, { isChild, atMs: machine.timeline.nowMs });
+    if (!isChild && !isOrderly(exit.status)) this.#failure ??= exit;
+    const goesOn = isChild || (this.#isShuttingDown && this.#commands.size > 0);
+    const ofNode = goesOn ? undefined : (this.#failure ?? exit);
+    if (exit !== ofNode) onProcessExit?.(exit);
+    if (ofNode === undefined) return;
+    this.kill(false);
+    onExit(ofNode);
+  };
 }

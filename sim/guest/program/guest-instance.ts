@@ -98,7 +98,7 @@ export class GuestInstance implements TargetProcess {
     onEvent("started", "");
     const invocation = { ...invocationOf(built, { args, env, hostname: machine.name }), onTest: this.#onTest };
     const random = this.#random.fork(`start/${this.incarnation}`);
-    const onExit = (code: number): void => this.#exited(code);
+    const onExit = ({ code }: { readonly code: number }): void => this.#exited(code);
     const events = {
       onOutput,
       onExit,
@@ -187,7 +187,7 @@ export class GuestInstance implements TargetProcess {
   };
 
   #end(): void {
-    if (this.#process?.unfinishedLine) this.#print(this.#process.unfinishedLine);
+    this.#process?.flushLines();
     this.#process?.kill(false);
     this.#process = undefined;
   }

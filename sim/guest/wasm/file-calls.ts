@@ -54,9 +54,11 @@ export class FileCalls {
           return memory.setCount(countAt, count);
         }),
       fd_write: (fd: number, vector: number, _count: number, countAt: number) =>
-        this.#withOpen(fd, (open) => this.#write(open, memory.vector(vector), countAt)),
+        this.#withOpen(fd, (open) => this.#write(fd, open, memory.vector(vector), countAt)),
       fd_pwrite: (fd: number, vector: number, _count: number, offset: bigint, countAt: number) =>
-        withPosition(fd, (open) => this.#write({ ...open, position: Number(offset) }, memory.vector(vector), countAt)),
+        withPosition(fd, (open) =>
+          this.#write(fd, { ...open, position: Number(offset) }, memory.vector(vector), countAt),
+        ),
       fd_seek: (fd: number, offset: bigint, whence: number, at: number) =>
         withPosition(fd, (open) => {
           const position = ([0, open.position, sizeOf(open.node)][whence] ?? Number.NaN) + Number(offset);
@@ -123,7 +125,7 @@ export class FileCalls {
     return count;
   }
 
-  #write(open: Descriptor, view: Uint8Array, countAt: number): number {
+  #write(fd: number, open: Descriptor, view: Uint8Array, countAt: number): number {
     const { memory, machine } = this.#guest;
     if (open.type === "socket") this.#guest.beforeEffect();
     if (open.type === "listener") return errno.EINVAL;
@@ -135,6 +137,7 @@ export class FileCalls {
     const refusal = this.#refusalOfEnd(node, startOf() + view.length);
     if (refusal !== 0) return refusal;
     let bytes = view.subarray(0, this.#disk.fittingBytes(node, startOf(), view.length));
+    this.#guest.onFileWrite(fd, pathOf(node), bytes);
     const apply = () => {
       const offset = startOf();
       machine.timeline.note(`at ${offset}`, bytes);

@@ -13,6 +13,8 @@ export interface Guest {
   lack(name: string): number;
   /** Runs before each call that sends bytes or changes a file. The process may end here, and the call then throws. */
   beforeEffect(): void;
+  /** Runs before a write to a file, which may be a log. The process may end here too. */
+  onFileWrite(fd: number, path: string, bytes: Uint8Array): void;
   /** Lets the process run again at this time, unless it runs earlier. */
   wakeAt(timeNs: number): void;
 }

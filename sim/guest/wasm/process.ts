@@ -3,7 +3,10 @@
  * switch of goroutines and each reading of a clock, so a run does not depend on the speed of the machine.
  */
 
+import { StringDecoder } from "node:string_decoder";
 import type { Random } from "../../../core/index.ts";
+import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
+import { LineStreams } from "../../../scenarios/drive/line-streams.ts";
 import { framesIn } from "../../../scenarios/log/go-stacks.ts";
 import { type Descriptor, Descriptors } from "../machine/descriptors.ts";
 import { errno } from "../machine/errno.ts";
@@ -87,7 +90,7 @@ export class WasmProcess implements GuestProcess {
   /** The slice has ended although a goroutine can run. */
   #isBusy = false;
   readonly #spin: SpinWatch | undefined;
-  #unfinishedLine = "";
+  readonly #lines = new LineStreams<number>(StringDecoder);
   /** Receives the output while the host asks for stacks. */
   #stackText: Buffer[] | undefined;
 
@@ -114,9 +117,9 @@ export class WasmProcess implements GuestProcess {
     return this.#state === "running";
   }
 
-  /** What it has printed after its last line break. */
-  get unfinishedLine(): string {
-    return this.#unfinishedLine;
+  /** Passes on what it has printed after its last line breaks. */
+  flushLines(): void {
+    for (const line of this.#lines.flush()) this.#options.onLine(line);
   }
 
   /** Undefined until the packages are initialized. */
@@ -236,36 +239,35 @@ export class WasmProcess implements GuestProcess {
   }
 
   #openStreams(): void {
-    const { machine, input = "", onOutput, onLine } = this.#options;
+    const { machine, input = "", onOutput } = this.#options;
     let unread = Buffer.from(input);
     const read = (target: Uint8Array): number => {
       const count = unread.copy(target);
       unread = unread.subarray(count);
       return count;
     };
-    const write = (bytes: Uint8Array): number => {
+    const write = (fd: number, bytes: Uint8Array): number => {
+      if (fd === 1) onOutput?.(bytes);
       if (this.#stackText !== undefined) {
         this.#stackText.push(Buffer.from(bytes));
         return bytes.length;
       }
       this.#spin?.noteWrite();
       machine.timeline.note(`print ${machine.name}`, bytes);
-      const lines = `${this.#unfinishedLine}${Buffer.from(bytes)}`.split("\n");
-      this.#unfinishedLine = lines.pop() ?? "";
-      for (const line of lines) onLine(line);
-      this.#unwindIfEnded();
+      this.#log(fd, bytes);
       return bytes.length;
     };
-    const writeOutput = (bytes: Uint8Array): number => {
-      onOutput?.(bytes);
-      return write(bytes);
-    };
-    for (const each of [write, writeOutput, write]) this.#descriptors.add({ type: "stream", read, write: each });
+    for (const fd of [0, 1, 2]) this.#descriptors.add({ type: "stream", read, write: (bytes) => write(fd, bytes) });
     this.#descriptors.add({ type: "file", node: machine.disk.tree.root, isAppending: false, position: 0 });
   }
 
+  #log(fd: number, bytes: Uint8Array): void {
+    for (const line of this.#lines.add(fd, bytes)) this.#options.onLine(line);
+    this.#unwindIfEnded();
+  }
+
   #imports(): Imports {
-    const { machine, random, onEffect, invocation } = this.#options;
+    const { machine, random, onEffect, invocation, isLogFile } = this.#options;
     const guest: Guest = {
       machine,
       descriptors: this.#descriptors,
@@ -274,6 +276,9 @@ export class WasmProcess implements GuestProcess {
       beforeEffect: () => {
         onEffect?.();
         this.#unwindIfEnded();
+      },
+      onFileWrite: (fd, path, bytes) => {
+        if (fd === 2 || isLogFile?.(path)) this.#log(fd, bytes);
       },
       wakeAt: this.#wakeAt,
     };
@@ -286,7 +291,7 @@ export class WasmProcess implements GuestProcess {
   }
 
   #systemCalls(random: Random): HostCalls {
-    const { machine, environment, onExit } = this.#options;
+    const { machine, environment, onExit, invocation } = this.#options;
     const sizesOf = (texts: readonly string[]) => (countAt: number, sizeAt: number) =>
       this.#memory.set32(countAt, texts.length) ||
       this.#memory.set32(sizeAt, Buffer.byteLength(`${texts.join("\0")}\0`));
@@ -312,8 +317,10 @@ export class WasmProcess implements GuestProcess {
       // The runtime calls it only to sleep during a panic.
       poll_oneoff: () => 0,
       proc_exit: (code: number) => {
+        this.flushLines();
+        this.#unwindIfEnded();
         this.kill(false);
-        onExit(code);
+        onExit({ code, status: statusOfCommand(code), program: invocation?.words[0] });
         throw ended;
       },
     };

@@ -109,7 +109,7 @@ export class Program {
       machine,
       random: new SimRandom(variant),
       onLine: (line) => lines.push(line),
-      onExit: (code) => lines.push(`exit code ${code}`),
+      onExit: ({ code }) => lines.push(`exit code ${code}`),
       onRelease: () => this.#freeInstances.push(instance),
     });
     while (machine.timeline.step()) {

@@ -5,9 +5,9 @@
 import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
 import type { Activity } from "../../../scenarios/drive/checks/audited.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
-import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
-import { type End, killedBy } from "../../../scenarios/drive/process-ends.ts";
-import { type ExitReason, ProcessTimes, reasonOfExit, showsBug } from "../../../scenarios/drive/process-exit.ts";
+import { keepLine } from "../../../scenarios/drive/line-streams.ts";
+import { type End, endOf, killedBy } from "../../../scenarios/drive/process-ends.ts";
+import { ProcessTimes } from "../../../scenarios/drive/process-exit.ts";
 import type { OnMissedLimit } from "../../../scenarios/drive/run-on.ts";
 import { atOnce, launch, ready, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
@@ -17,7 +17,7 @@ import { formOfPath, type Landmark, Landmarks } from "../../../scenarios/search/
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
 import type { Machine } from "../machine/machine.ts";
-import { type GuestProcess, type Launch, sigterm } from "../machine/process.ts";
+import { type GuestExit, type GuestProcess, type Launch, sigterm } from "../machine/process.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { nodeFilesOf } from "./node-files.ts";
 import type { Stage } from "./stage.ts";
@@ -29,9 +29,6 @@ interface Place {
   /** The time that the server may need for an orderly stop, if its file says so. */
   readonly stopMs?: number | undefined;
 }
-
-/** More than the stacks of all goroutines. */
-const linesMax = 4_000;
 
 export abstract class GuestNode {
   readonly name: string;
@@ -156,10 +153,10 @@ export abstract class GuestNode {
     this.process = this.launch({
       machine: this.machine,
       random: (this.#starts === 0 ? stage.random : this.#laterRandom).fork(`process/${name}/${++this.#starts}`),
-      onLine: (line) => {
-        if (this.#lines.push(line) > 2 * linesMax) this.#lines.splice(0, linesMax);
+      onLine: (line, processId) => {
+        keepLine(this.#lines, line);
         this.activity.lines += 1;
-        stage.logs.read(name, line, circumstances());
+        stage.logs.read(name, line, circumstances(), processId);
         this.read(line);
       },
       onEffect: () => {
@@ -170,16 +167,13 @@ export abstract class GuestNode {
         if (assertion !== undefined) this.reach({ kind: "line", name: `${assertion.message}: ${assertion.condition}` });
         stage.emit({ type: "assertion", node: name, assertion, ...circumstances() });
       },
-      onExit: (code) => {
-        const wasAsked = this.#afterEnd !== undefined;
-        this.#ended({
-          status: statusOfCommand(code),
-          reason: this.#reasonOfExit(code, wasAsked),
-          wasAsked,
-          showsBug: showsBug(code, this.#lines),
-          log: this.#lines,
-        });
+      onRemark: (text) =>
+        stage.log(name, { text, place: undefined, describe: () => ({ label: text, isNotable: false }) }),
+      onProcessExit: (exit) => {
+        stage.logs.ended(name, exit.processId);
+        stage.emit({ type: "ended", node: name, end: this.#endOf(exit), atMs: stage.nowMs() });
       },
+      onExit: (exit) => this.#ended(this.#endOf(exit)),
     });
   }
 
@@ -242,15 +236,16 @@ export abstract class GuestNode {
     return plan.schedule === undefined ? random : random.fork(`schedule/${plan.schedule}`);
   }
 
-  #reasonOfExit(status: number, wasAsked: boolean): ExitReason {
-    const { failedAtMs } = this.stage.diskUses.of(this.name);
-    const facts = { status, wasAsked, failedAtMs, hasJoined: this.planned.joins === true, isRemoved: this.isRemoved };
-    return reasonOfExit({
+  #endOf(exit: GuestExit): End {
+    return endOf(exit, {
       ...this.times.ended(),
-      ...facts,
+      wasAsked: this.#afterEnd !== undefined,
+      failedAtMs: this.stage.diskUses.of(this.name).failedAtMs,
+      hasJoined: this.planned.joins === true,
+      isRemoved: this.isRemoved,
       hasSkippedTime: this.skipsTime,
       stopMs: this.#stopMs,
-      log: this.#lines,
+      log: exit.log ?? this.#lines,
     });
   }
 

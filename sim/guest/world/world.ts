@@ -10,6 +10,7 @@ import { isSuccess, statusText } from "../../../scenarios/drive/exit.ts";
 import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
+import { showsBugAtStart } from "../../../scenarios/drive/process-exit.ts";
 import { Run } from "../../../scenarios/drive/run.ts";
 import { type MissedLimit, runOn } from "../../../scenarios/drive/run-on.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
@@ -18,7 +19,6 @@ import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Overrun } from "../../../scenarios/run.ts";
-import { isTrial } from "../../../scenarios/store/trial.ts";
 import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/net/network.ts";
 import type { Address } from "../machine/net/socket.ts";
@@ -258,8 +258,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     else if (!this.run.hasBegun) {
       const remedy = isSuccess(end.status) ? "; if it has become a daemon, keep it in the foreground" : "";
       this.obstacle = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${statusText(end.status)})${remedy}`;
-      // The trial has shown that the file's commands work, so this crash is the server's own, and gets a history.
-      if (end.showsBug && this.server.store !== undefined && !isTrial(this.plan))
+      // No mistake in a store file justifies a runtime error, so this crash is the server's own, and gets a history.
+      if (showsBugAtStart(end) && this.server.store !== undefined)
         this.run.begin({ world: "sim", ...this.server.origin }, []);
     }
     this.run.ended(name, limit === undefined && this.run.hasBegun ? end : { ...end, reason: "ownFailure" });

@@ -42,7 +42,8 @@ describe.skipIf(whyNoFuse !== undefined)(`with served disks${whyNoFuse === undef
     processes.expectDiskFailure("n1");
     await processes.disks.fill("n1");
     await processes.startMember("n1");
-    expect(processes.endOf(await processes.ended("n1")).reason).toBe(reason);
+    await processes.ended("n1");
+    expect(processes.endsOf("n1")[0].reason).toBe(reason);
   });
 
   test("a member that cannot be spawned is an error of the cluster", async () => {

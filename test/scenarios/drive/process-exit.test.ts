@@ -1,12 +1,13 @@
 import { expect, test } from "vitest";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { type EndedProcess, type ExitReason, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
 import { virtualClock } from "./virtual-clock.ts";
 
 const ended: EndedProcess = {
   startedAtMs: 1_000,
   endedAtMs: 10_000,
-  status: 2,
+  status: statusOfCommand(2),
   pauses: [],
   failedAtMs: undefined,
   isDiskRepaired: false,
@@ -48,17 +49,33 @@ test.each<[string, Partial<EndedProcess>, ExitReason]>([
   ["with a nil pointer after its removal", { isRemoved: true, log: nilPointer }, "crash"],
   ["with an error after damage", { isDamaged: true }, "damage"],
   ["with a nil pointer after damage", { isDamaged: true, log: nilPointer }, "crash"],
-  ["with a wrong address after damage", { isDamaged: true, status: "SIGSEGV", log: [] }, "crash"],
-  ["with a wrong address after a failed call", { failedAtMs: 9_990, status: 139, log: [] }, "crash"],
-  ["in order after SIGTERM", { wasAsked: true, status: 143, log: [] }, "stopped"],
-  ["with an error after SIGTERM", { wasAsked: true, status: 1, log: ["http: Server closed"] }, "errorAtStop"],
-  ["with SIGABRT after SIGTERM, as a shell reports it", { wasAsked: true, status: 134, log: [] }, "crash"],
+  ["with a wrong address after damage", { isDamaged: true, status: statusOfCommand(139), log: [] }, "crash"],
+  ["with a wrong address after a failed call", { failedAtMs: 9_990, status: statusOfCommand(139), log: [] }, "crash"],
+  ["in order after SIGTERM", { wasAsked: true, status: statusOfCommand(143), log: [] }, "stopped"],
+  [
+    "with an error after SIGTERM",
+    { wasAsked: true, status: statusOfCommand(1), log: ["http: Server closed"] },
+    "errorAtStop",
+  ],
+  [
+    "with SIGABRT after SIGTERM, as a shell reports it",
+    { wasAsked: true, status: statusOfCommand(134), log: [] },
+    "crash",
+  ],
   ["with a panic after SIGTERM", { wasAsked: true }, "crash"],
   ["with a nil pointer after SIGTERM", { wasAsked: true, log: nilPointer }, "crash"],
   ["with a nil pointer just before a kill", { wasKilled: true, log: nilPointer }, "crash"],
-  ["because a kill has ended its child", { wasKilled: true, status: 137, log: [] }, "killed"],
+  ["because a kill has ended its child", { wasKilled: true, status: statusOfCommand(137), log: [] }, "killed"],
   ["within the time that its file gives", { failedAtMs: 2_000, isDiskRepaired: true, stopMs: 8_000 }, "disk"],
   ["after the time that its file gives", { failedAtMs: 1_500, stopMs: 8_000 }, "slowExit"],
+  ["as a child with a panic", { isChild: true }, "crash"],
+  ["as a child with an error code", { isChild: true, log: ["cp: cannot stat 'a'"] }, "childEnd"],
+  [
+    "as a child with an abort after a failed call",
+    { isChild: true, failedAtMs: 9_990, status: statusOfCommand(134), log: ["PANIC: could not fsync"] },
+    "disk",
+  ],
+  ["as a child with a nil pointer after a failed call", { isChild: true, failedAtMs: 9_990, log: nilPointer }, "crash"],
   ["at a failpoint", { hasFailpoints: true, log: ["panic: failpoint panic: {}"] }, "failpoint"],
   ["beside a failpoint", { hasFailpoints: true }, "crash"],
   ["because it has joined too early", { hasJoined: true, log: refusedJoin }, "prematureJoin"],

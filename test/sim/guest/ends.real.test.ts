@@ -20,6 +20,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     ["nil-at-sigterm", shutDown, [/^shutdown-error: .*nil pointer/]],
     ["error-at-sigterm", shutDown, []],
     ["error-at-sigterm,stopMs=15000", shutDown, [/^shutdown-error: .*closed network connection/]],
+    ["log-file,stopMs=15000", shutDown, [/^shutdown-error: .*the index is stale/]],
     ["nil-at-disconnect", [], [/^members-stay-up: .*nil pointer/]],
     ["drains", failedSync, [/^members-stay-up: .*only within 5000 ms.*raise limits.stopMs/, /^no-progress/]],
     ["drains,stopMs=15000", failedSync, []],

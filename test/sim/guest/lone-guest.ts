@@ -26,7 +26,7 @@ export class LoneGuest {
     this.#machine = machine;
     const invocation = { ...invocationOf(built, { args, env: {}, hostname: machine.name }), onTest: () => undefined };
     const onLine = (line: string): void => void this.lines.push(line);
-    const onExit = (code: number): void => {
+    const onExit = ({ code }: { readonly code: number }): void => {
       this.exitCode = code;
     };
     const onMissingCall = (call: MissingCall): void => {

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import type { Machine } from "../../../sim/guest/machine/machine.ts";
+import type { GuestExit } from "../../../sim/guest/machine/process.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { NativeGuest, type NativeOptions } from "../../../sim/guest/native/guest.ts";
 import { whyNoNativeGuests } from "../../../sim/guest/native/support.ts";
@@ -87,8 +88,10 @@ test("a thread that waits in a loop without a call lets the others run", () => {
   expect(run([probe, "spin"])).toMatchObject({ exitCode: 0, lines: ["counter: 1"] });
 });
 
-test("the log names a thread that spins for long", () => {
-  expect(run([probe, "idle"]).lines).toEqual([expect.stringMatching(/ of probe spin for a second at 0x4d0/)]);
+test("a remark names a thread that spins for long", () => {
+  const remarks: string[] = [];
+  run([probe, "idle"], { onRemark: (text) => remarks.push(text) });
+  expect(remarks).toEqual([expect.stringMatching(/ of probe spin for a second at 0x4d0/)]);
 });
 
 test("the sites of stalls do not depend on the length of an argument", () => {
@@ -114,15 +117,24 @@ test.for([
   expect(run([word]).obstacle).toBe(`lone cannot start ${word}: ${why}`);
 });
 
-test("a crash shows its signal, its address and the last calls", () => {
-  const { exitCode, lines } = run([probe, "crash"]);
-  expect(exitCode).toBe(139);
-  expect(lines[0]).toMatch(/^SIGSEGV: the end of probe, by the instruction at 0x4d0\w+ for the address 16$/);
-  expect(lines.at(-1)).toMatch(/openat\(-100, .*\) "settings" = ENOENT$/);
+function exitOf(topic: string): GuestExit {
+  const exits: GuestExit[] = [];
+  expect(run([probe, topic], { onExit: (exit) => exits.push(exit) }).lines).toEqual([]);
+  return exits[0] ?? expect.unreachable();
+}
+
+test.for(["crash", "handled_crash"])("%s: the end has the signal, its address and its stack", (topic) => {
+  const exit = exitOf(topic);
+  expect(exit).toMatchObject({
+    program: "probe",
+    status: { signal: "SIGSEGV", sender: "kernel" },
+    fault: { address: 16 },
+  });
+  expect(exit.stack?.[0]).toMatchObject({ module: "probe", isOwn: true });
 });
 
-test("a crash keeps its place if a handler raises its signal again", () => {
-  expect(run([probe, "handled_crash"]).lines[0]).toMatch(/^SIGSEGV: .* for the address 16$/);
+test("a crash has the last calls", () => {
+  expect(exitOf("crash").lastCalls?.at(-1)).toMatch(/openat\(-100, .*\) "settings" = ENOENT$/);
 });
 
 test("a guest reaches no socket, file or process of this test", async () => {

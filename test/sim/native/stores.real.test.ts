@@ -54,6 +54,14 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     expect([verdict, trace]).toEqual(["holds", expect.arrayContaining([expect.objectContaining({ text: "once" })])]);
   });
 
+  test("only the plans of earlier releases run without the variables of the SDKs", async () => {
+    const plan = await shortPlan(redisWith(`start: after("echo sdk=$ANTITHESIS_OUTPUT_DIR")`));
+    const { store = expect.unreachable() } = plan;
+    const { hasSdkOutput: _new, ...native } = store.native ?? expect.unreachable();
+    expect(await logOf(plan)).toContain("sdk=/run/antithesis");
+    expect(await logOf({ ...plan, store: { ...store, native } })).toContain("sdk=");
+  });
+
   test("a new certificate is valid, and each run gets the same one", async () => {
     const file = redisWith(`
       prepare: ({ directory }) => execFileSync("openssl", "req -x509 -newkey ed25519 -nodes -subj /CN=n1 -days 1 -keyout key -out own.pem".split(" "), { cwd: directory, stdio: "ignore" }),
@@ -63,14 +71,14 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     expect(again).toEqual(first);
   });
 
-  test("a crash before readiness is a violation, except in the trial; an exit with an error gives no verdict", async () => {
+  test("a crash before readiness is a violation, also in the trial; an exit with an error gives no verdict", async () => {
     const trial = await shortPlan(redisWith(`start: () => ["sh", "-c", "kill -ABRT $$"]`));
     const refusing = await shortPlan(redisWith(`start: () => ["false"]`));
     const crashed = await guestScope.run({ ...trial, scenario: "store-faults" });
     expect(crashed.checks.filter(({ verdict }) => verdict === "violated")).toMatchObject([
       { name: "members-stay-up", violations: [{ member: "n1", text: expect.stringContaining("SIGABRT") }] },
     ]);
-    expect((await guestScope.run(trial)).verdict).toBe("unknown");
+    expect((await guestScope.run(trial)).verdict).toBe("violated");
     expect((await guestScope.run({ ...refusing, scenario: "store-faults" })).verdict).toBe("unknown");
   });
 
@@ -84,6 +92,7 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     ["", ["--guest", "wasm"], /cannot run as WebAssembly: the file names no Go package for redis-server; give --guest/],
     ['start: () => ["sh", "-c", "sleep 9 &"]', [], /its log is empty \(exit code 0\); .* keep it in the foreground/],
     ['prepare: () => execFileSync("no-such-server")', [], /ENOENT\nto install the server, run: apt-get install redis/],
+    ['logs: ["/var/log/a"]', [], /store.logs.*names no files in a node's directory; give a relative path/],
     ['version: ["false"]', [], /the command of version failed; to install the server, run: apt-get install redis/],
     ['start: after("ipcmk -Q")', [], /ipcmk on n1 needs msgget, which the simulator lacks/],
   ] as const)("{ %s } %j ends the command", async ([fields, flags, message]) => {

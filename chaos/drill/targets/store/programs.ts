@@ -1,7 +1,7 @@
 /*
  * The programs that the nodes of a store run: those that Faultline compiles from the file's `go`, and installed ones.
  */
-import { existsSync, mkdirSync, statSync, symlinkSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import { programOf, versionIn } from "../../../../scenarios/store/command.ts";
@@ -37,6 +37,8 @@ export class StorePrograms {
   readonly used = new Set<string>();
   /** The files that their commands name, such as a script, without those that the drill has written. */
   readonly named = new Set<string>();
+  /** One of those that the nodes have run contains Antithesis' SDK for Go. */
+  hasGoSdk = false;
   #directory = "";
   built: readonly BuiltProgram[] = [];
   readonly #store: LoadedStore;
@@ -75,6 +77,7 @@ export class StorePrograms {
     if (words[0] === "env" && words.some((word) => word.startsWith("PATH="))) return;
     const path =
       this.#builtPathOf(program) ?? (program.includes("/") ? [program].find(isProgram) : programNamed(program));
+    if (path !== undefined && !this.used.has(path)) this.hasGoSdk ||= readFileSync(path).includes("antithesis-sdk-go");
     if (path !== undefined) return void this.used.add(path);
     const remedy = install === undefined ? "install it, or give its whole path in start" : `run: ${install}`;
     const other = go?.[program] === undefined ? "name its package in go, or " : "leave --installed out, or ";

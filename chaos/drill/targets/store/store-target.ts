@@ -5,7 +5,6 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { assert } from "../../../../core/index.ts";
-import { shellWord } from "../../../../core/text.ts";
 import { withoutFiles } from "../../../../scenarios/check/evidence.ts";
 import type { Tested } from "../../../../scenarios/history/tested.ts";
 import type { Ability } from "../../../../scenarios/plan/abilities.ts";
@@ -179,7 +178,9 @@ async function open(
     assert(cluster !== undefined, "the cluster exists before its first node starts");
     const commands = await cluster.host.require(loadMs, "start", cluster.names.indexOf(name));
     for (const words of commands) known.programs.note(words);
-    return { ...joined(commands), env, notes: [] };
+    const [first, ...others] = commands.map(commandOf);
+    assert(first !== undefined, "a node has a command");
+    return { ...first, others, env, notes: [] };
   };
   const create = async (processes: MemberProcesses): Promise<StoreCluster> => {
     env = known.programs.environmentIn(processes.directory);
@@ -203,6 +204,7 @@ async function open(
       stopMs: store.limits?.stopMs,
       withoutDiskFaults,
       hasUnknownLog: true,
+      output: { logs: store.logs ?? [], hasGoSdk: () => known.programs.hasGoSdk },
       mayLeaveGroup: true,
       directPorts: shared ?? [],
     },
@@ -261,10 +263,7 @@ async function prepare(
   known.programs.requireUse(commands.flat());
 }
 
-/** The processes of a node share a process group. When one of them ends, the node ends. */
-function joined(commands: readonly (readonly string[])[]): Command {
-  const [[command = "", ...args] = [], second] = commands;
-  if (second === undefined) return { command, args };
-  const jobs = commands.map((words) => `{ ${words.map(shellWord).join(" ")}; kill 0; } &`);
-  return { command: "/bin/sh", args: ["-c", `${jobs.join(" ")} wait`] };
+function commandOf([command, ...args]: readonly string[]): Command {
+  assert(command !== undefined, "a command has a program");
+  return { command, args };
 }

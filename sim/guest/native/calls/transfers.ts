@@ -127,12 +127,16 @@ function* read(caller: Caller, descriptor: number, vectors: Vectors, offset?: nu
   return typeof bytes === "number" ? bytes : scatter(caller, vectors, bytes);
 }
 
-function* write(caller: Caller, file: OpenFile, bytes: Buffer, offset?: number): Waiting {
+function* write(caller: Caller, descriptor: number, bytes: Buffer, offset?: number): Waiting {
+  const file = caller.file(descriptor);
   if (!file.isWritable) return E.BADF;
   if ((offset ?? 0) < 0) return E.INVAL;
-  if (file instanceof DiskFile) return yield* writeToDisk(caller, file, bytes, offset);
   if (offset !== undefined && !(file instanceof NamedFile)) return E.SPIPE;
-  return yield* send(caller, file, { bytes }, 0);
+  const isOnDisk = file instanceof DiskFile;
+  const result = yield* isOnDisk ? writeToDisk(caller, file, bytes, offset) : send(caller, file, { bytes }, 0);
+  const written = { descriptor: descriptor | 0, file, bytes: result < 0 ? bytes : bytes.subarray(0, result) };
+  if (result > 0 || isOnDisk) caller.kernel.observer.onWrite(caller.process, written);
+  return result;
 }
 
 function* writeToDisk(caller: Caller, file: DiskFile, bytes: Buffer, offset: number | undefined): Waiting {
@@ -162,7 +166,7 @@ function* sendFile(caller: Caller, to: number, from: number, offsetAt: number, c
   if (!(source instanceof NamedFile) || target.flags & O.append || (offset ?? 0) < 0) return E.INVAL;
   const bytes = source.readAt(offset ?? source.position, Math.min(count, readBytesMax));
   if (typeof bytes === "number") return E.INVAL;
-  const written = bytes.length === 0 ? 0 : yield* write(caller, target, Buffer.from(bytes));
+  const written = bytes.length === 0 ? 0 : yield* write(caller, to, Buffer.from(bytes));
   if (written < 0) return written;
   if (offset === undefined) source.position += written;
   else caller.write(offsetAt, longs(offset + written));
@@ -170,7 +174,7 @@ function* sendFile(caller: Caller, to: number, from: number, offsetAt: number, c
 }
 
 const writeVectors = (caller: Caller, descriptor: number, at: number, count: number, offset?: number): Waiting =>
-  write(caller, caller.file(descriptor), gather(caller, vectorsAt(caller, at, count | 0)), offset);
+  write(caller, descriptor, gather(caller, vectorsAt(caller, at, count | 0)), offset);
 /** preadv2(2) takes -1 for the file's own position. */
 const givenOffset = (offset: number): number | undefined => (offset === -1 ? undefined : offset);
 
@@ -182,9 +186,8 @@ export const transferCalls: Calls = {
   preadv: (caller, descriptor, at, count, offset) => read(caller, descriptor, vectorsAt(caller, at, count | 0), offset),
   preadv2: (caller, descriptor, at, count, offset, _high, flags) =>
     flags | 0 ? E.OPNOTSUPP : read(caller, descriptor, vectorsAt(caller, at, count | 0), givenOffset(offset)),
-  write: (caller, descriptor, at, length) => write(caller, caller.file(descriptor), caller.read(at, length)),
-  pwrite64: (caller, descriptor, at, length, offset) =>
-    write(caller, caller.file(descriptor), caller.read(at, length), offset),
+  write: (caller, descriptor, at, length) => write(caller, descriptor, caller.read(at, length)),
+  pwrite64: (caller, descriptor, at, length, offset) => write(caller, descriptor, caller.read(at, length), offset),
   writev: (caller, descriptor, at, count) => writeVectors(caller, descriptor, at, count),
   pwritev: (caller, descriptor, at, count, offset) => writeVectors(caller, descriptor, at, count, offset),
   pwritev2: (caller, descriptor, at, count, offset, _high, flags) =>

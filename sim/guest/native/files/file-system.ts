@@ -27,7 +27,9 @@ export interface Found {
 
 const linksMax = 40;
 const [nameBytesMax, pathBytesMax] = [255, 4_095];
-const inMemory = ["/run", "/var/tmp", "/dev/shm"];
+/** The SDKs of Antithesis write their assertions there. */
+export const sdkDirectory = "/run/antithesis";
+const inMemory = ["/run", "/var/tmp", "/dev/shm", sdkDirectory];
 
 const namesIn = (path: string): string[] => path.split("/").filter((name) => name !== "");
 

@@ -30,6 +30,23 @@ import {
 } from "./signals.ts";
 import { Thread } from "./thread.ts";
 
+/** The bytes that a call has written, or that a disk has refused. */
+export interface Written {
+  readonly descriptor: number;
+  readonly file: OpenFile;
+  readonly bytes: Buffer;
+}
+
+/** Learns what the processes do. */
+interface ProcessObserver {
+  /** It may end all processes. */
+  onWrite(process: Process, written: Written): void;
+  onSignal(process: Process, info: SignalInfo): void;
+  /** Its threads still exist, and its children are still its own. @param status as of wait(2) */
+  beforeEnd(process: Process, status: number): void;
+  onEnd(process: Process): void;
+}
+
 interface KernelOptions {
   readonly machine: Machine;
   readonly random: Random;
@@ -37,7 +54,7 @@ interface KernelOptions {
   step(thread: Thread, process: Process): void;
   /** Runs before each call that sends bytes or changes a file. It may end all processes, and then throws `ended`. */
   beforeEffect(): void;
-  onEnd(process: Process): void;
+  readonly observer: ProcessObserver;
 }
 
 /** A segment of System V's shared memory. */
@@ -73,15 +90,15 @@ export class Kernel {
   readonly beforeEffect: () => void;
   /** The thread that runs, or ran last. */
   current: { readonly thread: Thread; readonly process: Process } | undefined;
-  readonly #onEnd: KernelOptions["onEnd"];
+  readonly observer: ProcessObserver;
   readonly #entropy: Random;
   #lastId: number;
 
-  constructor({ machine, random, step, beforeEffect, onEnd }: KernelOptions) {
+  constructor({ machine, random, step, beforeEffect, observer }: KernelOptions) {
     this.machine = machine;
     this.files = new FileSystem(machine);
     this.beforeEffect = beforeEffect;
-    this.#onEnd = onEnd;
+    this.observer = observer;
     this.#entropy = random.fork("entropy");
     // A file with the id of an earlier process should not name a new one.
     this.#lastId = 1_000 + random.fork("ids").below(30_000);
@@ -157,6 +174,7 @@ export class Kernel {
   signal(process: Process, info: SignalInfo, thread?: Thread): void {
     const { signal } = info;
     if (signal === 0 || process.endStatus !== undefined) return;
+    this.observer.onSignal(process, info);
     if (signal === signals.resume) this.#resume(process);
     const taker = (thread ? [thread] : process.liveThreads).find(({ mask }) => !(mask & bitOf(signal)));
     const effect = effectOf(signal, process.actionOf(signal));
@@ -183,6 +201,7 @@ export class Kernel {
 
   end(process: Process, status: number): void {
     if (process.endStatus !== undefined) return;
+    this.observer.beforeEnd(process, status);
     this.#remove(process, status, false);
     for (const child of this.processes.values()) {
       if (child.parent !== process) continue;
@@ -193,7 +212,7 @@ export class Kernel {
     const { handler, flags } = process.parent?.actionOf(signals.child) ?? { handler: handlers.ignore, flags: 0 };
     if (handler === handlers.ignore || flags & actionFlags.noZombies) this.processes.delete(process.id);
     this.#tellParent(process, status);
-    this.#onEnd(process);
+    this.observer.onEnd(process);
   }
 
   /** Ends all processes at once. @param isSilent their peers are not told, as after a power loss */

@@ -29,6 +29,8 @@ export class Process {
   readonly id: number;
   /** Undefined for a command of the node, and for an orphan. */
   parent: Process | undefined;
+  /** The command of the node from which it descends. A command has itself. */
+  readonly command: Process;
   group: number;
   session: number;
   /** The first one stays in the list after its end. */
@@ -60,6 +62,7 @@ export class Process {
     this.id = id;
     this.space = space;
     this.parent = parent;
+    this.command = parent?.command ?? this;
     this.group = parent?.group ?? 1;
     this.session = parent?.session ?? 1;
     this.image = origin.image;

@@ -31,7 +31,7 @@ export function nativeProgramsOf(
   const kinds = nodes.map(({ commands }) => commands.join().replace(/\d+/g, ""));
   const tried = nodes.flatMap(({ files, commands }, position) => {
     if (kinds.indexOf(kinds[position] ?? "") < position) return [];
-    const alone = () => runOnNode(programs, position, files, wallMsFor(prepared));
+    const alone = () => runOnNode({ ...programs, hasSdkOutput: true }, position, files, wallMsFor(prepared));
     const paths = [...alone().run(commands, loadingMs).hostFiles];
     const isJava = paths.some((path) => basename(path) === "libjvm.so");
     const hash = isJava ? archiveClasses(alone().machine, nativeCommandsOf(builds, commands)) : undefined;
@@ -45,7 +45,12 @@ export function nativeProgramsOf(
     const isCode = ["\x7fELF", "PK\x03\x04"].includes(bytes.toString("latin1", 0, 4)) || named.has(basename(path));
     return isCode && bytes.length > 0 ? { name: basename(path), hash: hashOf(bytes) } : [];
   });
-  return { files, processor: cpus()[0]?.model.trim() || "unknown", ...(classArchives.length > 0 && { classArchives }) };
+  return {
+    files,
+    processor: cpus()[0]?.model.trim() || "unknown",
+    hasSdkOutput: true,
+    ...(classArchives.length > 0 && { classArchives }),
+  };
 }
 
 /** Equal for the same programs and libraries, on any processor. */

@@ -2,18 +2,22 @@
  * A node that runs the commands of a store file. Its log has no known format.
  */
 
+import { posix } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
 import { wordsOf } from "../../../../scenarios/log/identity.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import { GuestNode } from "../../world/node.ts";
 import type { LogLine, Stage } from "../../world/stage.ts";
 import { setUpMachine } from "./first-start.ts";
-import { ipOf, type PreparedNode } from "./preparation.ts";
+import { dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
 import { type Programs, startCommands } from "./programs.ts";
 
 export interface NodeParts extends Pick<PreparedNode, "commands" | "files"> {
   readonly programs: Programs;
+  /** The `logs` of the store file. */
+  readonly logs?: readonly string[] | undefined;
   /** The wall clock at the start of the run, if it is not the usual one. */
   readonly wallMs: number | undefined;
   readonly stopMs: number | undefined;
@@ -50,8 +54,10 @@ export class StoreNode extends GuestNode {
   }
 
   protected launch(options: Launch): GuestProcess {
-    const { programs, commands } = this.#parts;
-    return startCommands(programs, commands, { ...options, giveUp: this.stage.giveUp });
+    const { programs, commands, logs = [] } = this.#parts;
+    const matchers = logs.map((pattern) => matcherOf(posix.join(dataDirectory, pattern)));
+    const isLogFile = (path: string): boolean => matchers.some((matcher) => matcher.test(path));
+    return startCommands(programs, commands, { ...options, isLogFile, giveUp: this.stage.giveUp });
   }
 
   protected read(line: string): void {

@@ -17,6 +17,7 @@ import { type Commands, dataDirectory, type PreparedNode } from "./preparation.t
 export interface Programs {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
+  readonly hasSdkOutput?: boolean | undefined;
   readonly classArchives?: NativePrograms["classArchives"] | undefined;
 }
 
@@ -41,11 +42,11 @@ export function nativeCommandsOf(builds: Programs["builds"], commands: Commands)
 
 /** For WebAssembly, `whyNotWebAssembly` must have accepted the commands. @throws BuildError if a build was removed */
 export function startCommands(programs: Programs, commands: Commands, start: Start): GuestProcess {
-  const [{ builds, isNative, classArchives }, { name }] = [programs, start.machine];
+  const [{ builds, isNative, classArchives, hasSdkOutput }, { name }] = [programs, start.machine];
   if (isNative) {
     const archive = classArchives?.find(({ members }) => members.includes(name));
     const native = nativeCommandsOf(builds, commands).map((each) => (archive ? withArchive(each, archive.hash) : each));
-    return new NativeGuest({ ...start, commands: native });
+    return new NativeGuest({ ...start, commands: native.map((each) => ({ ...each, hasSdkOutput })) });
   }
   const [{ words = [], variables: own = [] } = {}] = commands.map(splitCommand);
   const variables = new Map([["HOSTNAME", name], ["HOME", dataDirectory], ["PWD", "/"], ...own]);

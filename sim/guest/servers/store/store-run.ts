@@ -139,8 +139,14 @@ export class StoreRun {
         );
     if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
     const wallMs = wallMsFor(prepared);
-    const started = { ...programs, classArchives: this.#plan.store?.native?.classArchives };
-    return initialized(prepared, programs, script.name).map((node) => ({ ...node, programs: started, wallMs }));
+    const { classArchives, hasSdkOutput } = this.#plan.store?.native ?? {};
+    const started = { ...programs, classArchives, hasSdkOutput };
+    return initialized(prepared, programs, script.name).map((node) => ({
+      ...node,
+      programs: started,
+      wallMs,
+      logs: store.logs,
+    }));
   }
 
   async #runUntil(world: GuestWorld, isOver: () => boolean): Promise<void> {

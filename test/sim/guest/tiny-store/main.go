@@ -142,6 +142,10 @@ func stop(signals chan os.Signal) {
 	if flaw == "nil-at-sigterm" {
 		missing.count++
 	}
+	if flaw == "log-file" {
+		must(0, os.WriteFile(os.Args[1]+".log", []byte("error: the index is stale"), 0o600))
+		os.Exit(1)
+	}
 	must(0, net.ErrClosed)
 }
 
@@ -167,7 +171,7 @@ func main() {
 	case "deaf":
 		fmt.Println("waiting for a licence")
 		config[0] = "127.0.0.1:1"
-	case "nil-at-sigterm", "error-at-sigterm":
+	case "nil-at-sigterm", "error-at-sigterm", "log-file":
 		signals := make(chan os.Signal, 1)
 		signal.Notify(signals, syscall.SIGTERM)
 		go stop(signals)

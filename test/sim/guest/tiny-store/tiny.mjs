@@ -10,7 +10,7 @@ import { setting, store } from "faultline";
 const resources = ["goroutine-leak", "file-leak", "socket-leak", "memory-leak", "timers", "pool", "garbage", "cache"];
 const growths = ["second-leak", "goroutine-leak+second-leak", "open-files", "pool+watchdog", "copy-leak", "expiry", "large-pool"];
 const failures = ["port-error", "index-error", "recovers", "gives-up", "waits"];
-const ends = ["nil-at-sigterm", "error-at-sigterm", "nil-at-disconnect", "drains", "loops", "reports"];
+const ends = ["nil-at-sigterm", "error-at-sigterm", "nil-at-disconnect", "log-file", "drains", "loops", "reports"];
 const server = setting("server", ["correct", "no-sync", "deadlock", "deaf", "exec", ...resources, ...growths, ...failures, ...ends]);
 const varies = setting("varies", ["nothing", "flaw", "failover"]);
 const flaw = varies === "nothing" ? server : setting("flaw", ["correct", "no-sync"], { varies: true });
@@ -37,6 +37,7 @@ export default store({
   promises: ["linearizable-writes", "linearizable-reads", "durable"],
   failoverMs: varies === "failover" && flaw === "no-sync" ? 300 : 200,
   stopMs,
+  logs: ["*.log"],
   // Low limits keep the runs with a leak short.
   mayGrow: server === "large-pool" ? {} : { goroutines: 40, descriptors: 5, memoryMb: server === "cache" ? 10 : 1 },
   prepare: ({ host, ports, directory }) => writeFileSync(`${directory}/config`, `${host}:${ports.client} ${directory}/log`),

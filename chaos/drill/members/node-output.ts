@@ -1,0 +1,156 @@
+/*
+ * Gathers the log and the assertions of a store's node in a drill. Each command writes to a file of its own. This class
+ * copies whole lines from those files and from the server's log files into the node's log, before a fault can destroy them.
+ */
+import { appendFileSync, chmodSync, mkdtempSync } from "node:fs";
+import { stat } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import type { Assertion } from "../../../scenarios/drive/assertions.ts";
+import { keepLine, LineStreams } from "../../../scenarios/drive/line-streams.ts";
+import { sanitizerPathsIn } from "../../../scenarios/drive/log-files.ts";
+import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
+import { errorFilesOf } from "../../cluster/process/process-tree.ts";
+import type { CommandStart } from "../../cluster/process/running-command.ts";
+import { GrowingFiles, pathsMatching, unlessMissing } from "./growing-files.ts";
+import { SdkPipe } from "./sdk-pipe.ts";
+
+/** What a store knows about the output of its nodes. */
+export interface OutputSetup {
+  /** The `logs` of its file. */
+  readonly logs: readonly string[];
+  /** Whether one of its programs contains the SDK for Go. */
+  hasGoSdk(): boolean;
+}
+
+interface Place extends OutputSetup {
+  readonly dataDir: string;
+  /** No fault reaches this directory. */
+  readonly scratch: string;
+  readonly logFile: string;
+  /** The ids of the commands that run. */
+  pids(): readonly number[];
+}
+
+interface CommandOutput {
+  readonly path: string;
+  readonly sdk: SdkPipe;
+  /** Its own last lines, and those of the log files. */
+  readonly lines: string[];
+  readonly streams: LineStreams<string>;
+}
+
+const pollMs = 50;
+
+/** For each start of the node, call `begin`, then `add` with each command, and `end` when they have ended. */
+export class NodeOutput {
+  /** Those of all starts, each place and outcome once. */
+  readonly #assertions = new Map<string, Assertion>();
+  readonly #place: Place;
+  readonly #patterns: Set<string>;
+  readonly #files = new GrowingFiles();
+  readonly #streams = new LineStreams<string>(StringDecoder);
+  readonly #createdMs = Date.now();
+  #commands: CommandOutput[] = [];
+  #timer: NodeJS.Timeout | undefined;
+  #reading: Promise<void> | undefined;
+  /** The error of a reading. The log is incomplete then, so the run shows nothing. */
+  failure: unknown;
+
+  constructor(place: Place) {
+    this.#place = place;
+    this.#patterns = new Set(place.logs.map((pattern) => join(place.dataDir, pattern)));
+  }
+
+  get assertions(): readonly Assertion[] {
+    return [...this.#assertions.values()];
+  }
+
+  /** The last lines that can explain the end of the command at that position. */
+  linesOf(position: number): readonly string[] | undefined {
+    return this.#commands[position]?.lines;
+  }
+
+  /** Skips what the log files have from earlier processes. @param words those of all commands, and their variables */
+  async begin(words: readonly string[]): Promise<void> {
+    const { dataDir, logFile } = this.#place;
+    for (const path of sanitizerPathsIn(words))
+      for (const directory of [".", dataDir]) this.#patterns.add(resolve(directory, `${path}.*`));
+    appendFileSync(logFile, "");
+    await this.#files.skip(await this.#logPaths());
+    this.#commands = [];
+    this.#timer = setInterval(() => void this.#poll(), pollMs).unref();
+  }
+
+  /** Returns the command with the files that it must write to. */
+  add(start: CommandStart): CommandStart {
+    const directory = mkdtempSync(join(this.#place.scratch, "output-"));
+    // A server may change its user.
+    chmodSync(directory, 0o755);
+    const [path, sdk] = [join(directory, "log"), new SdkPipe(directory, this.#place.hasGoSdk())];
+    this.#commands.push({ path, sdk, lines: [], streams: new LineStreams(StringDecoder) });
+    return { ...start, logFile: path, env: { ...start.env, ...sdkVariablesOf(directory) } };
+  }
+
+  /** Reads the rest. Never rejects. */
+  async end(): Promise<void> {
+    clearInterval(this.#timer);
+    await this.#reading;
+    await this.#poll({ isLast: true });
+    for (const { sdk } of this.#commands) this.#note(sdk.close());
+  }
+
+  #poll({ isLast } = { isLast: false }): Promise<void> {
+    this.#reading ??= this.#read(isLast)
+      .catch((error: unknown) => {
+        this.failure ??= error;
+      })
+      .finally(() => {
+        this.#reading = undefined;
+      });
+    return this.#reading;
+  }
+
+  async #read(isLast: boolean): Promise<void> {
+    const commands = this.#commands;
+    for (const { sdk } of commands) this.#note(sdk.read());
+    if (!isLast) await this.#findRedirections();
+    const paths = [...(await this.#logPaths()), ...commands.map(({ path }) => path)];
+    for (const { path, identity, bytes } of await this.#files.read(paths)) {
+      const author = commands.find((command) => command.path === path);
+      this.#log((author?.streams ?? this.#streams).add(identity, bytes), author);
+    }
+    if (!isLast) return;
+    this.#log(this.#streams.flush());
+    for (const command of commands) this.#log(command.streams.flush(), command);
+  }
+
+  async #logPaths(): Promise<string[]> {
+    return (await Promise.all([...this.#patterns].map(pathsMatching))).flat();
+  }
+
+  async #findRedirections(): Promise<void> {
+    const { pids, dataDir } = this.#place;
+    for (const path of pids().flatMap(errorFilesOf)) {
+      if (this.#patterns.has(path) || this.#commands.some((command) => command.path === path)) continue;
+      this.#patterns.add(path);
+      const { birthtimeMs = 0 } = (await unlessMissing(stat(path))) ?? {};
+      // An older file has the lines of other runs.
+      if (!path.startsWith(dataDir) && birthtimeMs < this.#createdMs) await this.#files.read([path]);
+    }
+  }
+
+  /** @param author undefined: any command may have written them */
+  #log(lines: readonly string[], author?: CommandOutput): void {
+    if (lines.length === 0) return;
+    for (const command of author ? [author] : this.#commands) for (const line of lines) keepLine(command.lines, line);
+    appendFileSync(this.#place.logFile, `${lines.join("\n")}\n`);
+  }
+
+  #note(assertions: readonly Assertion[]): void {
+    for (const assertion of assertions) {
+      const key = JSON.stringify({ ...assertion, details: undefined });
+      if (!this.#assertions.has(key)) this.#assertions.set(key, assertion);
+    }
+  }
+}
