@@ -3,7 +3,9 @@
  * plan. Otherwise it is in a loop, for example because it sends the same snapshot again and again. The check counts calls
  * and lines instead of bytes, because periodic work may grow with the data.
  */
+
 import type { Violation } from "../../check/verdict.ts";
+import { compareText } from "../../history/operations.ts";
 import { identityOf } from "../../log/identity.ts";
 import { logLineOf } from "../../log/lines.ts";
 import { shortened } from "../logs/crash-log.ts";
@@ -138,6 +140,6 @@ function commonestOf(lines: readonly string[]): string | undefined {
     byForm.set(identityOf(message), [...(byForm.get(identityOf(message)) ?? []), message]);
   const most = Math.max(...[...byForm.values()].map(({ length }) => length));
   // A period can begin or end in the middle of one turn of the loop.
-  const [form = ""] = [...byForm].flatMap(([each, { length }]) => (length >= most - 1 ? each : [])).sort();
+  const [form = ""] = [...byForm].flatMap(([each, { length }]) => (length >= most - 1 ? each : [])).sort(compareText);
   return byForm.get(form)?.at(-1);
 }

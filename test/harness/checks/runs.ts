@@ -1,7 +1,9 @@
 /*
  * Runs the store of server/ in each world.
  */
+
 import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { generateDrill } from "../../../chaos/drill/record/drill-plans.ts";
@@ -48,6 +50,8 @@ export async function runIn(
     return guestScope.run({ ...subject.planOf(given, 1), audits });
   }
   const files = { "plan.json": JSON.stringify({ ...generateDrill(given, 1), audits }) };
-  const { stdout, stderr } = faultline(["drill", "--plan", "plan.json", "--target", target, "--json"], files);
-  return JSON.parse(stdout.split("\n").find((line) => line.includes('"checks"')) ?? expect.unreachable(stderr));
+  const out = temporaryFolder();
+  const { stderr } = faultline(["drill", "--plan", "plan.json", "--target", target, "--out", out], files);
+  const directory = readdirSync(out).find((name) => name.startsWith(given.name)) ?? expect.unreachable(stderr);
+  return JSON.parse(readFileSync(join(out, directory, "verdict.json"), "utf8"));
 }
