@@ -260,6 +260,13 @@ test("a tangle of cycles is reported by a shortest one", () => {
   expect(violation?.cycle).toHaveLength(2);
 });
 
+test.each([
+  [1, "holds"],
+  [9, "unknown"],
+])("a history whose %i readers miss its only write: %s", (readers, verdict) => {
+  expect(resultOf(edn("[:w :x 1]", ...Array(readers).fill("[:r :x nil]")), "serializable")?.verdict).toBe(verdict);
+});
+
 test("a stale read of a register breaks only strict serializability", () => {
   const text = edn("[:w :x 1]", "[:w :x 2]", "[:r :x 2]", "[:r :x 1]");
   expect([resultOf(text)?.verdict, resultOf(text, "serializable")?.verdict]).toEqual(["violated", "holds"]);

@@ -38,6 +38,14 @@ function smallHistory(seed: number, values: number | undefined): Transaction[] {
   ];
 }
 
+/** Otherwise no order could have been wrong, and the history has tested nothing. */
+function readsWrittenKey(transactions: readonly Transaction[]): boolean {
+  const written = transactions.flatMap(({ steps }) => steps.flatMap(([name, key]) => (name === "w" ? key : [])));
+  return transactions.some(
+    ({ type, steps }) => type === "ok" && steps.some(([name, key]) => name === "r" && written.includes(key)),
+  );
+}
+
 test.each([
   ["unique", undefined],
   ["repeated", 3],
@@ -49,9 +57,9 @@ test.each([
     for (const level of isolationLevels) {
       const result = resultOf(transactions, { level });
       const place = `seed ${seed}, ${level}: ${result?.detail}`;
-      // A history in which no read could have been wrong has tested nothing.
-      const passed = result?.judged === 0 ? "unknown" : "holds";
-      expect(result?.verdict, place).toBe(met.includes(level) ? passed : "violated");
+      if (!met.includes(level) || readsWrittenKey(transactions)) {
+        expect(result?.verdict, place).toBe(met.includes(level) ? "holds" : "violated");
+      } else expect(result?.verdict, place).toBe("unknown");
       for (const { levels } of result?.violations ?? []) {
         expect(
           levels?.meets.filter((it) => !met.includes(it)),

@@ -7,7 +7,7 @@ import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { shorten } from "../../history/text/records.ts";
 import { excerptOf } from "../../workload/texts.ts";
-import { type Attempt, partsOfAttempts } from "../../workload/transactions/commits.ts";
+import { type Attempt, partsOfAttempts, readersOfWrittenKeys } from "../../workload/transactions/commits.ts";
 import { wordsOf } from "../../workload/transactions/isolation/explain.ts";
 import { checkIsolation } from "../../workload/transactions/isolation/isolation.ts";
 import { type LevelName, levelNamed, levels } from "../../workload/transactions/isolation/levels.ts";
@@ -101,9 +101,28 @@ function checkWith(calls: JepsenCalls, { workload, level, initial = nil, stepsMa
     return lacking("the history has no :invoke, so it shows no real time");
   if (order === "session" && calls.lacksProcesses)
     return lacking("the history has no :process, so it shows no clients");
-  return result.judged > 0
-    ? result
-    : unknownResult(name, 0, "no transaction read a write of another one, so no order could have been wrong");
+  return result.judged > 0 ? result : withoutSeenWrites(result, readersOfWrittenKeys([...attemptsOf(calls)]));
+}
+
+/** If more transactions miss all writes, the database may drop them. Most levels allow that, so no order shows it. */
+const blindReadersMax = 8;
+
+/** A read that misses a write is evidence too: it must come first, and two such reads are a write skew. */
+function withoutSeenWrites(result: CheckResult, readers: number): CheckResult {
+  const reason = "no transaction read a write of another one";
+  if (readers === 0) return unknownResult(result.name, 0, `${reason}, so no order could have been wrong`);
+  if (readers > blindReadersMax) {
+    return unknownResult(
+      result.name,
+      0,
+      `${reason}, although ${readers} read such keys; the writes may have no effect`,
+    );
+  }
+  return {
+    ...result,
+    judged: readers,
+    untestedParts: [...(result.untestedParts ?? []), { name: "visible-writes", reason }],
+  };
 }
 
 function* attemptsOf(calls: JepsenCalls): Generator<Attempt> {

@@ -46,3 +46,10 @@ export function partsOfAttempts(attempts: Iterable<Attempt>): Pick<Judgement, "p
       })),
   };
 }
+
+/** Counts the committed transactions that read a key which any transaction has tried to write. */
+export function readersOfWrittenKeys(attempts: readonly Attempt[]): number {
+  const written = new Set(attempts.flatMap(({ steps }) => steps.flatMap(({ isWrite, key }) => (isWrite ? key : []))));
+  const readsOne = ({ steps }: Attempt): boolean => steps.some(({ isWrite, key }) => !isWrite && written.has(key));
+  return attempts.filter((attempt) => attempt.hasCommitted && readsOne(attempt)).length;
+}
