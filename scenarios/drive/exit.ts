@@ -15,15 +15,18 @@ export type ExitStatus =
   /** It ran in the background, where a drill gets no status. */
   | { readonly type: "unseen" };
 
-/** One call in the stack of a native thread. */
+/** One call in the stack of a native thread. A function that was inlined, or that ended with a tail call, has no frame. */
 export interface StackFrame {
-  /** Absent if its module has no symbol for it. */
+  /** Absent if no symbol covers the instruction. */
   readonly function?: string;
-  /** The file name of its program or library. */
+  /** The name of the program or library, without a folder. "?" for generated code and for a bad address. */
   readonly module: string;
-  /** The address within that module. */
+  /** Of the next instruction: within the function if there is one, or else the address that addr2line takes. */
   readonly offset: number;
-  /** It is the server's code, and not that of a system library or a language's runtime. */
+  /**
+   * False for the C library, the loader, sanitizers and the standard library of the language. Such frames may differ
+   * between computers. In a static program without symbols, all frames count as its own.
+   */
   readonly isOwn: boolean;
 }
 

@@ -93,10 +93,16 @@ function reasonsOf({ status }: Exit, { reason, others }: EndReason, entries: rea
   return isSignal(status, "SIGABRT") && isFatal ? [reason] : [];
 }
 
+/** A failure passes through fewer functions of the libraries of C and C++. */
+const opaqueFramesMax = 12;
+
 /** The log's frames come first, because all worlds have them. An assertion in C names only the innermost one. */
 function placeOfEnd({ status, stack = [] }: Exit, reason: LogEntry | undefined): Place {
   const native = stack.filter(({ isOwn }) => isOwn).map(codeFrameOf);
   const { exception } = reason ?? {};
+  // In a static program without symbols, any number of the innermost frames may be those of the C library.
+  const isOpaque = stack.every((frame) => frame.isOwn && frame.function === undefined);
+  if (isOpaque && exception?.frames[0] === undefined) return native.slice(0, opaqueFramesMax);
   if (exception === undefined)
     return placeOf({ kind: isSignal(status, "SIGABRT") ? "panic" : "runtimeError", frames: native });
   const [first, second] = exception.frames;
@@ -111,7 +117,8 @@ function placeOfEnd({ status, stack = [] }: Exit, reason: LogEntry | undefined):
 
 const codeFrameOf = ({ function: name, module, offset }: StackFrame): CodeFrame => ({
   function: name,
-  file: module,
+  // The offset counts from the function, if there is one.
+  file: name === undefined ? module : undefined,
   offset,
 });
 

@@ -2,27 +2,13 @@
  * The stack of a stopped thread, with the names of its functions. It comes from the registers, the memory and the mapped
  * files of the real process. Nothing is written, and the simulated machine is not used, so the run stays the same.
  */
+import type { StackFrame } from "../../../../scenarios/drive/exit.ts";
 import type { Process } from "../kernel/process.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { demangled } from "./demangle.ts";
 import { Modules } from "./modules.ts";
 import { isRuntimeFunction, isRuntimeLibrary } from "./runtime-code.ts";
 import { type Activation, unwind } from "./unwind.ts";
-
-/** One running function. A function that was inlined, or that ended with a tail call, has no frame. */
-export interface StackFrame {
-  /** Absent if no symbol covers the instruction. */
-  readonly function?: string;
-  /** The name of the program or library, without a folder. "?" for generated code and for a bad address. */
-  readonly module: string;
-  /** Of the next instruction: within the function if there is one, or else the address that addr2line takes. */
-  readonly offset: number;
-  /**
-   * False for the C library, the loader, sanitizers and the standard library of the language. Such frames may differ
-   * between computers. In a static program without symbols, all frames count as its own.
-   */
-  readonly isOwn: boolean;
-}
 
 /**
  * Returns the innermost frames, innermost first, and at least one. The real thread must still exist.

@@ -4,10 +4,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import { machineWithData, runAlone } from "../../../../sim/guest/native/alone.ts";
-import { NativeGuest } from "../../../../sim/guest/native/guest.ts";
+import { crashViolation } from "../../../../scenarios/drive/logs/crash-log.ts";
+import { machineWithData } from "../../../../sim/guest/native/alone.ts";
 import { whyNotNative } from "../native.ts";
-import { buildFolder, compiled, ownFrames, ownFunctions, stackAtCrash } from "./crashing.ts";
+import { buildFolder, compiled, crashOf, ownFrames, ownFunctions } from "./crashing.ts";
 
 const reason = whyNotNative();
 beforeEach(({ skip }) => skip(reason !== undefined, reason));
@@ -65,10 +65,27 @@ test("a program with damaged sections still has a place", () => {
   expect(ownFrames(server, "copy")[0]).toEqual({ module: "server", offset: expect.any(Number), isOwn: true });
 });
 
-test("taking a stack leaves the digest as it is", () => {
-  const words = [serverWith("-O0"), "in_child"];
-  const [plain, inspected] = [machineWithData(), machineWithData()];
-  runAlone(plain, (start) => new NativeGuest({ ...start, commands: [{ words }] }), 10_000);
-  stackAtCrash(words, inspected);
-  expect(inspected.timeline.digest).toBe(plain.timeline.digest);
+test("the names in a stack do not enter the digest", () => {
+  const path = join(buildFolder(), "server");
+  const [named, stripped] = ["-O0", "-s"].map((flag) => {
+    const machine = machineWithData();
+    crashOf([compiled("gcc", `-w -pthread ${flag} main.c crashes.c`, path), "in_child"], machine);
+    return machine.timeline.digest;
+  });
+  expect(stripped).toBe(named);
+});
+
+function violationOf(...words: readonly string[]) {
+  const crash = crashOf(words);
+  return crashViolation("n1", { ...crash, endedAtMs: 0 }, crash.log ?? []);
+}
+
+test("a violation shows the offset beside the function from which it counts", () => {
+  expect(violationOf(serverWith("-O0"), "copy").text).toMatch(/ in copy\+0x[0-9a-f]+;/);
+});
+
+test.for(["-O2", "-s -static"])("crashes at different places have different causes, with %s", (flags) => {
+  const server = serverWith(flags);
+  const causes = [...directCases, ...handledCases].map((name) => violationOf(server, name).identity);
+  expect([...new Set(causes)]).toEqual(causes);
 });

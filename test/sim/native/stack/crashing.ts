@@ -6,9 +6,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
+import type { StackFrame } from "../../../../scenarios/drive/exit.ts";
+import type { GuestExit } from "../../../../sim/guest/machine/process.ts";
 import { machineWithData, runAlone } from "../../../../sim/guest/native/alone.ts";
 import { NativeGuest, type Start } from "../../../../sim/guest/native/guest.ts";
-import { type StackFrame, stackOf } from "../../../../sim/guest/native/stack/stack.ts";
 
 /** Returns a new folder, which the end of the test removes. */
 export function buildFolder(): string {
@@ -23,26 +24,23 @@ export function compiled(compiler: string, words: string, path = join(buildFolde
   return path;
 }
 
-/** The stack of the newest thread of the first process that a signal ends. */
-export function stackAtCrash(words: readonly string[], machine = machineWithData()): readonly StackFrame[] {
-  let stack: readonly StackFrame[] | undefined;
-  const launch = (start: Start): NativeGuest => {
-    const guest = new NativeGuest({ ...start, commands: [{ words }] });
-    const end = guest.kernel.end.bind(guest.kernel);
-    guest.kernel.end = (process, status, ...rest) => {
-      const thread = process.liveThreads.at(-1);
-      if (status & 0x7f && thread !== undefined) stack ??= stackOf(thread, process);
-      end(process, status, ...rest);
-    };
-    return guest;
-  };
+/** The end of the first process that crashes. */
+export function crashOf(
+  words: readonly string[],
+  machine = machineWithData(),
+): GuestExit & { readonly stack: readonly StackFrame[] } {
+  const exits: GuestExit[] = [];
+  const note = (exit: GuestExit): void => void exits.push(exit);
+  const launch = (start: Start) =>
+    new NativeGuest({ ...start, commands: [{ words }], onExit: note, onProcessExit: note });
   const outcome = runAlone(machine, launch, 10_000);
-  if (stack === undefined) throw new Error(`${words.join(" ")} did not crash: ${JSON.stringify(outcome)}`);
-  return stack;
+  const crash = exits.find(({ stack }) => stack !== undefined);
+  if (crash?.stack === undefined) throw new Error(`${words.join(" ")} did not crash: ${JSON.stringify(outcome)}`);
+  return { ...crash, stack: crash.stack };
 }
 
 /** The frames of the program's own code at its crash. */
-export const ownFrames = (...words: readonly string[]) => stackAtCrash(words).filter(({ isOwn }) => isOwn);
+export const ownFrames = (...words: readonly string[]) => crashOf(words).stack.filter(({ isOwn }) => isOwn);
 
 /** The functions of those frames. */
 export const ownFunctions = (...words: readonly string[]) => ownFrames(...words).map((frame) => frame.function);
