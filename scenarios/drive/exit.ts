@@ -45,6 +45,8 @@ export interface Exit {
   readonly fault?: { readonly instructionAt: number; readonly address: number } | undefined;
   /** Its last system calls as strace prints them, oldest first. */
   readonly lastCalls?: readonly string[] | undefined;
+  /** How long before the end it has written each of its last lines. Only the simulator knows that. */
+  readonly logAgesMs?: readonly number[] | undefined;
 }
 
 /** The signals that a shell reports as 128 plus their number, and that no usual program has as its own exit code. */

@@ -45,6 +45,30 @@ test.for<[string, (line: number) => string]>([
   expect(excusedLines()).toEqual([4]);
 });
 
+/** The end of a native guest in these functions, innermost first. */
+const signalIn = (signal: string, ...names: readonly string[]): Exit => ({
+  status: { type: "signal", signal },
+  stack: ["raise", ...names].map((name) => ({ function: name, module: "kv", offset: 16, isOwn: name !== "raise" })),
+});
+const exit: Exit = { status: statusOfCommand(1) };
+
+test.for<[string, Exit, { readonly [line: string]: number }]>([
+  ["SIGSEGV at load+0x10", signalIn("SIGSEGV", "load", "main"), { "ERROR cannot find the config": 0 }],
+  ["SIGABRT at Log::load+0x10", signalIn("SIGABRT", "Log::load(int)", "main"), { "loaded the index": 50 }],
+  ["SIGABRT at load+0x10 and die+0x10", signalIn("SIGABRT", "die", "load", "main"), {}],
+  ["SIGABRT at load+0x10 and give_up+0x10", signalIn("SIGABRT", "give_up", "load", "main"), { "two leaders": 0 }],
+  ["two leaders at load+0x10", signalIn("SIGABRT", "load", "main"), { "ERROR slow disk": 1, "FATAL two leaders": 0 }],
+  ["SIGABRT without a logged reason", signalIn("SIGABRT"), { "cannot find the config": 50 }],
+  ["exit code 1 without a logged reason", exit, { "loaded the index": 500 }],
+  ["two leaders", exit, { "loaded the index": 1, "two leaders": 0 }],
+  ["cannot read the log", exit, { "cannot find the config": 500, "loaded the index": 1, "cannot read the log": 0 }],
+  ["two leaders", exit, { "kv: kv.c:7: work: Assertion `ok' failed.": 5_000, "two leaders": 0 }],
+])("the cause %j has no unrelated line (%#)", ([cause, end, agesMs]) => {
+  expect(crashOf(Object.keys(agesMs), { ...end, logAgesMs: Object.values(agesMs) }).cause).toBe(
+    `members-stay-up: ${cause}`,
+  );
+});
+
 describe("a record of version 4", () => {
   /** The release with that version has written them for the recorded logs. */
   const records: { readonly [log: string]: object } = JSON.parse(
@@ -59,6 +83,17 @@ describe("a record of version 4", () => {
   test.for(Object.keys(records))("still excuses %s, and no other crash", (name) => {
     const logs = [recordedLog(name), ["panic: other"]];
     expect(logs.map((log) => excuses(records[name], crashOf(log)))).toEqual([true, false]);
+  });
+
+  test.for([
+    ["loaded the index", signalIn("SIGABRT", "load")],
+    [
+      "SIGFPE: the end of kv, by the instruction at N for the address N; loaded the index",
+      { ...signalIn("SIGFPE", "load"), program: "kv", fault: { instructionAt: 1, address: 1 } },
+    ],
+  ] as const)("with %j still excuses its signal", ([words, end]) => {
+    const record = { format: "faultline-cause", version: 4, cause: `members-stay-up: ${words}`, example: "" };
+    expect(excuses(record, crashOf(["loaded the index"], end))).toBe(true);
   });
 
   test.for([

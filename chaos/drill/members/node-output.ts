@@ -10,6 +10,7 @@ import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { keepLine, LineStreams } from "../../../scenarios/drive/line-streams.ts";
 import { sanitizerPathsIn } from "../../../scenarios/drive/log-files.ts";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
+import { stackVariables } from "../../../scenarios/log/runtimes/table.ts";
 import { errorFilesOf } from "../../cluster/process/process-tree.ts";
 import type { CommandStart } from "../../cluster/process/running-command.ts";
 import { GrowingFiles, pathsMatching, unlessMissing } from "./growing-files.ts";
@@ -89,7 +90,7 @@ export class NodeOutput {
     chmodSync(directory, 0o755);
     const [path, sdk] = [join(directory, "log"), new SdkPipe(directory, this.#place.hasGoSdk())];
     this.#commands.push({ path, sdk, lines: [], streams: new LineStreams(StringDecoder) });
-    return { ...start, logFile: path, env: { ...start.env, ...sdkVariablesOf(directory) } };
+    return { ...start, logFile: path, env: { ...stackVariables, ...start.env, ...sdkVariablesOf(directory) } };
   }
 
   /** Reads the rest. Never rejects. */

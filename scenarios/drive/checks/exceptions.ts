@@ -13,7 +13,7 @@ import type { Exception } from "../../log/runtimes/runtime.ts";
 import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import type { NodeEvent } from "../events.ts";
 import { isSuccess } from "../exit.ts";
-import { endingEntryIn, logMessageOf, shortened, stackOf } from "../logs/crash-log.ts";
+import { logMessageOf, reasonsOfEnd, shortened, stackOf } from "../logs/crash-log.ts";
 import type { End } from "../process-ends.ts";
 import { conclusionOf } from "./conclusion.ts";
 import type { NodeCheck } from "./row.ts";
@@ -73,10 +73,10 @@ function isUnexpected(exception: Exception): boolean {
 const hasFailed = ({ status, reason }: End): boolean =>
   reason !== "stopped" && reason !== "childEnd" && !isSuccess(status);
 
-const lastWordsOf = (node: string, { log }: End): LastWords => ({
+const lastWordsOf = (node: string, end: End): LastWords => ({
   node,
-  lines: new Set(log.map(plainLineOf)),
-  reason: endingEntryIn(log),
+  lines: new Set(end.log.map(plainLineOf)),
+  reason: reasonsOfEnd(end, end.log)[0],
 });
 
 /** Whether the exception is the reason of that end. */

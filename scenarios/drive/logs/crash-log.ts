@@ -3,14 +3,15 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
-import { type EndReason, endReasonOf } from "../../log/end-reason.ts";
+import { endReasonOf } from "../../log/end-reason.ts";
 import { entriesIn, type LogEntry } from "../../log/entries.ts";
 import { printable } from "../../log/identity.ts";
 import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
 import { codeFrameText, isHelper, type Place, placeOf, placeText } from "../../log/places.ts";
+import { nameInSignature } from "../../log/runtimes/c.ts";
 import { isBrokenConnection, isBug, isInterruption } from "../../log/runtimes/expected.ts";
 import type { CodeFrame } from "../../log/runtimes/runtime.ts";
-import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
+import { type EarlierSignature, earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import { isAssertionLine } from "../assertions.ts";
 import { type Exit, isSignal, type StackFrame, statusText } from "../exit.ts";
 
@@ -39,7 +40,10 @@ export function isRuntimeError(log: readonly string[]): boolean {
 export function isUncaught(log: readonly string[]): boolean {
   const exception = endingEntryIn(log)?.exception;
   if (exception === undefined || exception.ends === "unknown") return false;
-  return exception.kind !== "error" || !(isBrokenConnection(exception) || isInterruption(exception));
+  return (
+    (exception.kind === "panic" && exception.ends === "process") ||
+    !(isBrokenConnection(exception) || isInterruption(exception))
+  );
 }
 
 /**
@@ -57,17 +61,17 @@ export function crashViolation(
   const how = statusText(status);
   const log = ownLinesOf(written);
   const entries = entriesIn(log);
-  const ofLog = endReasonOf(entries);
-  const reasons = ofLog === undefined ? [] : reasonsOf(end, ofLog, entries);
+  const reasons = reasonsOfEnd(end, written);
   const [reason] = reasons;
   const place = placeOfEnd(end, reason);
   const unexplained = place.length === 0 ? `${how} without a logged reason` : how;
   const words = reason === undefined ? unexplained : wordsOfEntries(reasons);
-  const signature = { words, place, ...(ofLog && { earlier: earlierSignatureOf(ofLog) }) };
+  const earlier = earlierSignatureOfEnd(end, log);
+  const signature = { words, place, ...(earlier && { earlier }) };
   // A runtime has the same words wherever it fails, so only a place tells two of its errors apart.
   const isVague =
     place.length === 0 && (reason === undefined || (reason.exception !== undefined && isBug(reason.exception)));
-  const who = end.isChild ? `a child process of ${member}` : member;
+  const who = end.isChild ? `the child process ${end.program} of ${member}` : member;
   const where = place.length === 0 ? "" : ` in ${placeText(place)}`;
   const stack = [reason && stackOf(reason), ...nativeLinesOf(end)].filter(Boolean).join("\n");
   return {
@@ -86,25 +90,60 @@ export function crashViolation(
   };
 }
 
-/** A signal gives a process no time to log, so only a runtime's report or a fatal line can explain one. */
-function reasonsOf({ status }: Exit, { reason, others }: EndReason, entries: readonly LogEntry[]): LogEntry[] {
-  if (status.type !== "signal" || reason.exception?.ends === "process") return [reason, ...others];
-  const isFatal = reason.level === "fatal" || (reason.exception?.ends === "thread" && reason === entries.at(-1));
-  return isSignal(status, "SIGABRT") && isFatal ? [reason] : [];
+/** Version 4 of cause.json found the fault of a native process in this line of its log. */
+function earlierSignatureOfEnd({ status, program, fault }: Exit, log: readonly string[]): EarlierSignature | undefined {
+  const line = `${statusText(status)}: the end of ${program}, by the instruction at 0 for the address 0`;
+  const found = endReasonOf(entriesIn(fault === undefined ? log : [...log, line]));
+  return found && earlierSignatureOf(found);
+}
+
+/** A process ends within this time after its last words, unless it shuts down in order. */
+const lastWordsMs = 100;
+/** A process that runs for longer after an exception has survived it. */
+const survivesAfterMs = 1_000;
+/** Only a few system calls lie between the message of a failure and its abort. */
+const abortsWithinMs = 2;
+
+/** The entries that say why the process has ended, the most probable one first. */
+export function reasonsOfEnd({ status, logAgesMs }: Exit, written: readonly string[]): LogEntry[] {
+  const agesMs = logAgesMs && written.flatMap((line, at) => (isAssertionLine(line) ? [] : logAgesMs.slice(at, at + 1)));
+  const isOlder = ({ position, lines }: LogEntry, limitMs: number): boolean =>
+    agesMs?.slice(position, position + lines.length).every((ageMs, at) => ageMs > limitMs || lines[at] === "") === true;
+  const all = entriesIn(ownLinesOf(written));
+  const isSurvived = (entry: LogEntry): boolean =>
+    (entry.exception?.ends === "thread" ||
+      (entry.exception?.ends === "process" && status.type === "code" && entry !== all.at(-1))) &&
+    isOlder(entry, survivesAfterMs);
+  const found = endReasonOf(all.filter((entry) => !isSurvived(entry)));
+  if (found === undefined) return [];
+  const { reason, isGuess } = found;
+  if (status.type === "signal" && reason.exception?.ends !== "process") {
+    // A signal gives a process no time to log, so only a runtime's report or a fatal line can explain one.
+    const isFatal = reason.level === "fatal" || (reason.exception?.ends === "thread" && reason === all.at(-1));
+    return isSignal(status, "SIGABRT") && isFatal && !isOlder(reason, survivesAfterMs) ? [reason] : [];
+  }
+  if (isGuess && all.every((entry) => isOlder(entry, lastWordsMs))) return [];
+  const leadMs = (agesMs?.[reason.position] ?? 0) + lastWordsMs;
+  return [reason, ...found.others.filter((entry) => reason.exception !== undefined || !isOlder(entry, leadMs))];
 }
 
 /** A failure passes through fewer functions of the libraries of C and C++. */
 const opaqueFramesMax = 12;
 
 /** The log's frames come first, because all worlds have them. An assertion in C names only the innermost one. */
-function placeOfEnd({ status, stack = [] }: Exit, reason: LogEntry | undefined): Place {
+function placeOfEnd({ status, stack = [], logAgesMs }: Exit, reason: LogEntry | undefined): Place {
   const native = stack.filter(({ isOwn }) => isOwn).map(codeFrameOf);
   const { exception } = reason ?? {};
   // In a static program without symbols, any number of the innermost frames may be those of the C library.
   const isOpaque = stack.every((frame) => frame.isOwn && frame.function === undefined);
   if (isOpaque && exception?.frames[0] === undefined) return native.slice(0, opaqueFramesMax);
-  if (exception === undefined)
-    return placeOf({ kind: isSignal(status, "SIGABRT") ? "panic" : "runtimeError", frames: native });
+  if (exception === undefined) {
+    if (!isSignal(status, "SIGABRT")) return native.slice(0, 1);
+    const place = placeOf({ kind: "panic", frames: native });
+    // A function that logs and then aborts may do so for many callers, whatever its name is.
+    const hasJustLogged = reason === undefined && logAgesMs?.some((ageMs) => ageMs <= abortsWithinMs);
+    return hasJustLogged && place.length === 1 ? native.slice(0, 2).reverse() : place;
+  }
   const [first, second] = exception.frames;
   const callers = native.filter((frame) => !isHelper(frame));
   if (first === undefined) return placeOf({ ...exception, frames: native });
@@ -115,12 +154,10 @@ function placeOfEnd({ status, stack = [] }: Exit, reason: LogEntry | undefined):
   });
 }
 
-const codeFrameOf = ({ function: name, module, offset }: StackFrame): CodeFrame => ({
-  function: name,
-  // The offset counts from the function, if there is one.
-  file: name === undefined ? module : undefined,
-  offset,
-});
+const codeFrameOf = ({ function: name, module, offset }: StackFrame): CodeFrame =>
+  name === undefined
+    ? { file: module, offset }
+    : { function: name.startsWith("<") || name.includes(".(") ? name : nameInSignature(name), offset };
 
 function nativeLinesOf({ status, program, stack, fault, lastCalls }: Exit): string[] {
   if (stack === undefined) return [];

@@ -1,7 +1,8 @@
 /*
  * The last words of programs in C and C++. They have no stack, so only an assertion names its place.
  */
-import { frameOf, type Runtime } from "./runtime.ts";
+import { isDiskError } from "./expected.ts";
+import { type Exception, frameOf, type Runtime } from "./runtime.ts";
 
 /** Of glibc and libstdc++, musl, Redis and PostgreSQL. */
 const assertions = [
@@ -10,15 +11,17 @@ const assertions = [
   /==> (?<file>\S+):(?<line>\d+) '(?<condition>.*)' is not true/,
   /^TRAP: (?:failed Assert|\w+)\("(?<condition>.*?)"\)?, File: "(?<file>.+?)", Line: (?<line>\d+)/,
 ];
+/** Of glog and Abseil. Servers also check the result of a write in this way. */
+const failedCheck = /^F\d+ .* (?<file>\S+):(?<line>\d+)\] Check failed: /;
 const redisPanic = /(?<message>Guru Meditation: .*?)(?: #(?<file>\S+):(?<line>\d+))?$/;
 const redisSignal = /crashed by signal: (\d+)/;
 const abortSignal = "6";
 
 /** Assertions, and the crash reports of Redis. */
 export const c: Runtime = {
-  sign: /Assertion |' is not true|^TRAP: |Guru Meditation: |crashed by signal: /,
+  sign: /Assertion |' is not true|^TRAP: |Check failed: |Guru Meditation: |crashed by signal: /,
   lengthOf: () => 0,
-  read({ head }) {
+  read({ head, message: logged }) {
     const assertion = assertions.map((pattern) => pattern.exec(head)).find((match) => match !== null);
     if (assertion !== undefined) {
       const frame = frameOf(assertion);
@@ -27,6 +30,11 @@ export const c: Runtime = {
         ? []
         : [{ ...frame, function: frame.function && nameInSignature(frame.function) }];
       return { kind: "assertion", ends: "process", message, isLiteral: true, frames };
+    }
+    const check = failedCheck.exec(head);
+    if (check !== null) {
+      const exception: Exception = { kind: "panic", ends: "process", message: logged, frames: [frameOf(check)] };
+      return isDiskError(exception) ? exception : { ...exception, kind: "assertion" };
     }
     const panic = redisPanic.exec(head);
     if (panic?.[1])

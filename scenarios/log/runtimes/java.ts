@@ -59,3 +59,20 @@ export const java: Runtime = {
     return { kind, ends, message, origins: [first, ...origins], frames };
   },
 };
+
+const crashHead = /^# A fatal error has been detected by the Java Runtime/;
+
+/** The report with which the JVM aborts after a fault in machine code. */
+export const jvm: Runtime = {
+  sign: crashHead,
+  lengthOf: (head, following) =>
+    crashHead.test(head) ? 1 + [...following(reportLinesMax), ""].findIndex((line) => !line.startsWith("#")) : 0,
+  read({ head, rest }) {
+    if (!crashHead.test(head)) return undefined;
+    const text = rest.join("\n");
+    const [, fault = "fatal error"] = /^# +(SIG[A-Z]+|Internal Error)/m.exec(text) ?? [];
+    const [, name, offset] = /^# C +\[.*\] +(\w+)\+(0x\w+)/m.exec(text) ?? [];
+    const frames = name === undefined ? [] : [{ function: name, offset: Number(offset) }];
+    return { kind: "runtimeError", ends: "process", message: `${fault} in the JVM`, frames };
+  },
+};

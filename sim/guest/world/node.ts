@@ -6,6 +6,7 @@ import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
 import type { Activity } from "../../../scenarios/drive/checks/audited.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { keepLine } from "../../../scenarios/drive/line-streams.ts";
+import { LineTimes } from "../../../scenarios/drive/logs/line-times.ts";
 import { type End, endOf, killedBy } from "../../../scenarios/drive/process-ends.ts";
 import { ProcessTimes } from "../../../scenarios/drive/process-exit.ts";
 import type { OnMissedLimit } from "../../../scenarios/drive/run-on.ts";
@@ -51,6 +52,7 @@ export abstract class GuestNode {
   protected readonly stage: Stage;
   protected readonly planned: PlannedMember;
   #lines: string[] = [];
+  readonly #lineTimes = new LineTimes();
   /** Knows the files from before the first start. */
   #files: DataFiles | undefined;
   #starts = 0;
@@ -155,6 +157,7 @@ export abstract class GuestNode {
       random: (this.#starts === 0 ? stage.random : this.#laterRandom).fork(`process/${name}/${++this.#starts}`),
       onLine: (line, processId) => {
         keepLine(this.#lines, line);
+        this.#lineTimes.note(line, this.machine.timeline.nowMs);
         this.activity.lines += 1;
         stage.logs.read(name, line, circumstances(), processId);
         this.read(line);
@@ -237,16 +240,21 @@ export abstract class GuestNode {
   }
 
   #endOf(exit: GuestExit): End {
-    return endOf(exit, {
-      ...this.times.ended(),
-      wasAsked: this.#afterEnd !== undefined,
-      failedAtMs: this.stage.diskUses.of(this.name).failedAtMs,
-      hasJoined: this.planned.joins === true,
-      isRemoved: this.isRemoved,
-      hasSkippedTime: this.skipsTime,
-      stopMs: this.#stopMs,
-      log: exit.log ?? this.#lines,
-    });
+    const log = exit.log ?? this.#lines;
+    const logAgesMs = this.#lineTimes.agesOf(log, this.machine.timeline.nowMs);
+    return endOf(
+      { ...exit, logAgesMs },
+      {
+        ...this.times.ended(),
+        wasAsked: this.#afterEnd !== undefined,
+        failedAtMs: this.stage.diskUses.of(this.name).failedAtMs,
+        hasJoined: this.planned.joins === true,
+        isRemoved: this.isRemoved,
+        hasSkippedTime: this.skipsTime,
+        stopMs: this.#stopMs,
+        log,
+      },
+    );
   }
 
   #ended(end: End): void {

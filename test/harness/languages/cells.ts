@@ -14,7 +14,15 @@ export interface Cell {
   /** At a restart, after an error of a full disk, or at SIGTERM. */
   readonly moment: "start" | "fault" | "stop";
   /** "twin" is the error of "runtime" in another line. With "none", the server only meets a broken connection. */
-  readonly mistake: "runtime" | "twin" | "raised" | "assertion" | "double-free" | "sdk" | "none" | keyof typeof sanitizers;
+  readonly mistake:
+    | "runtime"
+    | "twin"
+    | "raised"
+    | "assertion"
+    | "double-free"
+    | "sdk"
+    | "none"
+    | keyof typeof sanitizers;
   readonly log: "console" | "stderrFile" | "namedFile";
 }
 
@@ -63,7 +71,8 @@ export function checkOf({ world, language, place, moment, mistake }: Cell): stri
   const survivesThreads = language === "Rust" || language === "Java" || language === "Python";
   // A shutdown hook is a thread.
   const isOfThread = place === "thread" || (language === "Java" && place === "main" && moment === "stop");
-  const goesOn = place === "handler" || (isOfThread && survivesThreads) || mistake === "int-overflow" || mistake === "race";
+  const goesOn =
+    place === "handler" || (isOfThread && survivesThreads) || mistake === "int-overflow" || mistake === "race";
   // A drill sees only the log of a child.
   if (goesOn || (place === "child" && world === "drill")) return "member-logs";
   return moment === "stop" ? "shutdowns" : "members-stay-up";

@@ -34,7 +34,10 @@ const toolchains: { readonly [Name in Language]: Toolchain } = {
   C: { tool: "gcc", build: buildC },
   "C++": { tool: "g++", build: buildC },
   Rust: { tool: "rustc", build: (output) => ["--edition=2021", "-g", "-o", output, source("server.rs")] },
-  Go: { tool: "go", build: (output, sanitizer) => ["build", `-race=${sanitizer !== undefined}`, "-o", output, source("server.go")] },
+  Go: {
+    tool: "go",
+    build: (output, sanitizer) => ["build", `-race=${sanitizer !== undefined}`, "-o", output, source("server.go")],
+  },
   Java: {
     tool: "javac",
     build: (output) => ["-d", output, source("Server.java")],
@@ -86,7 +89,9 @@ class Servers {
     const output = join(folder, "server");
     if (built === undefined && build !== undefined) execFileSync(tool, build(output, sanitizer));
     // Older sanitizers fail on kernels that randomize more bits of an address.
-    return command?.(output) ?? (sanitizer === "address" || sanitizer === "thread" ? ["setarch", "-R", output] : [output]);
+    return (
+      command?.(output) ?? (sanitizer === "address" || sanitizer === "thread" ? ["setarch", "-R", output] : [output])
+    );
   }
 }
 
@@ -112,7 +117,13 @@ function expectOutcome(cell: Cell, outcome: Outcome): void {
 }
 
 /** Declares a test for each cell. For each of `twins`, it also compares the causes of two lines and of two seeds. */
-export function testMatrix({ cells, twins }: { readonly cells: readonly Cell[]; readonly twins: readonly Cell[] }): void {
+export function testMatrix({
+  cells,
+  twins,
+}: {
+  readonly cells: readonly Cell[];
+  readonly twins: readonly Cell[];
+}): void {
   const servers = new Servers();
   const options = { timeout: buildMsMax };
   afterAll(() => servers.close());
@@ -124,7 +135,8 @@ export function testMatrix({ cells, twins }: { readonly cells: readonly Cell[]; 
   for (const cell of twins) {
     test(`${nameOf(cell)}: the cause depends on the line, and not on the seed`, options, async (context) => {
       const causeOf = async (mistake: Cell["mistake"], seed: number) =>
-        findingsIn(await servers.run({ ...cell, mistake }, context, seed)).find((it) => it.check === checkOf(cell))?.cause ?? expect.unreachable();
+        findingsIn(await servers.run({ ...cell, mistake }, context, seed)).find((it) => it.check === checkOf(cell))
+          ?.cause ?? expect.unreachable();
       const cause = await causeOf("runtime", 1);
       expect(await causeOf("runtime", 2)).toBe(cause);
       expect(await causeOf("twin", 1)).not.toBe(cause);

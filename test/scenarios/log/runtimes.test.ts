@@ -30,7 +30,7 @@ const expected: readonly (readonly [string, ...string[]])[] = [
   ["go-race", "main.count (main.go:4) and main.report (main.go:5)"],
   ["c-assert", "compare (kv.c:12)"],
   ["cpp-assert", "kv::Log::compare (kv.cc:3)"],
-  ["c-free cpp-index cpp-range node-string rust-deep", ""],
+  ["c-free cpp-index cpp-range jvm-segv node-string rust-deep", ""],
   ["java-hook", "Kv.main (Kv.java:11)"],
   ["java-logged java-main", "Kv.lookup (Kv.java:4)"],
   ["java-thread", "Kv.compact (Kv.java:5)"],
