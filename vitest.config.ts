@@ -20,6 +20,7 @@ const isolated = [
   "test/sim/program/*",
   "test/sim/guest/{branches,causes,client-sandbox,ends,go-packages,stores}",
   "test/sim/native/stores",
+  "test/harness/languages/matrix",
   "test/harness/checks/simulated",
   "test/chaos/member/{commit-notices,reserve-retries,slow-link}",
   "test/planted/reproductions",
