@@ -3,6 +3,7 @@
  * errors before it, and other calls if there are only a few, as in a shrunk run.
  */
 
+import { placeText } from "../../scenarios/log/places.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import { operationsIn } from "../../scenarios/findings/circumstances.ts";
 import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
@@ -133,7 +134,7 @@ function spanOf({ firstMs, lastMs, during, crashes, next }: LossEvidence, histor
 /** The step has the time of the event that shows the member as down, so that the diagram finds it. */
 function crashSteps(
   history: readonly HistoryEvent[],
-  { member, message, logged, endedAtMs, isOfChild }: Violation,
+  { member, message, logged, endedAtMs, isOfChild, signature }: Violation,
 ): TimedStep[] {
   if (member === undefined || endedAtMs === undefined) return [];
   const downs = history.flatMap((event) =>
@@ -142,7 +143,8 @@ function crashSteps(
   const atMs = downs.findLast((ms) => ms <= endedAtMs && ms > endedAtMs - slowMs) ?? endedAtMs;
   const words = logged === undefined ? message : logged.map(({ text }) => text).join("; ") || "its log names no reason";
   const who = isOfChild ? `a child process of ${member}` : member;
-  return [{ atMs, kind: "member", actor: member, text: `${who} ends by itself: ${words}`, isEvidence: true }];
+  const where = signature?.place.length ? ` in ${placeText(signature.place)}` : "";
+  return [{ atMs, kind: "member", actor: member, text: `${who} ends by itself${where}: ${words}`, isEvidence: true }];
 }
 
 /** A broken assertion or a recovered panic. */

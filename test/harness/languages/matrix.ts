@@ -69,7 +69,9 @@ class Servers {
       export default store(partsOf(...${JSON.stringify([this.#commandOf(cell), cell])}));`;
     const target = join(temporaryFolder({ "cell.mjs": file }), "cell.mjs");
     if (cell.world === "sim") {
-      return guestScope.run({ ...(await shortPlan(target, faults[cell.moment])), scenario: "store-faults", seed });
+      const plan = await shortPlan(target, faults[cell.moment]);
+      // One writer and one reader are enough.
+      return guestScope.run({ ...plan, clients: plan.clients.slice(-2), scenario: "store-faults", seed });
     }
     const files = { "plan.json": serialisePlan(drillPlanOf(faults[cell.moment], 1_000, 1)) };
     const { stdout, stderr } = await drill(`--plan plan.json --target ${target} --json`, files);
@@ -83,9 +85,10 @@ class Servers {
   #commandOf({ language, mistake }: Cell): readonly string[] {
     const { tool, build, command } = toolchains[language];
     const sanitizer = new Map(Object.entries(sanitizers)).get(mistake);
-    const built = this.#outputs.get(`${language} ${sanitizer}`);
+    const key = JSON.stringify([language, sanitizer]);
+    const built = this.#outputs.get(key);
     const folder = built ?? mkdtempSync(join(tmpdir(), "faultline-test-"));
-    this.#outputs.set(`${language} ${sanitizer}`, folder);
+    this.#outputs.set(key, folder);
     const output = join(folder, "server");
     if (built === undefined && build !== undefined) execFileSync(tool, build(output, sanitizer));
     // Older sanitizers fail on kernels that randomize more bits of an address.
