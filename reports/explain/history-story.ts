@@ -3,7 +3,6 @@
  * errors before it, and other calls if there are only a few, as in a shrunk run.
  */
 
-import { placeText } from "../../scenarios/log/places.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import { operationsIn } from "../../scenarios/findings/circumstances.ts";
 import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
@@ -11,6 +10,7 @@ import type { HistoryEvent, WatchReplyEvent } from "../../scenarios/history/hist
 import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
+import { placeText } from "../../scenarios/log/places.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
 import { durationText, secondsText } from "../html.ts";

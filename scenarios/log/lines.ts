@@ -135,7 +135,7 @@ function lineOfText(text: string): LogLine {
 
 /** Matches a line that continues the entry before it. */
 export const laterLine =
-  /^(?:$|\s|}$|goroutine \d|\S+\.go:\d+ \(0x|created by |\[signal |Caused by:|note: |stack backtrace:|Node\.js v|During handling of|The above exception)/;
+  /^(?:$|\s|}$|goroutine \d|\S+\.go:\d+ \(0x|created by |\[signal |Caused by:|note: |stack backtrace:|thread caused non-unwinding|Node\.js v|During handling of|The above exception)/;
 
 /** Whether the line belongs to a stack, and is no message of its own. */
 export const isStackLine = (line: string): boolean =>

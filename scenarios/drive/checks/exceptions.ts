@@ -15,6 +15,7 @@ import type { NodeEvent } from "../events.ts";
 import { isSuccess } from "../exit.ts";
 import { logMessageOf, reasonsOfEnd, shortened, stackOf } from "../logs/crash-log.ts";
 import type { End } from "../process-ends.ts";
+import { isCrash } from "../process-exit.ts";
 import { conclusionOf } from "./conclusion.ts";
 import type { NodeCheck } from "./row.ts";
 
@@ -25,6 +26,8 @@ interface LastWords {
   readonly node: string;
   readonly lines: ReadonlySet<string>;
   readonly reason: LogEntry | undefined;
+  /** A fault excuses the end, and so the run can hold. */
+  readonly isExcused: boolean;
 }
 
 /** Each node keeps its first violation of a kind. */
@@ -77,10 +80,12 @@ const lastWordsOf = (node: string, end: End): LastWords => ({
   node,
   lines: new Set(end.log.map(plainLineOf)),
   reason: reasonsOfEnd(end, end.log)[0],
+  isExcused: !isCrash(end.reason) && end.reason !== "ownFailure",
 });
 
 /** Whether the exception is the reason of that end. */
-function explains(entry: ExceptionEntry, { lines, reason }: LastWords): boolean {
+function explains(entry: ExceptionEntry, { lines, reason, isExcused }: LastWords): boolean {
+  if (isExcused && isBug(entry.exception)) return false;
   const written = entry.lines.filter((line) => line !== "");
   // An end has only the last lines of the log, and a dump of all goroutines can be longer.
   if (!lines.has(entry.lines[0]))

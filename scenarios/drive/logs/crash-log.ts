@@ -9,7 +9,7 @@ import { printable } from "../../log/identity.ts";
 import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
 import { codeFrameText, isHelper, type Place, placeOf, placeText } from "../../log/places.ts";
 import { nameInSignature } from "../../log/runtimes/c.ts";
-import { isBrokenConnection, isBug, isInterruption } from "../../log/runtimes/expected.ts";
+import { followsPanic, isBrokenConnection, isBug, isInterruption } from "../../log/runtimes/expected.ts";
 import type { CodeFrame } from "../../log/runtimes/runtime.ts";
 import { type EarlierSignature, earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import { isAssertionLine } from "../assertions.ts";
@@ -26,9 +26,16 @@ export function crashReasonIn(log: readonly string[]): string | undefined {
   return entry && shortened(entry.message || entry.lines.join(" "));
 }
 
+/** A panic that only follows from the one before it would give all bugs the same cause. */
+function withoutLaterPanics(entries: readonly LogEntry[]): LogEntry[] {
+  const follows = ({ exception }: LogEntry, position: number): boolean =>
+    exception !== undefined && followsPanic(exception) && entries[position - 1]?.exception !== undefined;
+  return entries.filter((entry, position) => !follows(entry, position));
+}
+
 /** The entry that says why the process has ended. */
 export const endingEntryIn = (log: readonly string[]): LogEntry | undefined =>
-  endReasonOf(entriesIn(ownLinesOf(log)))?.reason;
+  endReasonOf(withoutLaterPanics(entriesIn(ownLinesOf(log))))?.reason;
 
 /** Whether the process has ended because of a bug, such as a nil pointer or a broken assertion. */
 export function isRuntimeError(log: readonly string[]): boolean {
@@ -114,12 +121,13 @@ export function reasonsOfEnd({ status, logAgesMs }: Exit, written: readonly stri
     (entry.exception?.ends === "thread" ||
       (entry.exception?.ends === "process" && status.type === "code" && entry !== all.at(-1))) &&
     isOlder(entry, survivesAfterMs);
-  const found = endReasonOf(all.filter((entry) => !isSurvived(entry)));
+  const entries = withoutLaterPanics(all.filter((entry) => !isSurvived(entry)));
+  const found = endReasonOf(entries);
   if (found === undefined) return [];
   const { reason, isGuess } = found;
   if (status.type === "signal" && reason.exception?.ends !== "process") {
     // A signal gives a process no time to log, so only a runtime's report or a fatal line can explain one.
-    const isFatal = reason.level === "fatal" || (reason.exception?.ends === "thread" && reason === all.at(-1));
+    const isFatal = reason.level === "fatal" || (reason.exception?.ends === "thread" && reason === entries.at(-1));
     return isSignal(status, "SIGABRT") && isFatal && !isOlder(reason, survivesAfterMs) ? [reason] : [];
   }
   if (isGuess && all.every((entry) => isOlder(entry, lastWordsMs))) return [];

@@ -35,5 +35,7 @@ export const isInterruption = reports(
   /\b(?:KeyboardInterrupt|SystemExit|CancelledError|(?:Interrupted|ClosedByInterrupt)Exception)\b/,
 );
 
-/** Rust passes the panic of one thread on to those that join it or use its lock. The first panic decides. */
-export const followsPanic = reports(/: (?:PoisonError \{|Any \{|JoinError::Panic)/);
+/** Rust panics again if it cannot unwind, and in a thread that joins the failed one or uses its lock. */
+export const followsPanic = reports(
+  /: (?:PoisonError \{|Any \{|JoinError::Panic|panic in a (?:function that cannot unwind|destructor during cleanup))/,
+);

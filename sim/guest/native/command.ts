@@ -5,6 +5,7 @@
 import { accessSync, constants, existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
+import { stackVariables } from "../../../scenarios/log/runtimes/table.ts";
 import { sdkDirectory } from "./files/file-system.ts";
 import { O, type OpenFile } from "./files/open-file.ts";
 import type { Kernel } from "./kernel/kernel.ts";
@@ -18,7 +19,7 @@ import { processorVariables } from "./linux/x86-64.ts";
 export interface NativeCommand {
   readonly words: readonly string[];
   readonly variables?: ReadonlyMap<string, string>;
-  /** It also gets the variables with which the SDKs of Antithesis report assertions. */
+  /** It also gets the variables with which the SDKs of Antithesis report assertions, and runtimes print stacks. */
   readonly hasSdkOutput?: boolean | undefined;
   /** The real paths of programs that Faultline has compiled, by their names. */
   readonly builds?: ReadonlyMap<string, string>;
@@ -107,13 +108,13 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
   for (const [path, realPath] of command.shown ?? []) files.show(path, realPath);
   const path = builds.has(word) ? `${buildFolder}/${word}` : (real ?? word);
   const start = files.entryAt(files.root, directory);
-  const ofSdk = command.hasSdkOutput ? Object.entries(sdkVariablesOf(sdkDirectory)) : [];
+  const defaults = command.hasSdkOutput ? Object.entries({ ...stackVariables, ...sdkVariablesOf(sdkDirectory) }) : [];
   const image = imageFor(
     () =>
       imageOf((each) => files.entryAt(start, each), {
         path,
         words,
-        variables: [...new Map([...ofSdk, ...variables])].map((pair) => pair.join("=")),
+        variables: [...new Map([...defaults, ...variables])].map((pair) => pair.join("=")),
       }),
     word,
   );
