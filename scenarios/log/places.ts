@@ -12,7 +12,8 @@ const helper =
   /(?:^|[.:$_])(?:must\w*|check(?:State|Argument|NotNull)?|(?:server)?(?:assert|panic)\w*|fatal\w*|fail|die|bail|bug|abort|require|invariant|ensure|verify|errfinish|LogMessage\w*::\S+)$/i;
 
 /** Whether the frame only raises the failures of its callers. */
-export const isHelper = ({ function: name }: CodeFrame): boolean => name !== undefined && helper.test(name);
+export const isHelper = ({ function: name }: CodeFrame): boolean =>
+  name !== undefined && helper.test(name.replace(/(?<=\w)\(.*/, ""));
 
 /** Empty without frames. A helper stays a part of the place, because it can fail in several lines. */
 export function placeOf({ kind, frames, racesWith }: Pick<Exception, "kind" | "frames" | "racesWith">): Place {

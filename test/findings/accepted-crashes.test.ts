@@ -54,7 +54,7 @@ const exit: Exit = { status: statusOfCommand(1) };
 
 test.for<[string, Exit, { readonly [line: string]: number }]>([
   ["SIGSEGV at load+0x10", signalIn("SIGSEGV", "load", "main"), { "ERROR cannot find the config": 0 }],
-  ["SIGABRT at Log::load+0x10", signalIn("SIGABRT", "Log::load(int)", "main"), { "loaded the index": 50 }],
+  ["SIGABRT at Log::load(int)+0x10", signalIn("SIGABRT", "Log::load(int)", "main"), { "loaded the index": 50 }],
   ["SIGABRT at load+0x10 and die+0x10", signalIn("SIGABRT", "die", "load", "main"), {}],
   ["SIGABRT at load+0x10 and give_up+0x10", signalIn("SIGABRT", "give_up", "load", "main"), { "two leaders": 0 }],
   ["two leaders at load+0x10", signalIn("SIGABRT", "load", "main"), { "ERROR slow disk": 1, "FATAL two leaders": 0 }],

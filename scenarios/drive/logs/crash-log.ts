@@ -8,7 +8,6 @@ import { entriesIn, type LogEntry } from "../../log/entries.ts";
 import { printable } from "../../log/identity.ts";
 import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
 import { codeFrameText, isHelper, type Place, placeOf, placeText } from "../../log/places.ts";
-import { nameInSignature } from "../../log/runtimes/c.ts";
 import { followsPanic, isBrokenConnection, isBug, isInterruption } from "../../log/runtimes/expected.ts";
 import type { CodeFrame } from "../../log/runtimes/runtime.ts";
 import { type EarlierSignature, earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
@@ -131,6 +130,10 @@ export function reasonsOfEnd({ status, logAgesMs }: Exit, written: readonly stri
     return isSignal(status, "SIGABRT") && isFatal && !isOlder(reason, survivesAfterMs) ? [reason] : [];
   }
   if (isGuess && all.every((entry) => isOlder(entry, lastWordsMs))) return [];
+  // The lines after an uncaught exception are those of other threads, or of the shutdown that it has begun.
+  if (reason.exception !== undefined && reason.exception.ends !== "unknown") {
+    return [reason, ...found.others.filter(({ position }) => position < reason.position)];
+  }
   const leadMs = (agesMs?.[reason.position] ?? 0) + lastWordsMs;
   return [reason, ...found.others.filter((entry) => reason.exception !== undefined || !isOlder(entry, leadMs))];
 }
@@ -162,10 +165,9 @@ function placeOfEnd({ status, stack = [], logAgesMs }: Exit, reason: LogEntry | 
   });
 }
 
+/** The offset counts from the function, if there is one. */
 const codeFrameOf = ({ function: name, module, offset }: StackFrame): CodeFrame =>
-  name === undefined
-    ? { file: module, offset }
-    : { function: name.startsWith("<") || name.includes(".(") ? name : nameInSignature(name), offset };
+  name === undefined ? { file: module, offset } : { function: name, offset };
 
 function nativeLinesOf({ status, program, stack, fault, lastCalls }: Exit): string[] {
   if (stack === undefined) return [];
