@@ -202,3 +202,12 @@ test("the end of a wrapper has the program, the sender and the stack of its serv
 test("a standard error that passes through a pipe is in the log once", async () => {
   expect((await simulated(["ls missing 2>&1 | tee copy"])).lines).toEqual([expect.stringContaining("missing")]);
 });
+
+test.for(["/dev/stdout", "/dev/null"])(
+  "the head of a JVM's crash report is in the log once, with its output in %s",
+  async (output) => {
+    const head = "echo '#'; echo '# SIGSEGV'; echo '#'";
+    const { lines } = await simulated([`{ ${head}; } >${output}; { ${head}; echo Events; } >hs_err_pid$$.log`]);
+    expect(lines).toEqual(["#", "# SIGSEGV", "#"]);
+  },
+);

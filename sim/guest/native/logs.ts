@@ -22,6 +22,8 @@ interface Writer {
   readonly lines: string[];
   /** Only a command has them: its own lines, and those of its descendants. */
   readonly familyLines: string[];
+  /** A JVM prints the head of its crash report before it writes the file, but its output may lead nowhere. */
+  hasPrintedHead?: boolean;
 }
 
 type Reader = Pick<Launch, "onLine" | "onAssertion" | "isLogFile">;
@@ -44,12 +46,14 @@ export class ProcessLogs {
   /** Takes each write of each process. */
   note(process: Process, { descriptor, file, bytes }: Written): void {
     const path = file instanceof DiskFile ? file.entry.path : undefined;
-    const { log, sdk, lines } = this.#writerOf(process);
+    const writer = this.#writerOf(process);
+    const { log, sdk, lines } = writer;
     if (path === sdkPath) this.#report(sdk.add(descriptor, bytes));
     else if (path?.endsWith(`/hs_err_pid${process.id}.log`)) {
-      // The JVM also prints the head of this file. The rest lists exceptions that it has handled.
+      // Only the head of this file counts, because the rest lists exceptions that the JVM has handled.
+      writer.hasPrintedHead ??= lines.at(-1)?.startsWith("#") === true;
       for (const line of log.add(descriptor, bytes))
-        if (line.startsWith("# ") && !lines.includes(line)) this.#log(process, line);
+        if (line.startsWith("#") && !writer.hasPrintedHead) this.#log(process, line);
     } else if (file instanceof Output || descriptor === standardError || this.#isLogFile(process, file)) {
       const isPiped = !(file instanceof Output || file instanceof NamedFile);
       for (const line of log.add(descriptor, bytes)) this.#log(process, line, isPiped);
