@@ -14,28 +14,57 @@ export interface Endpoint {
   readonly port: number | undefined;
 }
 
-/**
- * Makes the call with a new client, and returns the names of the other nodes that it contacts before its own node has
- * sent anything. Only one such call may be in progress.
- */
-export async function detoursOf({ store, node: own, nodes, invoke, limitMs }: TracedCall): Promise<readonly string[]> {
-  const detours = new Set<string>();
+/** The contacts of one function of the file. */
+class Route {
+  /** The other nodes that it has contacted before its own node had sent anything. */
+  readonly detours = new Set<string>();
   /** The sockets that lead to its own node, with the bytes that they had read before. */
-  const ownSockets = new Map<Socket, number>();
-  const isOfCall = new AsyncLocalStorage<true>();
-  const stopWatching = watchSockets((socket, endpoint) => {
-    const node = isOfCall.getStore() && nodes.find((each) => listensAt(each, endpoint));
-    if (node === own) ownSockets.set(socket, ownSockets.get(socket) ?? socket.bytesRead);
-    else if (node && [...ownSockets].every(([{ bytesRead }, before]) => bytesRead === before)) detours.add(node.name);
+  readonly #own = new Map<Socket, number>();
+
+  get isEmpty(): boolean {
+    return this.detours.size + this.#own.size === 0;
+  }
+
+  noteOwn(socket: Socket): void {
+    if (!this.#own.has(socket)) this.#own.set(socket, socket.bytesRead);
+  }
+
+  noteOther(name: string): void {
+    if ([...this.#own].every(([{ bytesRead }, before]) => bytesRead === before)) this.detours.add(name);
+  }
+}
+
+/**
+ * Makes the write with a new client, and returns the names of the other nodes that it contacts before its own node has
+ * answered. There are none if its own node gets the key, because a client may also ping all nodes. Only one such call
+ * may be in progress.
+ */
+export async function detoursOf({
+  store,
+  node: own,
+  nodes,
+  invoke,
+  key,
+  limitMs,
+}: TracedCall): Promise<readonly string[]> {
+  const [ofConnect, ofCall] = [new Route(), new Route()];
+  const routes = new AsyncLocalStorage<Route>();
+  let hasArrived = false;
+  const stopWatching = watchSockets((socket, endpoint, sent) => {
+    const node = nodes.find((each) => listensAt(each, endpoint));
+    if (node === own) routes.getStore()?.noteOwn(socket);
+    else if (node !== undefined) routes.getStore()?.noteOther(node.name);
+    hasArrived ||= node === own && sent?.includes(key) === true;
   });
-  const client = isOfCall.run(true, async () => store.connect(own, nodes));
-  const call = isOfCall.run(true, async () => invoke(await client));
+  const client = routes.run(ofConnect, async () => store.connect(own, nodes));
+  const call = routes.run(ofCall, async () => invoke(await client));
   // The caller has seen this call fail already, so only its route matters here.
   await Promise.race([Promise.allSettled([call]), new Promise((resolve) => setTimeout(resolve, limitMs))]);
   stopWatching();
-  isOfCall.disable();
+  routes.disable();
   void Promise.allSettled([client.then((connected) => store.close?.(connected))]);
-  return [...detours];
+  // A call that has sent nothing still waits for the connection.
+  return hasArrived ? [] : [...(ofCall.isEmpty ? ofConnect : ofCall).detours];
 }
 
 const listensAt = ({ name, host, ports }: StoreNode, endpoint: Endpoint): boolean =>
@@ -43,17 +72,25 @@ const listensAt = ({ name, host, ports }: StoreNode, endpoint: Endpoint): boolea
   Object.values(ports).some((port) => port === endpoint.port);
 
 /** Reports each new connection, and each write, because a pool reuses its sockets. Returns the function that ends this. */
-function watchSockets(onContact: (socket: Socket, endpoint: Endpoint) => void): () => void {
+function watchSockets(onContact: (socket: Socket, endpoint: Endpoint, sent?: Buffer) => void): () => void {
   const { connect, write } = Socket.prototype;
+  // A socket knows its peer only once it is connected.
+  const dialed = new Map<Socket, Endpoint>();
   Socket.prototype.connect = new Proxy(connect, {
     apply(original, socket: Socket, args: unknown[]) {
-      onContact(socket, dialedBy(args));
+      const endpoint = dialedBy(args);
+      dialed.set(socket, endpoint);
+      onContact(socket, endpoint);
       return Reflect.apply(original, socket, args);
     },
   });
   Socket.prototype.write = new Proxy(write, {
-    apply(original, socket: Socket, args: unknown[]) {
-      onContact(socket, { host: socket.remoteAddress, port: socket.remotePort });
+    apply(original, socket: Socket, args: [string | Uint8Array]) {
+      onContact(
+        socket,
+        dialed.get(socket) ?? { host: socket.remoteAddress, port: socket.remotePort },
+        Buffer.from(args[0]),
+      );
       return Reflect.apply(original, socket, args);
     },
   });

@@ -97,7 +97,10 @@ export interface Overrun {
   readonly limitMs: number;
   /** From the beginning of the limit to the success, or to the last attempt. */
   readonly waitedMs: number;
+  readonly attempts: number;
   readonly hasRecovered: boolean;
+  /** The longest call that has succeeded, if it took more than the limit of a call. */
+  readonly slowCallMs?: number | undefined;
 }
 
 export interface TestResult {

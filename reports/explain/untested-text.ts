@@ -42,7 +42,8 @@ export function linesOfUntestedReasons(
 ): string[] {
   const isOnlyCounted = ({ kind, isRequired, isLasting }: Untested): boolean =>
     !isRequired && !isLasting && (kind === "check" || (isSearch && (kind === "fault" || kind === "setting")));
-  const isProblem = ({ reason }: Untested): boolean => problems.some(({ text }) => text.endsWith(reason));
+  const isProblem = ({ reason }: Untested): boolean =>
+    problems.some((problem) => (problem.reason ?? problem.check?.detail) === reason);
   return verdict === "violated" ? [] : linesOfUntested(untested.filter((it) => !isOnlyCounted(it) && !isProblem(it)));
 }
 

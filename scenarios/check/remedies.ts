@@ -10,8 +10,8 @@ export const remediesOf = ({ limitRemedy, remedy }: Violation): string[] => [lim
 export function withRemedies(check: CheckResult, advised: (violation: Violation) => Violation): CheckResult {
   const violations = check.violations.map(advised);
   const [first, ...others] = violations;
-  if (first === undefined || check.verdict !== "violated" || remediesOf(first).length === 0)
-    return { ...check, violations };
+  const isAffected = [first, check.violations[0]].some((it) => it !== undefined && remediesOf(it).length > 0);
+  if (first === undefined || check.verdict !== "violated" || !isAffected) return { ...check, violations };
   const more = others.length > 0 ? ` (and ${others.length} more)` : "";
   return { ...check, violations, detail: [first.text + more, ...remediesOf(first)].join("; ") };
 }

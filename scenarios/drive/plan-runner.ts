@@ -9,12 +9,13 @@ import type { Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { Later } from "../later.ts";
 import type { PlannedClient } from "../plan/plan.ts";
+import { callMsOf } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
 import { ClientLinks, type LinkOptions } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/sessions.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
 import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
-import type { OnMissedLimit } from "./run-on.ts";
+import { type OnMissedLimit, patience } from "./run-on.ts";
 import { launch, type Work, waitFor } from "./work.ts";
 
 export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "clientsOf"> {
@@ -239,18 +240,19 @@ export class PlanRunner {
   }
 
   *#readsAll(): Work<boolean> {
-    const { isStale } = yield* this.#read();
+    const { isStale } = yield* this.#read(undefined, patience);
     return this.#missing.length === 0 && !isStale;
   }
 
   /** Another store may need as long for each of its nodes as for its first write. */
-  #read(restarted?: readonly string[]): Work<EndOfReads> {
+  #read(restarted: readonly string[] | undefined, timeFactor = 1): Work<EndOfReads> {
     const world = this.#world;
     const mustAgree = world.plan.audits?.includes("agreement");
     // Any member may forward its calls to a node that serves no clients, so all are read after such a restart.
     const positions = restarted?.map((name) => world.members.indexOf(name));
     const how = {
       ...world.finalReads,
+      callMs: timeFactor * callMsOf(world.finalReads),
       // A plan without audits begins its reads at the first member, as when it was recorded.
       ...(world.plan.audits === undefined && { likelyLeader: undefined }),
       ...{ mustAgree, restarted: positions?.includes(-1) ? undefined : positions },

@@ -30,9 +30,9 @@ export function* runOn(
   { rule, sinceMs, limitMs, attempt }: MissedLimit,
   { nowMs, later }: { readonly nowMs: () => number; readonly later: Later },
 ): Work<Overrun> {
-  for (; ; yield* sleep(later, Math.ceil(limitMs / attemptsPerLimit))) {
+  for (let attempts = 1; ; attempts++, yield* sleep(later, Math.ceil(limitMs / attemptsPerLimit))) {
     const hasRecovered = yield* attempt();
     const waitedMs = Math.ceil(nowMs() - sinceMs);
-    if (hasRecovered || waitedMs >= patience * limitMs) return { rule, limitMs, waitedMs, hasRecovered };
+    if (hasRecovered || waitedMs >= patience * limitMs) return { rule, limitMs, waitedMs, attempts, hasRecovered };
   }
 }

@@ -48,6 +48,8 @@ export interface Problem {
   readonly name: "unseen" | "complete" | "all shards" | "faults" | "undecided" | "untested";
   readonly verdict: "violated" | "unknown";
   readonly text: string;
+  /** That of its entry in the list of what was not tested, if it has one. */
+  readonly reason?: string;
   /** For "undecided": the check, in a run whose violations have known causes. */
   readonly check?: CheckResult;
 }
@@ -152,7 +154,7 @@ const unseenOf = ({ runs, missedPoints = [] }: Work): Problem[] =>
 /** What the command was asked to do and did not, as a problem and as an entry of the list. */
 function gapsOf({ planned = 0, wasInterrupted, missingShards, faultsMade, untested = [] }: Work, total: number) {
   const gapOf = (name: Problem["name"], entry: Untested, text = entry.reason) => ({
-    problem: { name, verdict: "unknown", text } satisfies Problem,
+    problem: { name, verdict: "unknown", text, reason: entry.reason } satisfies Problem,
     entry: { ...entry, isRequired: true } satisfies Untested,
   });
   const gaps = untested

@@ -50,14 +50,33 @@ export function remedyFor(
 /** Returns the run with the result of running on in each violation of that rule. The verdict stays. */
 export function withOverrun<Run extends Pick<RunResult, "checks">>(run: Run, overrun: Overrun | undefined): Run {
   if (overrun === undefined) return run;
-  const { rule, limitMs, waitedMs, hasRecovered } = overrun;
-  const field = rule === "shutdown-late" ? "stopMs" : "startMs";
-  const remedy = hasRecovered
-    ? `the server is slow, but not stuck: when the simulator ran on, it succeeded within ${waitedMs} ms, and the limit is ${limitMs} ms. If that is acceptable, write limits: { ${field}: ${limitFor(waitedMs)} } in the store file`
-    : `the server is stuck, and not only slow: when the simulator ran on, it still failed after ${waitedMs} ms, ${patience} times the limit`;
-  const explained = (violation: Violation): Violation =>
-    violation.rule === rule ? { ...violation, limitRemedy: remedy } : violation;
+  // The guesses at the other limits of the run could contradict what is known now.
+  const explained = ({ limitRemedy, ...violation }: Violation): Violation =>
+    violation.rule === overrun.rule
+      ? { ...violation, limitRemedy: overrunText(overrun) }
+      : { ...violation, ...(limitRemedy && violation.followsDiskError && { limitRemedy }) };
   return { ...run, overrun, checks: run.checks.map((check) => withRemedies(check, explained)) };
+}
+
+function overrunText({ rule, limitMs, waitedMs, attempts, hasRecovered, slowCallMs }: Overrun): string {
+  if (!hasRecovered) {
+    return `the server is stuck, and not only slow: when the simulator ran on, it still failed after ${waitedMs} ms, ${patience} times the limit`;
+  }
+  const isLate = attempts > 1 || slowCallMs === undefined;
+  const needs = [
+    ...(isLate
+      ? [
+          {
+            field: rule === "shutdown-late" ? "stopMs" : "startMs",
+            ms: waitedMs,
+            text: `it succeeded within ${waitedMs} ms instead of ${limitMs} ms`,
+          },
+        ]
+      : []),
+    ...(slowCallMs === undefined ? [] : [{ field: "callMs", ms: slowCallMs, text: `a call took ${slowCallMs} ms` }]),
+  ];
+  const limits = needs.map(({ field, ms }) => `${field}: ${limitFor(ms)}`).join(", ");
+  return `the server is slow, but not stuck: when the simulator ran on, ${needs.map(({ text }) => text).join(", and ")}. If that is acceptable, write limits: { ${limits} } in the store file`;
 }
 
 /**

@@ -21,6 +21,8 @@ interface Context {
 /** A call that a world makes with a new client, to see which nodes that client contacts. */
 export interface TracedCall extends Pick<Context, "store" | "node" | "nodes"> {
   readonly invoke: (client: unknown) => unknown;
+  /** No other call has this text. */
+  readonly key: string;
   readonly limitMs: number;
 }
 
@@ -79,10 +81,10 @@ const rows = {
   restore: withClient(({ store, client, node, nodes }) => store.restore?.(client, node, nodes), notFalse),
   detours: {
     ...withClient(
-      (context, { method, args }: Invocation<WorkloadMethod>, limitMs: number) =>
+      (context, { method, args }: Invocation<WorkloadMethod>, given: Pick<TracedCall, "key" | "limitMs">) =>
         context.detoursOf?.({
           ...context,
-          limitMs,
+          ...given,
           invoke: (client) => ofWorkloads[method].invoke({ ...context, client }, ...args),
         }),
       (result) => result,

@@ -168,18 +168,18 @@ export class StoreServer implements Server {
   }
 
   *#detoursOf(node: number): Work<readonly string[]> {
-    const limitMs = callMsOf(this.store.limits);
+    const [key, limitMs] = [`${probeKey}route`, callMsOf(this.store.limits)];
     const result = yield* ask(this.#world, 2 * limitMs, node, {
       method: "detours",
-      args: [this.#nextWrite(), limitMs],
+      args: [this.#nextWrite(key), { key, limitMs }],
     });
     return "value" in result && Array.isArray(result.value) ? result.value : [];
   }
 
-  #nextWrite() {
+  #nextWrite(name = probeKey) {
     const [{ has }, { keyOf = (key: string) => key }, mark] = [this.store, this.#world, `a${++this.#writes}`];
     // A compare-and-set certainly writes only if its key is new.
-    const key = has.includes("compareAndSet") && !has.includes("write") ? keyOf(probeKey + mark) : this.#probeKey;
+    const key = keyOf(has.includes("compareAndSet") && !has.includes("write") ? name + mark : name);
     const [write] = probesOf(this.store, key, mark).rewrites;
     assert(write !== undefined, "no check writes at a store that has no probe");
     return write;

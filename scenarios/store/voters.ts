@@ -1,6 +1,6 @@
 /*
- * Finds out in the trial whether each majority of a store can take writes. If only some can, although no fault has come
- * before, the file has nodes that do not vote. The check `majority` would take each of them for a stuck follower.
+ * Finds out in the trial whether a store has nodes that do not vote, such as two of five. The check `majority` would take
+ * each of them for a stuck follower.
  */
 import { type AuditedServer, askAgainMs } from "../drive/checks/audited.ts";
 import { callsAbsentNode } from "../drive/checks/majority.ts";
@@ -17,23 +17,42 @@ interface VotersWorld extends Pick<Means, "machines" | "server"> {
 }
 
 /**
- * Pauses each largest minority without the leader, and writes. Returns undefined if all of these writes succeed. It also
- * does so if none succeeds, because a store that needs each node must say so in its file.
+ * Pauses each largest minority without the leader, and writes. Nodes that do not vote let only some of these writes
+ * succeed. A single point of failure does so too, so the store must also work without any one follower.
  */
 export function* whyNoFailover(world: VotersWorld): Work<Baseline["withoutFailover"]> {
-  const { server, machines } = world;
+  const {
+    server,
+    machines: { names },
+  } = world;
   if (!server.needsOnlyMajority || !server.survivesPauses || server.whyNoWrite !== undefined) return undefined;
-  const leader = machines.names[(yield* server.leader()) ?? -1];
-  const outcomes = new Set<boolean>();
-  for (const nodes of leader === undefined ? [] : majoritiesWith(leader, machines.names, server)) {
-    const paused = machines.names.filter((name) => !nodes.includes(name) && machines.pause(name));
-    const hasWritten = yield* writesAmong(nodes, world);
-    const isOfClient = !hasWritten && (yield* callsAbsentNode(nodes, world));
-    for (const name of paused) machines.resume(name);
-    if (isOfClient) return "detours";
-    if (outcomes.add(hasWritten).size > 1) return "nonVoters";
+  const leader = names[(yield* server.leader()) ?? -1];
+  if (leader === undefined) return undefined;
+  const majorities = majoritiesWith(leader, names, server);
+  const isSpare = (name: string): boolean => majorities.some((nodes) => !nodes.includes(name));
+  for (const spare of names.filter(isSpare)) {
+    const outcome = yield* writeWithOnly(
+      names.filter((name) => name !== spare),
+      world,
+    );
+    if (outcome !== "written") return outcome === "detours" ? outcome : undefined;
+  }
+  const outcomes = new Set<string>();
+  for (const nodes of majorities.filter(({ length }) => length < names.length - 1)) {
+    const outcome = yield* writeWithOnly(nodes, world);
+    if (outcome === "detours") return outcome;
+    if (outcomes.add(outcome).size > 1) return "nonVoters";
   }
   return undefined;
+}
+
+function* writeWithOnly(nodes: readonly string[], world: VotersWorld): Work<"written" | "refused" | "detours"> {
+  const { machines } = world;
+  const paused = machines.names.filter((name) => !nodes.includes(name) && machines.pause(name));
+  const hasWritten = yield* writesAmong(nodes, world);
+  const isOfClient = !hasWritten && (yield* callsAbsentNode(nodes, world));
+  for (const name of paused) machines.resume(name);
+  return hasWritten ? "written" : isOfClient ? "detours" : "refused";
 }
 
 /** Returns each set of nodes that has the leader, must take writes, and can spare no node. */

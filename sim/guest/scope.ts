@@ -62,7 +62,9 @@ async function explain(plan: Plan): Promise<RunResult> {
       const stuck = ending.processes.filter(
         (it) => silent.includes(it.name) || blockedFunctionsOf(it, usual).some((name) => awaited.includes(name)),
       );
-      const texts = stuck.map((process) => blockedText(process, usual));
+      const texts = stuck
+        .filter(({ goroutines }) => goroutines.length > 0)
+        .map((process) => blockedText(process, usual));
       const trace = ending.trace.filter(({ isRoutine, isLog }) => isLog ?? !isRoutine);
       const recorder = plan.store === undefined ? undefined : world.trace;
       return {

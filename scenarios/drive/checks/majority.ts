@@ -10,7 +10,7 @@ import { Signal, sleep, type Work, waitFor } from "../work.ts";
 import { askAgainMs, takesWrite } from "./audited.ts";
 import { calmNodesOf } from "./calm-nodes.ts";
 import { type Conclusion, conclusionOf, notTested } from "./conclusion.ts";
-import type { AuditWorld, NodeCheck, Observer } from "./row.ts";
+import type { AuditWorld, NodeCheck, Observer, RunEnd } from "./row.ts";
 
 /** Without its part `failover`, it writes only while all nodes are connected. */
 export const majority: NodeCheck<"machines" | "server"> = {
@@ -45,7 +45,8 @@ export class MajorityAudit implements Observer {
   #violation: Violation | undefined;
   /** Set once the client has called a node that was away. From then on, the check writes only with all nodes. */
   #gap: Untested | undefined;
-  #judged = 0;
+  /** The periods in which a write has succeeded. */
+  readonly #passed: Period[] = [];
   #isOver = false;
   #hasNeededFollowers = false;
 
@@ -53,14 +54,18 @@ export class MajorityAudit implements Observer {
     this.#world = world;
   }
 
-  conclude(): Conclusion {
+  conclude({ history }: Pick<RunEnd, "history">): Conclusion {
     const conclusion = conclusionOf({
       violations: this.#violation === undefined ? [] : [this.#violation],
-      judged: this.#judged,
-      evidence: `connected nodes took a write in each of ${this.#judged} periods without a fault`,
+      judged: this.#passed.length + Number(this.#violation !== undefined),
+      evidence: `connected nodes took a write in each of ${this.#passed.length} periods without a fault`,
       lack: "no period between two faults was long enough for a write",
     });
-    return { ...conclusion, gaps: this.#gap === undefined ? [] : [this.#gap] };
+    if (this.#gap !== undefined) return { ...conclusion, gaps: [this.#gap] };
+    if (!this.#world.server.needsOnlyMajority || conclusion.type === "violated") return conclusion;
+    if (this.#passed.some((period) => lacksLeader(period, history))) return { ...conclusion, parts: ["failover"] };
+    const reason = "no leader was away long enough for the check majority to demand a write without it; search longer";
+    return { ...conclusion, gaps: [{ kind: "check", name: "failover", reason }] };
   }
 
   /** Waits while the writes fail. Returns false if they have failed for the whole time limit. */
@@ -135,7 +140,7 @@ export class MajorityAudit implements Observer {
       const error = yield* server.writeAt(machines.names.indexOf(writers[turn % writers.length] ?? ""));
       if (!period.isCalm()) break;
       if (error === undefined || nowMs() > period.sinceMs + boundMs) {
-        if (error === undefined) this.#judged += 1;
+        if (error === undefined) this.#passed.push(period);
         else yield* this.#blame(period, error);
         break;
       }
@@ -155,7 +160,6 @@ export class MajorityAudit implements Observer {
       this.#gap = detourGap;
       return;
     }
-    this.#judged += 1;
     this.#violation = violation;
     const positions = writers.map((name) => machines.names.indexOf(name));
     yield* missed({
@@ -165,6 +169,13 @@ export class MajorityAudit implements Observer {
       attempt: () => takesWrite(server, positions),
     });
   }
+}
+
+/** Whether the last node that had claimed to lead was away in that period. */
+function lacksLeader({ nodes, sinceMs }: Period, history: RunEnd["history"]): boolean {
+  const claims = history.filter((event) => event.type === "role").filter(({ role }) => role === "leader");
+  const last = claims.findLast(({ atMs }) => atMs <= sinceMs);
+  return last !== undefined && !nodes.includes(last.member);
 }
 
 /** What a run lists in place of a violation, if the client is to blame. */

@@ -33,6 +33,8 @@ export interface GuestServer extends Server {
   begin(): void;
   /** Brings the `belief` of each node up to date. Absent: it always is. */
   learnRoles?(): Work;
+  /** Returns the time of the longest successful call since the last request, if it has exceeded the limit of a call. */
+  takeSlowCallMs?(): number | undefined;
   /** How a trace reads the connections to that port. Undefined: it leaves them out. */
   decoderOf(port: number): Decoder | undefined;
 }

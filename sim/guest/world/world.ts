@@ -222,7 +222,9 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   *#missed(limit: MissedLimit, runsOnAfter: string | undefined): Work {
     this.missedRules.push(limit.rule);
     if (limit.rule !== runsOnAfter) return;
-    this.overrun = yield* runOn(limit, { nowMs: this.nowMs, later: this.timeline.later });
+    this.server.takeSlowCallMs?.();
+    const overrun = yield* runOn(limit, { nowMs: this.nowMs, later: this.timeline.later });
+    this.overrun = { ...overrun, slowCallMs: this.server.takeSlowCallMs?.() };
     this.isStopped = true;
   }
 

@@ -13,7 +13,8 @@ describe.skipIf(noGo)(`in a drill${noGo ? ` (${noGo})` : ""}`, { timeout: buildM
 
   test.each([
     [{ follower: "stops-helping" }, "violated", undefined],
-    [{ follower: "never-helps" }, "holds", expect.stringContaining("only some majorities")],
+    [{ follower: "never-helps" }, "violated", undefined],
+    [{ follower: "never-helps", nodes: "5" }, "holds", expect.stringContaining("only some majorities")],
     [{ follower: "helps", order: "fixed" }, "holds", expect.stringContaining("went to a node that was paused")],
   ])("a cluster with %j: %s", async (settings, expected, reason) => {
     const { verdict, untested } = await runIn("drill", { settings, faults: restartOf("n2"), audits: ["majority"] });

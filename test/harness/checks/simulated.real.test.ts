@@ -32,6 +32,16 @@ describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: bu
     expect(await remedyOf(`${flaw}-slow`)).toMatch(/^the server is slow.*within (?:[34]\d|2)\d{3} ms.*limits: /);
   });
 
+  test.each(["slow-reads", "slow-writes"])(
+    "a server with %s after a restart is told to raise only callMs",
+    async (flaw) => {
+      const { checks } = await runIn("wasm", { settings: { flaw } });
+      expect(checks.find(({ verdict }) => verdict === "violated")?.detail).toMatch(
+        /took 120\d\d ms.*limits: \{ callMs: 25000 \}/,
+      );
+    },
+  );
+
   test("majority is not tested if the file has no write for it", async () => {
     const { untested } = await runIn("wasm", { audits: ["majority"], settings: { workload: "single-model" } });
     expect(untested).toContainEqual(
@@ -42,17 +52,25 @@ describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: bu
   test.each([
     [{ follower: "helps" }, "holds", false],
     [{ follower: "stops-helping" }, "violated", false],
+    [{ follower: "stops-helping", order: "pings-all" }, "violated", false],
     [{ follower: "helps", order: "fixed" }, "holds", true],
   ])("a cluster with %j: %s; the client is blamed: %s", async (settings, expected, isOfClient) => {
     const { verdict, untested } = await runIn("wasm", { settings, faults: restartOf("n2"), audits: ["majority"] });
-    expect([verdict, untested?.some(({ name }) => name === "failover")]).toEqual([expected, isOfClient]);
+    expect([verdict, untested?.some(({ name, isLasting }) => name === "failover" && isLasting)]).toEqual([
+      expected,
+      isOfClient,
+    ]);
   });
 
   test.each([
     [{ flaw: "slow-start" }, 0, /is slow, but not stuck, so its runs get limits: \{ startMs: 6\d000 \}/],
     [{ flaw: "slow-calls" }, 0, /its runs get limits: \{ callMs: 7000/],
     [{ flaw: "slow-start", startMs: "9000" }, 2, /needs more than its startMs of 9000; raise it to 6\d000/],
-    [{ follower: "never-helps" }, 0, /untested check failover: even without faults, only some majorities take writes/],
+    [
+      { follower: "never-helps", nodes: "5" },
+      0,
+      /untested check failover: even without faults, only some majorities take writes/,
+    ],
     [{ except: "fillDisk" }, 0, /untested fault fillDisk: the store file excludes it: a test says so\n/],
   ])("a command on %j ends with %i", (settings, code, line) => {
     const file = `import { at, scenario } from "faultline";

@@ -100,7 +100,7 @@ describe("the audit of each follower", () => {
     const audited = new MajorityAudit(world);
     launch(audited.afterFinalReads());
     clock.run();
-    return { checks: resultsOf("audit", audited.conclude()).checks, paused: [...paused] };
+    return { checks: resultsOf("audit", audited.conclude({ history: [] })).checks, paused: [...paused] };
   }
 
   test("holds after one write with each", () => {
@@ -157,11 +157,19 @@ describe("the audit of a majority", () => {
     }
     launch(plan());
     clock.run();
-    return { next, checks: resultsOf("audit", audited.conclude()).checks };
+    return { next, audited, checks: resultsOf("audit", audited.conclude({ history: [] })).checks };
   }
 
   test("does not delay the faults of a cluster that works", () => {
     expect(audit(0)).toMatchObject({ next: { atMs: 3_000, isMade: true }, checks: [{ verdict: "holds", judged: 1 }] });
+  });
+
+  test.each([
+    ["n3", { parts: ["failover"] }],
+    ["n2", { gaps: [{ name: "failover" }] }],
+  ])("has evidence of a failover only if the absent node has led: %s", (member, expected) => {
+    const history = [{ type: "role", atMs: 0, member, role: "leader", term: 1 }] as const;
+    expect(audit(0).audited.conclude({ history })).toMatchObject(expected);
   });
 
   test("holds the next fault back until a slow cluster works", () => {
@@ -187,7 +195,10 @@ describe("the audit of a majority", () => {
   });
 
   test("leaves a store alone that needs all its nodes", () => {
-    expect(audit(Infinity, { writersAmong: () => [] })).toEqual({ next: { atMs: 3_000, isMade: true }, checks: [] });
+    expect(audit(Infinity, { writersAmong: () => [] })).toMatchObject({
+      next: { atMs: 3_000, isMade: true },
+      checks: [],
+    });
   });
 });
 

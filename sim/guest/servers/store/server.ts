@@ -5,6 +5,7 @@
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import { callMsOf } from "../../../../scenarios/session/final.ts";
 import { retryMs } from "../../../../scenarios/store/readiness.ts";
 import { failoverMsOf } from "../../../../scenarios/store/search/store-scenario.ts";
 import { textsOfSettings } from "../../../../scenarios/store/settings.ts";
@@ -34,6 +35,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly origin: GuestServer["origin"];
   readonly untested: StoreParts["untested"];
   readonly #stage: Stage;
+  readonly #slowCallsMs: number[];
   readonly #roles: Roles | undefined;
 
   constructor(stage: Stage, { target, facts, file, call, untested, ...parts }: StoreParts) {
@@ -42,10 +44,19 @@ export class GuestStore extends StoreServer implements GuestServer {
       const node = parts.nodes[position];
       return node === undefined ? [] : new StoreNode(stage, planned, { ...node, stopMs: facts.limits?.stopMs });
     });
+    const slowCallsMs: number[] = [];
+    const timedCall: StoreCall = (method, node, args, done) => {
+      const beganMs = timeline.nowMs;
+      return call(method, node, args, (result) => {
+        const tookMs = Math.ceil(timeline.nowMs - beganMs);
+        if ("value" in result && tookMs > callMsOf(facts.limits)) slowCallsMs.push(tookMs);
+        done(result);
+      });
+    };
     super(facts, {
       ...{
         file,
-        call,
+        call: timedCall,
         random,
         names: nodes.map(({ name }) => name),
         nowMs: () => timeline.nowMs,
@@ -54,6 +65,7 @@ export class GuestStore extends StoreServer implements GuestServer {
       isRunning: (position) => nodes[position]?.isRunning === true,
     });
     this.#stage = stage;
+    this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;
     this.origin = { target, tested: testedOf(target, plan), startRevision: unreported };
     this.untested = untested;
@@ -86,6 +98,10 @@ export class GuestStore extends StoreServer implements GuestServer {
 
   *learnRoles(): Work {
     if (this.#roles !== undefined) yield* this.#roles.learn();
+  }
+
+  takeSlowCallMs(): number | undefined {
+    return this.#slowCallsMs.length === 0 ? undefined : Math.max(...this.#slowCallsMs.splice(0));
   }
 
   decoderOf(): Decoder {

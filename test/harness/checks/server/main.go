@@ -113,6 +113,9 @@ func serve(connection net.Conn) {
 	if flaw == "slow-calls" {
 		time.Sleep(3 * time.Second)
 	}
+	if has("slow-reads") && request.Value == nil || has("slow-writes") && request.Value != nil {
+		time.Sleep(12 * time.Second)
+	}
 	if result, err := answer(request); err != nil {
 		fmt.Fprint(connection, err)
 	} else {

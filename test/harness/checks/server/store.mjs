@@ -1,5 +1,5 @@
 /*
- * The store file of main.go. With `follower`, n3 leads two followers, and n2 gets that flaw.
+ * The store file of main.go. With `follower`, the last node leads, and n2 and n4 get that flaw.
  */
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
@@ -18,7 +18,8 @@ const workloads = {
 };
 const flaw = setting("flaw", "none");
 const follower = setting("follower", ["none", "helps", "never-helps", "stops-helping"]);
-const order = setting("order", ["own-first", "fixed"]);
+const size = Number(setting("nodes", follower === "none" ? "1" : "3"));
+const order = setting("order", ["own-first", "fixed", "pings-all"]);
 const except = setting("except", "");
 const addressOf = ({ host, ports }) => `${host}:${ports.client}`;
 
@@ -34,7 +35,7 @@ async function send([{ host, ports }, ...others], call) {
 export default store({
   ...workloads[setting("workload", Object.keys(workloads))],
   go: { checked: "." },
-  nodes: follower === "none" ? 1 : 3,
+  nodes: size,
   ports: ["client"],
   failoverMs: 100,
   except: except === "" ? {} : { [except]: "a test says so" },
@@ -42,9 +43,14 @@ export default store({
   start: (node, nodes) =>
     node.id === nodes.length
       ? ["checked", flaw, node.directory, ...[node, ...nodes.slice(0, -1)].map(addressOf)]
-      : ["checked", node.id === 2 ? follower : "helps", node.directory, addressOf(node)],
-  connect: (node, nodes) => ({ send: (call) => send(order === "fixed" ? nodes : [node, nodes.at(-1)], call) }),
+      : ["checked", node.id % 2 === 0 ? follower : "helps", node.directory, addressOf(node)],
+  connect: (node, nodes) => ({
+    send(call) {
+      if (order === "pings-all") Promise.allSettled(nodes.map((each) => send([each], { key: "ready" })));
+      return send(order === "fixed" ? nodes : [node, nodes.at(-1)], call);
+    },
+  }),
   isReady: (_client, node) => send([node], { key: "ready" }),
-  isLeader: (_client, { id }) => id === 3 || follower === "none",
+  isLeader: (_client, { id }) => id === size,
   isNotDone: ({ code, message }) => code === "ECONNREFUSED" || message === "refused",
 });
