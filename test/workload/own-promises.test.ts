@@ -185,14 +185,22 @@ test("a loop with for await over the steps of a transaction makes their pauses",
   expect(seen).toEqual(["a", 3, "b"]);
 });
 
+const enqueue = (items: unknown[], item: unknown) => [...items, item];
+const push = (items: unknown[], item: unknown) => [item, ...items];
+
 test.each([
-  ["queue", (items: unknown[], item: unknown) => [...items, item]],
-  ["stack", (items: unknown[], item: unknown) => [item, ...items]],
-])("the load of a %s is decided, although twelve calls always overlap", (_name, put) => {
+  ["queue", enqueue, false],
+  ["stack", push, false],
+  ["single queue", enqueue, true],
+  ["single stack", push, true],
+])("the load of a %s is decided, although twelve calls always overlap", (_name, put, single) => {
   const take = (items: unknown[]) => items.slice(1);
   const allows = (items: unknown[], _input: unknown, output: unknown) => output === (items[0] ?? null);
   const rules = { put: { run, step: put }, take: { run, step: take, allows } };
-  const planner = model.plannerOf(factsOf(fileWith({ model: { initial: [], calls: rules } })), new SimRandom(1));
+  const planner = model.plannerOf(
+    factsOf(fileWith({ model: { initial: [], calls: rules, single } })),
+    new SimRandom(1),
+  );
   const random = new HistoryRandom(1);
   const planned = Array.from({ length: 400 }, (_, id) => ({
     id,

@@ -217,7 +217,7 @@ function checkModel(history: ModelHistory): Judgement {
     return { anomalies, judged, detail: `${judged} outputs fit one order of the calls of each key` };
   const wasSearched = history.calls.some(({ request, answer }) => answer?.op === "checkModel" && request.key === open);
   const reason = wasSearched
-    ? "their search reached its limit; add a call that reads the whole state, give each key an object of its own, or sort the parts of the state whose order does not matter"
+    ? "their search reached its limit; an output may be wrong, or too many calls overlap; give each key an object of its own, or add a call that reads the whole state"
     : "the run ended before their search";
   const detail = `the calls of ${quoteBytes(open)} are not checked: ${reason}`;
   return { anomalies, judged, detail, isUndecided: true };

@@ -64,16 +64,28 @@ export function searchOrder(
   rules: { readonly [name: string]: Rule },
   all: readonly ModelCall[],
 ): ModelVerdict {
-  const model = new Model(rules);
+  const verdict = search(initial, new Model(rules), all, "all");
+  if (verdict.verdict !== "unknown") return verdict;
+  const ofLikely = search(initial, new Model(rules), all, "likely");
+  return ofLikely.verdict === "holds" ? ofLikely : verdict;
+}
+
+/**
+ * The likely orders are far fewer. They follow the returns, treat a call that leaves the state as it is like a read,
+ * and do not tell apart the numbers that no output shows. The model still checks each call, so an order that is found
+ * is a proof. But a violation needs a search of all orders.
+ */
+function search(initial: unknown, model: Model, all: readonly ModelCall[], orders: "all" | "likely"): ModelVerdict {
+  const isLikely = orders === "likely";
   const answered = all.filter(({ ret }) => ret !== undefined);
   const calls = [...answered, ...all.filter(({ ret }) => ret === undefined)];
   const unknown = [...calls.keys()].slice(answered.length);
   const bitOf = (at: number): bigint => 1n << BigInt(at);
-  const twins = twinsOf(calls);
+  const twins = twinsOf(isLikely ? withShownInputs(calls) : calls);
   let longest: Configuration = { state: jsonText(initial, "model.initial has"), placed: 0n, first: 0, length: 0 };
   const open = new Agenda();
   open.add({ from: longest, rank: 0, isOfUnknown: false });
-  const seen = new Set<string>();
+  const seen = new Visited(answered.length);
   for (let task = open.take(); task !== undefined; task = open.take()) {
     const { from: now, rank, isOfUnknown } = task;
     const { placed, state } = now;
@@ -82,6 +94,7 @@ export function searchOrder(
     if (model.steps > stepsMax) return { verdict: "unknown" };
     const isFree = (at: number): boolean => (placed & bitOf(at)) === 0n;
     const { ready, deadline } = readyOf(answered, now.first, isFree);
+    if (isLikely) ready.sort((a, b) => Number(answered[a]?.ret) - Number(answered[b]?.ret));
     const mayBeNext = (at: number, twin = twins[at]): boolean =>
       isFree(at) && (calls[at]?.call ?? 0) < deadline && (twin === undefined || !isFree(twin));
     let next: Configuration[] = [];
@@ -94,7 +107,7 @@ export function searchOrder(
       while (first < answered.length && (first === at || !isFree(first))) first++;
       const length = now.length + (isOfUnknown ? 0 : 1);
       // A read that fits now never needs a later place.
-      hasRead = model.isRead(call);
+      hasRead = isLikely ? after === state : model.isRead(call);
       next = [
         ...(hasRead ? [] : next),
         { state: after, placed: placed | bitOf(at), first, length, by: { call, parent: now } },
@@ -104,9 +117,7 @@ export function searchOrder(
     if (!isOfUnknown && !hasRead && unknown.length > 0)
       open.add({ from: now, rank: rank - unknownCost, isOfUnknown: true });
     for (const from of next.reverse()) {
-      const name = `${from.placed.toString(32)} ${from.state}`;
-      if (!seen.has(name)) open.add({ from, rank: isOfUnknown ? rank : rank + 1, isOfUnknown: false });
-      seen.add(name);
+      if (seen.add(from)) open.add({ from, rank: isOfUnknown ? rank : rank + 1, isOfUnknown: false });
     }
   }
   const { deadline } = readyOf(answered, longest.first, (at) => (longest.placed & bitOf(at)) === 0n);
@@ -165,6 +176,40 @@ class Agenda {
     this.#size--;
     return this.#byRank.get(this.#highest)?.pop();
   }
+}
+
+/** An unanswered call needs no place. So a configuration is not new if it only has placed more of them than another. */
+class Visited {
+  readonly #answered: number;
+  /** By the state and the answered calls with a place. */
+  readonly #unanswered = new Map<string, bigint[]>();
+
+  constructor(answered: number) {
+    this.#answered = answered;
+  }
+
+  /** Returns whether the configuration is new. */
+  add({ placed, state }: Configuration): boolean {
+    const name = `${BigInt.asUintN(this.#answered, placed).toString(32)} ${state}`;
+    const used = placed >> BigInt(this.#answered);
+    const known = this.#unanswered.get(name) ?? [];
+    if (known.some((other) => (other & used) === other)) return false;
+    known.push(used);
+    this.#unanswered.set(name, known);
+    return true;
+  }
+}
+
+/** Removes each input that is a number which no output contains. */
+function withShownInputs(calls: readonly ModelCall[]): ModelCall[] {
+  const shown = new Set(
+    JSON.stringify(calls.map(({ output }) => output))
+      .match(/\d+/g)
+      ?.map(Number),
+  );
+  return calls.map((call) =>
+    typeof call.input === "number" && !shown.has(call.input) ? { ...call, input: null } : call,
+  );
 }
 
 /** The answered calls that real time allows next: those that began before the earliest return without a place. */
