@@ -23,7 +23,7 @@ const rulesByHarm: { readonly [harm: string]: string } = {
   "data appeared that no client wrote": "set-unexpected unwritten-value",
   "the revision rose without a client's write": "revision-without-author revision-beyond-writes",
   "a write took effect twice": "set-duplicate committed-twice",
-  "a counter misses or repeats adds": "counter-low counter-high",
+  "a counter misses or repeats adds": "counter-low counter-high counter-sum",
   "money appeared or vanished": "bank-total",
   "an account was overdrawn": "bank-negative",
   "a later call saw an older store": "real-time",

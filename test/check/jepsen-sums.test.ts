@@ -4,6 +4,7 @@
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../reports/files/history/check-history.ts";
 import { historyOfText } from "../../reports/files/history/read-history.ts";
+import { isSubsetSum } from "../../scenarios/check/jepsen/subset-sum.ts";
 import type { Workload } from "../../scenarios/check/jepsen/workload.ts";
 
 /** Each call is "operation request → outcome answer". It has returned before the next begins. */
@@ -24,6 +25,7 @@ test.each<[string, string, string, CheckOptions?]>([
   ["counter", "holds", log("add 2", "add -3 → info", "read → ok -1", "incr", "decr 2", "read → ok 1")],
   ["counter", "holds", log("add [:a 2]", "add [:b 1]", "read [:a nil] → ok [:a 2]")],
   ["counter", "holds", log("add 9007199254740993", "read → ok 9007199254740994"), { initialValue: "1" }],
+  ["counter", "counter-sum", log("add 1", "add 10 → info", "read → ok 5")],
   ["counter", "counter-low", log("add 2", "read → ok 1")],
   ["counter", "counter-high", log("add 2", "add 9 → fail", "read → ok 11")],
   ["counter", "unknown", log("read → ok 0", "add 2")],
@@ -83,6 +85,27 @@ test.each<[Workload, string, string]>([
 ])("the final reads of an %s give %s", (workload, verdict, text) => {
   expect(resultOf(text, workload)?.verdict).toBe(verdict);
 });
+
+test.each([
+  [[5], "violated", "no choice of the other adds gives the difference of 4"],
+  [[8, 8], "holds", /that the adds allow"/],
+  [[1, 11], "holds", "the final reads of the counter disagree (1, 11)"],
+])("after an add of 1 and unknown adds of 10 and -3, the final reads %j give %s", (reads, verdict, text) => {
+  const unknown = maps("add 10", "add -3").replaceAll(":ok", ":info");
+  const finals = maps(...reads.map((read) => `read ${read} :final? true`));
+  const result = resultOf(maps("add 1") + unknown + finals, "eventual-counter");
+  expect(result?.verdict).toBe(verdict);
+  expect(JSON.stringify(result)).toMatch(text);
+});
+
+test.each([[[]], [[0]], [[6, -4, 10, 0]], [[1, 1, 5, -9, 5, 13]]])(
+  "the sums of %j are those of its subsets",
+  (amounts: number[]) => {
+    const sums = amounts.reduce((all, amount) => all.flatMap((sum) => [sum, sum + amount]), [0]);
+    for (let sum = -30; sum <= 30; sum++)
+      expect(isSubsetSum(BigInt(sum), amounts.map(BigInt))).toBe(sums.includes(sum));
+  },
+);
 
 test("a stale counter suggests the eventual workload only if its final reads are right", () => {
   expect(resultOf(maps("add 3", "read 0", "read 3 :final? true"))?.detail).toContain("--workload eventual-counter");

@@ -300,6 +300,26 @@ test.each([
   expect(() => read(text)).toThrow(message);
 });
 
+const answeredWith = (answer: string): string =>
+  `{:process 0 :type :invoke :f :txn :value [[:r 1 nil] [:w 1 5] [:r 2 nil]]}\n{:process 0 :type :ok :f :txn :value ${answer}}`;
+
+test.each([
+  ["no steps", "nil"],
+  ["a step less", "[[:r 1 nil] [:w 1 5]]"],
+  ["a step more", "[[:r 1 nil] [:w 1 5] [:r 2 nil] [:w 1 5]]"],
+  ["another kind", "[[:r 1 nil] [:w 1 5] [:w 2 6]]"],
+  ["another key", "[[:r 1 nil] [:w 1 5] [:r 3 nil]]"],
+  ["another written value", "[[:r 1 nil] [:w 1 6] [:r 2 nil]]"],
+  ["another order within a key", "[[:w 1 5] [:r 1 5] [:r 2 nil]]"],
+])("an answer with %s is refused", (_case, answer) => {
+  expect(() => read(answeredWith(answer))).toThrow(/line 2: expected an answer .*; make the client return the steps/);
+});
+
+test("an answer may reorder the steps of different keys, and fill in a written value", () => {
+  const text = answeredWith("[[:r 2 nil] [:read 1 nil] [:w 1 5]]").replace("[:w 1 5]", "[:w 1 nil]");
+  expect(resultOf(`${text}\n${edn("[:r 1 5]")}`)?.verdict).toBe("holds");
+});
+
 test.each([
   ["txn", "[[:append 1 2]]", "[[:append 1 9]]", 2],
   ["txn", "[[:append 1 2]]", "[[:append 1 2] [:w 1 9]]", 2],

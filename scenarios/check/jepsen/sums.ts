@@ -7,6 +7,7 @@ import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
 import type { JepsenCalls } from "./calls.ts";
+import { isSubsetSum } from "./subset-sum.ts";
 
 /** Returns undefined if the value is no integer. JSON has a large one as a string. */
 export function integerOf({ values }: JepsenCalls, value: EdnValue): bigint | undefined {
@@ -69,7 +70,7 @@ export function requireSums(calls: JepsenCalls, workload: "counter" | "eventual-
 /** @param isEventual only the final reads must include the acknowledged adds */
 export function checkCounter(calls: JepsenCalls, initial: bigint | undefined, isEventual: boolean): CheckResult {
   const result = checkFromAnyStart(calls, initial, isEventual);
-  if (result.verdict !== "violated" || isEventual || checkBounds(calls, initial ?? 0n, true).verdict !== "holds")
+  if (result.verdict !== "violated" || isEventual || checkReads(calls, initial ?? 0n, true).verdict !== "holds")
     return result;
   const right = calls.finals.size > 0 ? "the reads with :final? true are right" : "the last read is right";
   const remark = `${right}; if the counter is only eventually consistent, give --workload eventual-counter`;
@@ -78,12 +79,12 @@ export function checkCounter(calls: JepsenCalls, initial: bigint | undefined, is
 
 /** A history does not record the value with which its test created the counter. A read before the first add shows it. */
 function checkFromAnyStart(calls: JepsenCalls, initial: bigint | undefined, isEventual: boolean): CheckResult {
-  const result = checkBounds(calls, initial ?? 0n, isEventual);
+  const result = checkReads(calls, initial ?? 0n, isEventual);
   const read = calls.find((index) => isRead(calls, index) && calls.outcome(index) === "ok");
   if (result.verdict !== "violated" || initial !== undefined || read === undefined) return result;
   const isEarly = calls.find((index) => !isRead(calls, index) && calls.call(index) < calls.ret(read)) === undefined;
   const guess = amountOf(calls, read);
-  if (!isEarly || checkBounds(calls, guess, isEventual).verdict === "violated") return result;
+  if (!isEarly || checkReads(calls, guess, isEventual).verdict === "violated") return result;
   return unknownResult(
     "counter",
     result.judged,
@@ -99,13 +100,50 @@ function finalReadsOf(calls: JepsenCalls, group: readonly number[]): number[] {
   return reads.slice(-1).filter((read) => adds.every((add) => calls.ret(add) < calls.call(read)));
 }
 
+const counterText = ({ values }: JepsenCalls, key: EdnValue): string =>
+  key === nil ? "the counter" : `counter ${values.text(key)}`;
+
+/** Each read must lie within its bounds, and a final read must also be a sum of whole adds. */
+function checkReads(calls: JepsenCalls, initial: bigint, isEventual: boolean): CheckResult {
+  const result = checkBounds(calls, initial, isEventual);
+  if (result.verdict === "violated") return result;
+  const violations: Violation[] = [];
+  let undecided: string | undefined;
+  let remark = "";
+  for (const [key, group] of calls.byKey) {
+    const adds = group.filter((index) => !isRead(calls, index) && calls.outcome(index) !== "fail");
+    const reads = finalReadsOf(calls, group);
+    for (const read of reads) {
+      const isCertain = (add: number): boolean => calls.outcome(add) === "ok" && calls.ret(add) < calls.call(read);
+      const certain = adds.filter(isCertain).reduce((sum, add) => sum + amountOf(calls, add), initial);
+      const open = adds.filter((add) => !isCertain(add) && calls.call(add) < calls.ret(read));
+      const amounts = open.map((add) => amountOf(calls, add));
+      const rest = amountOf(calls, read) - certain;
+      const isPossible = isSubsetSum(rest, amounts);
+      const returns = `the final read of ${counterText(calls, key)} (${calls.place(read)}) returns ${certain + rest}`;
+      if (isPossible === undefined)
+        undecided ??= `${returns}, and the ${open.length} adds that it may include have too many sums to try; add smaller amounts`;
+      else if (!isPossible) {
+        const text = `${returns}, but the acknowledged adds give ${certain}, and no choice of the other adds gives the difference of ${rest}`;
+        violations.push({ rule: "counter-sum", text, calls: [calls.id(read)], watches: [] });
+      }
+    }
+    const answers = new Set(reads.map((read) => amountOf(calls, read)));
+    if (answers.size > 1)
+      remark ||= `; the final reads of ${counterText(calls, key)} disagree (${[...answers].join(", ")}), so the history does not show that it converges`;
+  }
+  if (violations.length > 0) return resultOf("counter", violations, result.judged, "");
+  if (undecided !== undefined) return unknownResult("counter", result.judged, undecided);
+  return { ...result, detail: result.detail + remark };
+}
+
 /** A fresh read includes each add that had returned before its call, and may include each that was called before its return. */
 function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): CheckResult {
   const violations: Violation[] = [];
   let judged = 0;
   let unread: string | undefined;
   for (const [key, group] of calls.byKey) {
-    const of = key === nil ? "the counter" : `counter ${calls.values.text(key)}`;
+    const of = counterText(calls, key);
     const fresh = new Set(isEventual ? finalReadsOf(calls, group) : group);
     if (fresh.size === 0) unread ??= of;
     const events = group

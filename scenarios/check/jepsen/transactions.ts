@@ -38,19 +38,46 @@ export function transactionWorkloadOf(calls: JepsenCalls, given: TransactionWork
     reader.kindOf(step) === "read"
       ? write === "write" || ["nil", "sequence"].includes(values.kindOf(reader.valueOf(step)))
       : reader.kindOf(step) === write;
-  const isWrite = (step: EdnValue): boolean => reader.kindOf(step) !== "read" && reader.valueOf(step) !== nil;
   const expected = `a transaction of ${workload} with steps ${example}`;
   for (let index = 0; index < calls.length; index++) {
-    const steps = stepsOf(calls, index);
-    const wrong = values.kindOf(steps) === "sequence" ? values.itemsOf(steps).find((step) => !fits(step)) : steps;
-    if (wrong !== undefined) throw calls.wrongValue(index, wrong, expected);
-    const [asked, answered] = [values.itemsOf(calls.request(index)), new Set(values.itemsOf(steps))];
-    const changed = asked.find((step) => isWrite(step) && !answered.has(step));
-    if (changed === undefined) continue;
-    if (!fits(changed)) throw calls.wrongValue(index, changed, expected);
-    throw calls.errorAt(index, "return", `an answer with the step ${shorten(values.text(changed))} of its call`);
+    const request = calls.request(index);
+    for (const steps of new Set([stepsOf(calls, index), ...(request === nil ? [] : [request])])) {
+      const wrong = values.kindOf(steps) === "sequence" ? values.itemsOf(steps).find((step) => !fits(step)) : steps;
+      if (wrong !== undefined) throw calls.wrongValue(index, wrong, expected);
+    }
+    if (calls.outcome(index) === "ok" && request !== nil) requireStepsOfCall(calls, reader, index);
   }
   return workload;
+}
+
+/**
+ * An answer repeats the steps of its call. It may fill in the values that the call leaves nil, and reorder steps of
+ * different keys. A call that only writes needs no steps in its answer.
+ *
+ * @throws FormatError
+ */
+function requireStepsOfCall(calls: JepsenCalls, reader: StepReader, index: number): void {
+  const { values } = calls;
+  const [asked, answered] = [values.itemsOf(calls.request(index)), values.itemsOf(calls.answer(index))];
+  if (calls.answer(index) === nil && asked.every((step) => reader.kindOf(step) !== "read")) return;
+  const keyOf = (step: EdnValue): EdnValue => values.itemOf(step, 1);
+  const repeats = (step: EdnValue, answer: EdnValue | undefined): boolean =>
+    answer !== undefined &&
+    keyOf(step) === keyOf(answer) &&
+    reader.kindOf(step) === reader.kindOf(answer) &&
+    (reader.kindOf(step) === "read" || [nil, reader.valueOf(answer)].includes(reader.valueOf(step)));
+  if (asked.length === answered.length && asked.every((step, at) => repeats(step, answered[at]))) return;
+  const remedy = "make the client return the steps of its call in their order, with the values of the reads filled in";
+  const refusal = (expected: string) => calls.errorAt(index, "return", `${expected}; ${remedy}`);
+  const unmatched = new Map<EdnValue, EdnValue[]>();
+  for (const step of Array.from(answered).reverse())
+    if (unmatched.get(keyOf(step))?.push(step) === undefined) unmatched.set(keyOf(step), [step]);
+  for (const step of asked) {
+    if (!repeats(step, unmatched.get(keyOf(step))?.pop()))
+      throw refusal(`an answer with the step ${shorten(values.text(step))} of its call`);
+  }
+  const [extra] = [...unmatched.values()].flat();
+  if (extra !== undefined) throw refusal(`an answer without the additional step ${shorten(values.text(extra))}`);
 }
 
 /** Only an answer has the values of the reads. */
