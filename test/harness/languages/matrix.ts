@@ -2,7 +2,7 @@
  * Builds the servers of the cells, and runs them in their worlds.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, type TestContext, test } from "vitest";
@@ -74,8 +74,10 @@ class Servers {
       return guestScope.run({ ...plan, clients: plan.clients.slice(-2), scenario: "store-faults", seed });
     }
     const files = { "plan.json": serialisePlan(drillPlanOf(faults[cell.moment], 1_000, 1)) };
-    const { stdout, stderr } = await drill(`--plan plan.json --target ${target} --json`, files);
-    return JSON.parse(stdout || expect.unreachable(stderr));
+    const { cwd, stderr } = await drill(`--plan plan.json --target ${target}`, files);
+    const paths = readdirSync(cwd, { recursive: true, encoding: "utf8" });
+    const verdict = paths.find((path) => /steady[^/]*\/verdict\.json$/.test(path)) ?? expect.unreachable(stderr);
+    return JSON.parse(readFileSync(join(cwd, verdict), "utf8"));
   }
 
   close(): void {
