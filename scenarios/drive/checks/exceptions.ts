@@ -24,7 +24,8 @@ type Logged = Extract<NodeEvent, { type: "exception" }>;
 /** The end of a process, which the check `members-stay-up` judges together with its reason. */
 interface LastWords {
   readonly node: string;
-  readonly lines: ReadonlySet<string>;
+  /** The last position of each line. */
+  readonly lines: ReadonlyMap<string, number>;
   readonly reason: LogEntry | undefined;
   /** A fault excuses the end, and so the run can hold. */
   readonly isExcused: boolean;
@@ -78,7 +79,7 @@ const hasFailed = ({ status, reason }: End): boolean =>
 
 const lastWordsOf = (node: string, end: End): LastWords => ({
   node,
-  lines: new Set(end.log.map(plainLineOf)),
+  lines: new Map(end.log.map((line, position) => [plainLineOf(line), position])),
   reason: reasonsOfEnd(end, end.log)[0],
   isExcused: !isCrash(end.reason) && end.reason !== "ownFailure",
 });
@@ -87,18 +88,21 @@ const lastWordsOf = (node: string, end: End): LastWords => ({
 function explains(entry: ExceptionEntry, { lines, reason, isExcused }: LastWords): boolean {
   if (isExcused && isBug(entry.exception)) return false;
   const written = entry.lines.filter((line) => line !== "");
+  const position = lines.get(entry.lines[0]);
   // An end has only the last lines of the log, and a dump of all goroutines can be longer.
-  if (!lines.has(entry.lines[0]))
+  if (position === undefined)
     return (
       entry.exception.ends === "process" &&
       written.length >= lines.size &&
       written.slice(-1).some((line) => lines.has(line))
     );
   if (reason?.exception === undefined) return false;
-  if (reason.exception.ends === "process" && announces(entry, reason)) return true;
-  return (
-    entry.message === reason.message && placeText(placeOf(entry.exception)) === placeText(placeOf(reason.exception))
-  );
+  // The line of another thread can fall into the report, and then seems to have the rest of its stack.
+  const isInReport = position > reason.position && !isBug(entry.exception);
+  if (reason.exception.ends === "process" && (isInReport || announces(entry, reason))) return true;
+  // Several threads can fail in one place before the process has ended.
+  const isAtSamePlace = placeText(placeOf(entry.exception)) === placeText(placeOf(reason.exception));
+  return isAtSamePlace && wordsOfEntries([entry]) === wordsOfEntries([reason]);
 }
 
 const isOfBrokenDisk = ({ entry: { exception }, hasDiskFailed }: Logged): boolean =>

@@ -119,6 +119,12 @@ test("a panic that ends its process is judged as an exit, although it looks like
   expect([causesOf(logsOf(log, true, "disk")), causesOf(logsOf(log, true)).length]).toEqual([[], 1]);
 });
 
+test("the panics of other goroutines at the end of a process belong to that end", () => {
+  const twice = [1, 2].flatMap((file) => [`panic: cannot flush file ${file}: 5`, "", ...ownStack]);
+  const mixed = ["panic: cannot flush: 5", "", ...ownStack.toSpliced(3, 0, "FATAL: cannot rename: 5")];
+  expect([twice, mixed].map((log) => causesOf(logsOf(log, true, "disk")))).toEqual([[], []]);
+});
+
 test("a line that only mentions panics is none", () => {
   expect(
     causesOf(
