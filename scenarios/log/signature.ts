@@ -37,6 +37,7 @@ const generalWordsOf = ({ message }: LogEntry): string => identityOf(message.rep
 function wordsOfEntry(entry: LogEntry): string {
   const { exception, message } = entry;
   if (exception?.isLiteral) return exactIdentityOf(message);
+  if (exception?.thrown !== undefined) return identityOf(exception.thrown);
   // The line tells two failed lookups apart, and the key differs from run to run.
   if (exception?.kind === "runtimeError" && message.startsWith("KeyError: ")) return "KeyError";
   return generalWordsOf(entry);

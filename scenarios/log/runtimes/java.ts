@@ -56,7 +56,7 @@ export const java: Runtime = {
         ? "runtimeError"
         : "error";
     const ends = isOfThread || /\buncaught exception/i.test(first) ? "thread" : "unknown";
-    return { kind, ends, message, origins: [first, ...origins], frames };
+    return { kind, ends, message, thrown, origins: [first, ...origins], frames };
   },
 };
 

@@ -23,6 +23,8 @@ export interface Exception {
    */
   readonly ends: "process" | "thread" | "processOrNothing" | "unknown";
   readonly message: string;
+  /** The end of the message, if its beginning can be an unrelated line that stands before the exception. */
+  readonly thrown?: string;
   /** The message is source code, so its numbers are no values. */
   readonly isLiteral?: true;
   /** The messages of the exceptions that have led to it. */
