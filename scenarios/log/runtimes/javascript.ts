@@ -13,7 +13,7 @@ const frameLine = /^\s+at .*(?:(?<!\.rs):\d+:\d+|<anonymous>)\)?(?: \{|,)?$/;
 const messageLinesMax = 40;
 
 const ownFrame =
-  /^\s+at (?:async |new )?(?:(?<name>[^\s(]+)(?: \[as \S+\])? \()?(?:file:\/\/)?(?<file>(?!.*\bnode:)[^()]+):(?<line>\d+):(?<column>\d+)/;
+  /^\s+at (?:[a-z]+ (?![([]))?(?:(?<name>[^\s(]+)(?: \[as \S+\])? \()?(?:file:\/\/)?(?<file>(?!.*\bnode:)[^()]+):(?<line>\d+):(?<column>\d+)/;
 const runtimeErrors = /\b(?:Type|Reference|Range)Error(?: \[\w+\])?: /;
 /** Node prints nothing if the program listens for these errors, so only the program's own words show them. */
 const uncaught = /\buncaught|\bunhandled ?(?:promise )?rejection/i;
