@@ -39,6 +39,10 @@ export interface Exit {
   readonly processId?: number | undefined;
   /** Another process of the node has started it, and the node goes on without it. */
   readonly isChild?: boolean | undefined;
+  /** It is neither a server nor a worker, but a program whose result its parent handles. Only the simulator knows that. */
+  readonly isTool?: boolean | undefined;
+  /** The command has not waited for its children after SIGTERM, so a drill may have missed the end of the server. */
+  readonly isOfWrapper?: boolean | undefined;
   /** Of the thread that has crashed, innermost first. Only native guests have this field and the next two. */
   readonly stack?: readonly StackFrame[] | undefined;
   /** The instruction that has raised its signal, and the address that it has used. */

@@ -22,7 +22,7 @@ export interface End extends Exit {
 /** Applies the rule of process-exit.ts to a process that has ended without a kill. */
 export function endOf(exit: Exit, circumstances: Omit<EndedProcess, keyof Exit>): End {
   const { log, wasAsked = false } = circumstances;
-  const reason = reasonOfExit({ ...circumstances, status: exit.status, isChild: exit.isChild });
+  const reason = reasonOfExit({ ...circumstances, status: exit.status, isChild: exit.isChild, isTool: exit.isTool });
   return { ...exit, reason, wasAsked, log };
 }
 

@@ -3,6 +3,7 @@
  * mechanism, and ends with its fault. Every other end is a crash.
  */
 
+import { isBrokenConnection } from "../log/runtimes/expected.ts";
 import { type Exit, isCrashSignal, isFault, isOrderly, isSuccess } from "./exit.ts";
 import { prematureJoin } from "./join-rules.ts";
 import { crashReasonIn, endingEntryIn, isRuntimeError, isUncaught } from "./logs/crash-log.ts";
@@ -13,7 +14,7 @@ export interface Pause {
 }
 
 /** What a world knows about one process. All times are on one clock. */
-export interface EndedProcess extends Pick<Exit, "status" | "isChild"> {
+export interface EndedProcess extends Pick<Exit, "status" | "isChild" | "isTool"> {
   readonly startedAtMs: number;
   readonly endedAtMs: number;
   /** They include the stalls of its threads, and may overlap. */
@@ -92,9 +93,16 @@ const mayFollowFromLog = (status: Exit["status"]): boolean => status.type !== "s
 const isSentByOthers = (status: Exit["status"]): boolean =>
   status.type === "signal" && status.sender === "otherProcess";
 
+/** A tool may report its failure by an exception. In Go and Rust, it may also panic about a refused connection. */
+function isFailedTool({ isTool, status, log }: EndedProcess): boolean {
+  const exception = isTool === true && status.type === "code" ? endingEntryIn(log)?.exception : undefined;
+  return exception !== undefined && (exception.kind === "error" || isBrokenConnection(exception));
+}
+
 export function reasonOfExit(ended: EndedProcess): ExitReason {
   const { status, log, wasAsked = false, stopMs } = ended;
-  if (ended.isChild === true && (isSentByOthers(status) || !showsBug(status, log))) return "childEnd";
+  if (ended.isChild === true && (isSentByOthers(status) || !showsBug(status, log) || isFailedTool(ended)))
+    return "childEnd";
   if (wasAsked && isOrderly(status)) return "stopped";
   // A program may decide to stop after an error. A nil pointer or a wrong index is no such decision.
   if (isFault(status) || isRuntimeError(log)) return "crash";

@@ -9,8 +9,12 @@ import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { MemberProcesses } from "../../chaos/drill/members/member-processes.ts";
 import type { Assertion } from "../../scenarios/drive/assertions.ts";
 import { CrashedProcesses } from "../../scenarios/drive/checks/crashes.ts";
+import { exceptions } from "../../scenarios/drive/checks/exceptions.ts";
+import { shutdowns } from "../../scenarios/drive/checks/shutdowns.ts";
+import type { NodeEvent } from "../../scenarios/drive/events.ts";
 import { statusText } from "../../scenarios/drive/exit.ts";
 import { matcherOf } from "../../scenarios/drive/log-files.ts";
+import { NodeLogs } from "../../scenarios/drive/logs/node-logs.ts";
 import { type End, endOf } from "../../scenarios/drive/process-ends.ts";
 import { ProcessTimes } from "../../scenarios/drive/process-exit.ts";
 import { type GuestExit, sigterm } from "../../sim/guest/machine/process.ts";
@@ -21,6 +25,7 @@ import { storeFile } from "../chaos/drill/store-files.ts";
 import { builtProgram } from "../kit/build.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { waitUntil } from "../kit/wait-until.ts";
+import { judgedBy } from "../scenarios/drive/judged-events.ts";
 import { whyNotNative } from "../sim/native/native.ts";
 
 interface Seen {
@@ -96,6 +101,14 @@ function crashesOf({ ends }: Seen): readonly (string | undefined)[] {
   return crashed.violations.map(({ text }) => /\((SIG\w+|exit code \d+)/.exec(text)?.[1]).sort();
 }
 
+function eventsOf({ ends, lines }: Seen): readonly NodeEvent[] {
+  const events = ends.map((end): NodeEvent => ({ type: "ended", node: "n1", end, atMs: 0 }));
+  const reader = new NodeLogs((event) => events.push(event));
+  for (const line of lines) reader.read("n1", line);
+  reader.close();
+  return events;
+}
+
 const waits = "echo ready; while :; do sleep 0.05; done";
 const atStop = (action: string): string => `trap '${action}' TERM; ${waits}`;
 const waitFor = (file: string): string => `until [ -e ${file} ]; do sleep 0.02; done`;
@@ -149,6 +162,13 @@ describe.for([
       "mkdir logs; echo named >logs/a.txt; echo data >logs/a.db; UBSAN_OPTIONS=log_path=ub sh -c 'echo report >ub.$$'; exit 1",
     ]);
     expect(ends.at(-1)?.log.toSorted()).toEqual(["named", "report"]);
+  });
+
+  test.for([
+    ["halt_on_error=1", "print_stacktrace=1:halt_on_error=1"],
+    ["print_stacktrace=0", "print_stacktrace=0"],
+  ])("UBSAN_OPTIONS=%s becomes %s", async ([own, merged]) => {
+    expect((await run([`UBSAN_OPTIONS=${own} printenv UBSAN_OPTIONS`])).lines).toEqual([merged]);
   });
 
   test("a standard error that goes to a file is the log", async () => {
@@ -211,3 +231,50 @@ test.for(["/dev/stdout", "/dev/null"])(
     expect(lines).toEqual(["#", "# SIGSEGV", "#"]);
   },
 );
+
+const python = (source: string): string => `/usr/bin/python3 -S -c '${source}'`;
+
+test.for([
+  ["a missing module", "import optional", 0],
+  ["a refused connection", "raise ConnectionRefusedError()", 0],
+  ["a runtime error", "None.x", 1],
+  ["a broken assertion", "assert False", 1],
+  ["an exception in a fork", 'import os; os.wait() if os.fork() else int("x")', 1],
+  [
+    "an exception after it has listened",
+    'import _socket; s = _socket.socket(); s.bind(("127.0.0.1", 7000)); s.listen(); int("x")',
+    1,
+  ],
+] as const)("the simulator judges a probe with %s", async ([, source, crashes]) => {
+  const seen = await simulated([`${python(source)} 2>/dev/null || true`]);
+  expect(seen.lines).toContain("Traceback (most recent call last):");
+  expect(crashesOf(seen).filter((status) => status === "exit code 1")).toHaveLength(crashes);
+});
+
+const javaTool = (name: string): string =>
+  `bash -c 'echo "$0"; echo "$1"; exit 1' 'Exception in thread "main" java.lang.${name}' '\tat Tool.main(Tool.java:3)'`;
+
+test.for([
+  ["an ordinary exception", simulated, javaTool("IllegalStateException"), "holds"],
+  ["a missing module", drilled, `${process.execPath} -e 'require("optional")'`, "holds"],
+  ["an error of its own", drilled, `${process.execPath} -e 'throw new Error("too old")'`, "holds"],
+  ["a runtime error", drilled, `${process.execPath} -e 'null.x'`, "violated"],
+] as const)("member-logs judges a probe with %s", async ([, run, script, verdict]) => {
+  expect(judgedBy(exceptions, eventsOf(await run([`${script} || true`]))).checks).toMatchObject([{ verdict }]);
+});
+
+test.for([
+  ["below a shell", `(${atStop("exit 139")}); exit $?`],
+  ["in a pipeline", `(${atStop("exit 139")}) | cat`],
+] as const)("a drill does not test the shutdown of a server %s", async ([, script]) => {
+  expect(judgedBy(shutdowns, eventsOf(await drilled([script], true)))).toMatchObject({
+    checks: [],
+    untested: [{ name: "shutdowns", reason: expect.stringContaining("with exec") }],
+  });
+});
+
+test("a drill tests the shutdown of a server that waits for its children", async () => {
+  expect(judgedBy(shutdowns, eventsOf(await drilled([atStop("exit 0")], true))).checks).toMatchObject([
+    { verdict: "holds" },
+  ]);
+});

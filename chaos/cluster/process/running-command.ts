@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { type ExitStatus, isCrashSignal, statusOfCommand } from "../../../scenarios/drive/exit.ts";
+import { type ExitStatus, isCrashSignal, isSignal, statusOfCommand } from "../../../scenarios/drive/exit.ts";
 import { type ProcessTree, sendSignal } from "./process-tree.ts";
 
 /** A program with its arguments and its surroundings. */
@@ -32,6 +32,8 @@ export interface CommandEnd extends Ending {
   readonly expected: boolean;
   /** The last signal with which the supervisor has asked it to end. */
   readonly askedBy?: "SIGTERM" | "SIGKILL";
+  /** It has not waited for its children after SIGTERM, so its status says nothing about theirs. */
+  readonly isOfWrapper?: true;
 }
 
 /** The end of a real process in the terms of all worlds. */
@@ -50,6 +52,7 @@ export class RunningCommand {
   /** "orphaned": the first process has ended, and its children go on. */
   #state: "running" | "orphaned" | "ended" = "running";
   #askedBy: CommandEnd["askedBy"];
+  #hadChildrenAtStop = false;
 
   /** Appends its output to the log file. If it cannot be run, returns the promise of the reason. */
   static start(start: CommandStart, tree: ProcessTree): RunningCommand | Promise<string> {
@@ -82,6 +85,7 @@ export class RunningCommand {
   send(signal: NodeJS.Signals): boolean {
     if (this.#state === "ended") return false;
     if (signal === "SIGTERM" || signal === "SIGKILL") this.#askedBy = signal;
+    if (signal === "SIGTERM") this.#hadChildrenAtStop ||= this.tree.scan().length > 1;
     // After SIGTERM, a server ends its children itself.
     const isForGroup = this.#state === "running" && (!this.#mayLeaveGroup || signal === "SIGTERM");
     if (isForGroup) return sendSignal(-this.pid, signal);
@@ -96,7 +100,15 @@ export class RunningCommand {
     const hasChildren = sendSignal(-this.pid, 0) || (mayHaveDaemon && this.tree.scan().length > 0);
     const last = hasChildren ? await this.#endOfChildren(own) : own;
     this.#state = "ended";
-    return { ...last, expected: this.isEndExpected, ...(this.#askedBy && { askedBy: this.#askedBy }) };
+    // The children of a wrapper that dies of SIGTERM can be gone before its end is reported.
+    const hasLeftChildren = hasChildren || (this.#hadChildrenAtStop && isSignal(statusOf(own), "SIGTERM"));
+    const isOfWrapper = this.#askedBy === "SIGTERM" && hasLeftChildren;
+    return {
+      ...last,
+      ...(isOfWrapper && { isOfWrapper }),
+      expected: this.isEndExpected,
+      ...(this.#askedBy && { askedBy: this.#askedBy }),
+    };
   }
 
   /**

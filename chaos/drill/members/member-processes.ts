@@ -225,7 +225,7 @@ export class MemberProcesses extends LocalMembers {
     const judged = ({ end, position, atMs: endedAtMs }: TimedEnd): End => {
       if (end.askedBy === "SIGKILL" && end.signal === "SIGKILL") return killedBy("SIGKILL");
       const log = output?.linesOf(position) ?? this.lastLog(name);
-      const exit = { status: statusOf(end), program: output && programs[position] };
+      const exit = { status: statusOf(end), program: output && programs[position], isOfWrapper: end.isOfWrapper };
       return endOf(exit, { ...times, endedAtMs, ...this.#factsOf(name, end, log) });
     };
     this.#ends.set(name, [judged(ends[0]), ...ends.slice(1).map(judged)]);

@@ -10,7 +10,7 @@ import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { keepLine, LineStreams } from "../../../scenarios/drive/line-streams.ts";
 import { sanitizerPathsIn } from "../../../scenarios/drive/log-files.ts";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
-import { stackVariables } from "../../../scenarios/log/runtimes/table.ts";
+import { stackVariables, withStackOption } from "../../../scenarios/log/runtimes/table.ts";
 import { errorFilesOf } from "../../cluster/process/process-tree.ts";
 import type { CommandStart } from "../../cluster/process/running-command.ts";
 import { GrowingFiles, pathsMatching, unlessMissing } from "./growing-files.ts";
@@ -90,7 +90,10 @@ export class NodeOutput {
     chmodSync(directory, 0o755);
     const [path, sdk] = [join(directory, "log"), new SdkPipe(directory, this.#place.hasGoSdk())];
     this.#commands.push({ path, sdk, lines: [], streams: new LineStreams(StringDecoder) });
-    return { ...start, logFile: path, env: { ...stackVariables, ...start.env, ...sdkVariablesOf(directory) } };
+    const env = { ...stackVariables, ...start.env, ...sdkVariablesOf(directory) };
+    // Of two values for one option, UBSan takes the later one.
+    env.UBSAN_OPTIONS = [stackVariables.UBSAN_OPTIONS, start.env["UBSAN_OPTIONS"]].filter(Boolean).join(":");
+    return { ...start, args: start.args.map(withStackOption), logFile: path, env };
   }
 
   /** Reads the rest. Never rejects. */

@@ -36,7 +36,8 @@ export const gapsInRealTime: readonly Untested[] = [
   },
   {
     name: "places of crashes",
-    reason: "a drill gets no stack with a signal such as SIGSEGV; faultline sim names the function",
+    reason:
+      "a drill gets no stack with a signal such as SIGSEGV, and misses the signal if a crash handler exits or aborts; faultline sim sees both",
   },
   {
     name: "log files",

@@ -70,12 +70,18 @@ export const exceptions: NodeCheck<"logs"> = {
 /** A bug counts even if the server has caught it. Another exception counts if it has ended something. */
 function isUnexpected(exception: Exception): boolean {
   if (isBug(exception)) return true;
+  if (isOfProbe(exception)) return false;
   const isUncaught = exception.ends === "thread" || exception.ends === "process";
   return isUncaught && !isBrokenConnection(exception) && !isInterruption(exception) && !followsPanic(exception);
 }
 
-const hasFailed = ({ status, reason }: End): boolean =>
-  reason !== "stopped" && reason !== "childEnd" && !isSuccess(status);
+/** A drill cannot tell a tool from a worker, except by a missing module or by the frames of `node -e`. */
+const isOfProbe = ({ ends, message, frames }: Exception): boolean =>
+  ends === "process" &&
+  (/Cannot find (?:module|package) /.test(message) || frames.some(({ file }) => file === "[eval]"));
+
+const hasFailed = ({ status, reason, isTool }: End): boolean =>
+  reason !== "stopped" && (reason !== "childEnd" || isTool === true) && !isSuccess(status);
 
 const lastWordsOf = (node: string, end: End): LastWords => ({
   node,

@@ -5,9 +5,12 @@
 import type { Violation } from "../../check/verdict.ts";
 import type { Outcome } from "../fault-effect.ts";
 import { shutdownError } from "../process-ends.ts";
-import { conclusionOf } from "./conclusion.ts";
+import { conclusionOf, notTested } from "./conclusion.ts";
 import { CrashedProcesses } from "./crashes.ts";
 import type { NodeCheck } from "./row.ts";
+
+const hiddenEnd = (node: string): string =>
+  `the command of ${node} did not wait for its children after SIGTERM, so the drill has not seen how they ended; start the server with exec, or use faultline sim`;
 
 /** It judges each end after SIGTERM. */
 export const shutdowns: NodeCheck<"machines"> = {
@@ -18,16 +21,20 @@ export const shutdowns: NodeCheck<"machines"> = {
   begin({ outcomes }) {
     const crashed = new CrashedProcesses();
     let ends = 0;
+    let wrapped: string | undefined;
     return {
       note(event) {
         if (event.type !== "ended" || !event.end.wasAsked) return;
         if (!event.end.isChild) ends += 1;
+        if (event.end.isOfWrapper) wrapped ??= event.node;
         crashed.note(event);
       },
       conclude() {
         const orderly = outcomes().filter(({ fault, result }) => fault.fault === "shutDown" && result.skipped !== true);
+        const violations = [...crashed.violations, ...orderly.flatMap(disordersOf)];
+        if (violations.length === 0 && wrapped !== undefined) return notTested(hiddenEnd(wrapped));
         return conclusionOf({
-          violations: [...crashed.violations, ...orderly.flatMap(disordersOf)],
+          violations,
           judged: Math.max(ends, orderly.length),
           evidence:
             orderly.length > 0

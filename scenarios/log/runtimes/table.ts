@@ -15,3 +15,9 @@ export const runtimes: readonly Runtime[] = [sanitizers, c, cpp, glibc, rust, py
 
 /** Rust and UBSan print the function of a failure only on request. A node gets these variables unless it has its own. */
 export const stackVariables = { RUST_BACKTRACE: "1", RUST_LIB_BACKTRACE: "0", UBSAN_OPTIONS: "print_stacktrace=1" };
+
+/** Adds the request for a stack to a variable `UBSAN_OPTIONS=…`, or to a word of a command that sets it. */
+export const withStackOption = (text: string): string =>
+  text.includes("print_stacktrace=")
+    ? text
+    : text.replace(/(?<=^|\s)UBSAN_OPTIONS=/g, `$&${stackVariables.UBSAN_OPTIONS}:`);

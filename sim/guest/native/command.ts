@@ -5,7 +5,7 @@
 import { accessSync, constants, existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
-import { stackVariables } from "../../../scenarios/log/runtimes/table.ts";
+import { stackVariables, withStackOption } from "../../../scenarios/log/runtimes/table.ts";
 import { sdkDirectory } from "./files/file-system.ts";
 import { O, type OpenFile } from "./files/open-file.ts";
 import type { Kernel } from "./kernel/kernel.ts";
@@ -109,12 +109,13 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
   const path = builds.has(word) ? `${buildFolder}/${word}` : (real ?? word);
   const start = files.entryAt(files.root, directory);
   const defaults = command.hasSdkOutput ? Object.entries({ ...stackVariables, ...sdkVariablesOf(sdkDirectory) }) : [];
+  const assignments = [...new Map([...defaults, ...variables])].map((pair) => pair.join("="));
   const image = imageFor(
     () =>
       imageOf((each) => files.entryAt(start, each), {
         path,
         words,
-        variables: [...new Map([...defaults, ...variables])].map((pair) => pair.join("=")),
+        variables: command.hasSdkOutput ? assignments.map(withStackOption) : assignments,
       }),
     word,
   );

@@ -10,6 +10,7 @@ import {
   type SignalSender,
   statusOfCommand,
 } from "../../../scenarios/drive/exit.ts";
+import { isRuntimeError } from "../../../scenarios/drive/logs/crash-log.ts";
 import type { GuestExit } from "../machine/process.ts";
 import type { MadeCall } from "./kernel/execution.ts";
 import type { Process } from "./kernel/process.ts";
@@ -19,9 +20,11 @@ import { E, resultText } from "./linux/errors.ts";
 import type { Fault } from "./linux/tracee.ts";
 import { callName } from "./linux/x86-64.ts";
 import type { ProcessLogs } from "./logs.ts";
-import { stackOf } from "./stack/stack.ts";
+import { handledCrashOf, stackOf } from "./stack/stack.ts";
+import { crashSignals } from "./stack/unwind.ts";
 
 const callsMax = 8;
+const servingCalls = new Set(["listen", "accept", "accept4"]);
 /** A wrapper passes the exit code of its child on within this time. */
 const passesOnWithinMs = 1_000;
 
@@ -45,6 +48,9 @@ interface Notes {
   /** By the number of a signal. */
   readonly origins: Map<number, { readonly sender: SignalSender } & Pick<Exit, "fault">>;
   stack?: Exit["stack"];
+  /** The signal in whose handler it has ended itself. It counts in place of the status that the handler has chosen. */
+  hiddenSignal?: number | undefined;
+  hasServed?: boolean;
   /** Its last child that has failed, and its own last line at that time. */
   failure?: { readonly exit: GuestExit; readonly atMs: number; readonly line: string | undefined };
 }
@@ -59,8 +65,9 @@ export class ExitNotes {
   }
 
   noteCall(process: Process, call: MadeCall): void {
-    const { calls } = this.#notesOf(process);
-    if (calls.push(call) > callsMax) calls.shift();
+    const notes = this.#notesOf(process);
+    if (notes.calls.push(call) > callsMax) notes.calls.shift();
+    notes.hasServed ||= servingCalls.has(callName(call.number));
   }
 
   noteFault(process: Process, { tracee }: Thread, { signal, address }: Fault): void {
@@ -76,7 +83,10 @@ export class ExitNotes {
 
   /** Call it when a thread ends its own process, while the real thread still exists. @param status as of wait(2) */
   noteLastStep(process: Process, thread: Thread, status: number): void {
-    if (isCrashSignal(this.#statusOf(process, status))) this.#notesOf(process).stack = stackOf(thread, process);
+    const notes = this.#notesOf(process);
+    if (thread.state !== "ended" && this.#mayHideCrash(process, status))
+      notes.hiddenSignal = handledCrashOf(thread, process);
+    if (isCrashSignal(this.#statusOf(process, notes.hiddenSignal ?? status))) notes.stack = stackOf(thread, process);
   }
 
   /** Call it once for each process that has ended. A wrapper gets the end of the child whose status it passes on. */
@@ -89,18 +99,26 @@ export class ExitNotes {
     return exit;
   }
 
+  #mayHideCrash(process: Process, endStatus: number): boolean {
+    const [{ origins }, status] = [this.#notesOf(process), this.#statusOf(process, endStatus)];
+    if (!crashSignals.some((signal) => origins.has(signal))) return false;
+    if (status.type !== "signal") return true;
+    // A runtime such as the JVM reports the fault before it aborts.
+    return status.sender === "itself" && !(isCrashSignal(status) && isRuntimeError(this.#logs.linesOf(process)));
+  }
+
   #ownExitOf(process: Process, isChild: boolean): GuestExit {
     const { endStatus, name: program, id: processId } = process;
     assert(endStatus !== undefined, "only a process that has ended has an exit");
-    const [signal, exact] = [endStatus & 0x7f, this.#statusOf(process, endStatus)];
-    const code = exact.type === "code" ? exact.code : 128 + signal;
+    const { calls, origins, stack, hiddenSignal, hasServed } = this.#notesOf(process);
+    const [signal, exact] = [endStatus & 0x7f, this.#statusOf(process, hiddenSignal ?? endStatus)];
+    const code = signal === 0 ? endStatus >> 8 : 128 + signal;
     const status = exact.type === "code" && !isChild ? statusOfCommand(code) : exact;
     // A command may end because of an error that only its child has logged.
     const log = isChild || isCrashSignal(exact) ? this.#logs.linesOf(process) : this.#logs.familyLinesOf(process);
     const exit = { status, code, program, processId, log: [...log] };
-    if (!isCrashSignal(exact)) return exit;
-    const { calls, origins, stack } = this.#notesOf(process);
-    return { ...exit, stack, fault: origins.get(signal)?.fault, lastCalls: calls.map(callText) };
+    if (!isCrashSignal(exact)) return { ...exit, isTool: !hasServed && runsTool(process) };
+    return { ...exit, stack, fault: origins.get(hiddenSignal ?? signal)?.fault, lastCalls: calls.map(callText) };
   }
 
   #passedOn(process: Process, { code, status, fault }: GuestExit, atMs: number): GuestExit | undefined {
@@ -108,7 +126,7 @@ export class ExitNotes {
     if (failure?.exit.code !== code || fault !== undefined) return undefined;
     const sender = status.type === "signal" ? status.sender : undefined;
     // A shell prints the name of the signal, and exits. A program such as `timeout` raises that signal in silence.
-    if (sender === undefined && failure.exit.status.type === "signal") return failure.exit;
+    if (sender === undefined && code > 128 && failure.exit.status.type === "signal") return failure.exit;
     const isPrompt = atMs - failure.atMs <= passesOnWithinMs && failure.line === this.#logs.linesOf(process).at(-1);
     const isWrapper = sender === undefined || (sender === "itself" && process.name !== failure.exit.program);
     return isPrompt && isWrapper ? failure.exit : undefined;
@@ -128,6 +146,14 @@ export class ExitNotes {
     this.#notes.set(process, notes);
     return notes;
   }
+}
+
+/** Whether it runs another program than its parent, or a script such as `python3 -c …`, for a parent that is still there. */
+function runsTool({ image, firstImage, parent }: Process): boolean {
+  if (image === firstImage || parent?.image !== firstImage) return false;
+  const [, flag, ...rest] = image.words;
+  const isInlineScript = (flag === "-c" || flag === "-e") && rest.length === 1;
+  return isInlineScript || image.program.entry.path !== firstImage.program.entry.path;
 }
 
 function senderOf({ code, sender }: SignalInfo, { id }: Process): SignalSender {

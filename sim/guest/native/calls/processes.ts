@@ -1,6 +1,7 @@
 /*
  * The calls that start and end threads and processes. Source: clone(2), execve(2), wait(2) and credentials(7).
  */
+import { stackVariables, withStackOption } from "../../../../scenarios/log/runtimes/table.ts";
 import { AddressSpace } from "../kernel/address-space.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import { childInfo, statusOf } from "../kernel/kernel.ts";
@@ -98,6 +99,11 @@ function textsAt(caller: Caller, at: number): readonly string[] {
 
 function execute(caller: Caller, pathAt: number, wordsAt: number, variablesAt: number): undefined {
   const call = { path: caller.path(pathAt), words: textsAt(caller, wordsAt), variables: textsAt(caller, variablesAt) };
+  // A script that sets its own options of UBSan would drop the one that its command has got.
+  const wantsStacks = caller.process.command.firstImage.variables.some((it) =>
+    it.includes(stackVariables.UBSAN_OPTIONS),
+  );
+  if (wantsStacks) call.variables = call.variables.map(withStackOption);
   caller.kernel.exec(
     caller.process,
     caller.thread,

@@ -37,6 +37,8 @@ export class Process {
   threads: Thread[] = [];
   space: AddressSpace;
   image: Image;
+  /** The image before its first exec. A child shares it with its parent. */
+  readonly firstImage: Image;
   auxiliaryVector: Buffer = noBytes;
   directory: Entry;
   umask: number;
@@ -66,6 +68,7 @@ export class Process {
     this.group = parent?.group ?? 1;
     this.session = parent?.session ?? 1;
     this.image = origin.image;
+    this.firstImage = origin.image;
     this.directory = origin.directory;
     this.umask = parent?.umask ?? 0o022;
     this.limits = new Map(parent?.limits ?? firstLimits);

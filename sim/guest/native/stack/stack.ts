@@ -4,11 +4,12 @@
  */
 import type { StackFrame } from "../../../../scenarios/drive/exit.ts";
 import type { Process } from "../kernel/process.ts";
+import { bitOf } from "../kernel/signals.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { demangled } from "./demangle.ts";
 import { Modules } from "./modules.ts";
 import { isRuntimeFunction, isRuntimeLibrary } from "./runtime-code.ts";
-import { type Activation, unwind } from "./unwind.ts";
+import { type Activation, crashSignals, unwind } from "./unwind.ts";
 
 /**
  * Returns the innermost frames, innermost first, and at least one. The real thread must still exist.
@@ -18,7 +19,22 @@ import { type Activation, unwind } from "./unwind.ts";
  */
 export function stackOf(thread: Thread, process: Process): readonly StackFrame[] {
   const modules = new Modules(thread, process);
-  return unwind(thread.tracee, modules).map((activation) => frameOf(activation, modules));
+  return unwind(thread.tracee, modules).activations.map((activation) => frameOf(activation, modules));
+}
+
+/**
+ * Returns the signal of the crash that the thread is handling, if there is one. Only the stack can tell, because a
+ * program leaves a handler by `siglongjmp` without the kernel. The real thread must still exist.
+ */
+export function handledCrashOf(thread: Thread, process: Process): number | undefined {
+  let crash: number | undefined;
+  for (const { signal, at, isGuess } of unwind(thread.tracee, new Modules(thread, process)).handlers) {
+    const isRunning = thread.extendedStates.has(at) && (!isGuess || (thread.mask & bitOf(signal)) !== 0n);
+    // A signal such as SIGTERM can interrupt a handler that would have gone on.
+    if (!isRunning || !crashSignals.includes(signal)) break;
+    crash = signal;
+  }
+  return crash;
 }
 
 function frameOf({ nextAt, currentAt }: Activation, modules: Modules): StackFrame {

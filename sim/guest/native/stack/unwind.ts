@@ -19,20 +19,36 @@ export interface Activation {
   readonly currentAt: number;
 }
 
+/** The frame that the kernel has put on the stack for the handler of a signal. */
+export interface HandlerFrame {
+  readonly signal: number;
+  readonly at: number;
+  /** The walk has passed code without tables, so the frame may be left over from an earlier signal. */
+  readonly isGuess: boolean;
+}
+
+/** What a walk has found, innermost first. */
+interface Walk {
+  /** Without the handlers of a crash. */
+  readonly activations: readonly Activation[];
+  readonly handlers: readonly HandlerFrame[];
+}
+
 const [framesMax, searchedWordsMax] = [64, 256];
 /** SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE and SIGSEGV. */
-const crashSignals = [4, 5, 6, 7, 8, 11];
+export const crashSignals: readonly number[] = [4, 5, 6, 7, 8, 11];
 /** The system call rt_sigreturn, to which each handler returns. */
 const signalReturnCode = /^(?:48c7c0|b8)0f0000000f05/;
 /** A call of an address, or a call through a register or memory with up to five bytes of operands. */
 const endsWithCall = /(?:e8.{8}|ff[159d][0-7](?:..){0,5})$/;
 
-/** Returns the innermost functions, innermost first, without the handlers of a crash. */
-export function unwind(tracee: Tracee, modules: Modules): readonly Activation[] {
+/** Returns the innermost functions, and the handlers of signals among them. */
+export function unwind(tracee: Tracee, modules: Modules): Walk {
   const stack = new StackReader(tracee, modules);
   let activations: Activation[] = [];
   let values: RegisterValues = tracee.registers.numbered;
-  let isInCall = false;
+  const handlers: HandlerFrame[] = [];
+  let [isInCall, isGuess] = [false, false];
   for (let frames = 0; frames < framesMax; frames++) {
     const [nextAt, stackAt] = [values[register.instruction], values[register.stack]];
     if (nextAt === undefined || stackAt === undefined || (isInCall && !modules.isCode(nextAt))) break;
@@ -40,14 +56,17 @@ export function unwind(tracee: Tracee, modules: Modules): readonly Activation[] 
     if (interruption === undefined) {
       const currentAt = isInCall ? nextAt - 1 : nextAt;
       activations.push({ nextAt, currentAt });
-      values = stack.describedCaller(values, currentAt) ?? stack.guessedCaller(values, stackAt, isInCall);
+      const described = stack.describedCaller(values, currentAt);
+      isGuess ||= described === undefined;
+      values = described ?? stack.guessedCaller(values, stackAt, isInCall);
     } else {
       if (crashSignals.includes(interruption.signal) && frames + 1 < framesMax) activations = [];
+      handlers.push({ signal: interruption.signal, at: stackAt, isGuess });
       values = interruption.values;
     }
     isInCall = interruption === undefined;
   }
-  return activations;
+  return { activations, handlers };
 }
 
 /** The three ways from a frame to the next one. */

@@ -33,6 +33,20 @@ test.for(["-O0", "-O2", "-O0 -static", "-O2 -static-pie"])(
   },
 );
 
+test.for(["-O0", "-O2 -static"])("only an end inside a crash handler has the handled signal, with %s", (flags) => {
+  const server = serverWith(flags);
+  const cases = {
+    SIGSEGV: ["handler_exits", "handler_aborts", "child_succeeds"],
+    SIGABRT: ["abort_exits", "jumps_back", "goes_on"],
+  };
+  for (const [signal, names] of Object.entries(cases)) {
+    for (const name of names) {
+      const { status, stack } = crashOf([server, name]);
+      expect.soft([status, stack.find(({ isOwn }) => isOwn)]).toMatchObject([{ signal }, { function: name }]);
+    }
+  }
+});
+
 test("a library has the name under which it is loaded, also on the simulated disk", () => {
   const folder = buildFolder();
   const library = compiled("gcc", "-w -shared -fPIC -Wl,-soname,libkv.so.1 crashes.c", join(folder, "libkv.so.1"));
