@@ -66,11 +66,41 @@ export const announces = (entry: LogEntry, panic: LogEntry): boolean =>
 
 function entriesBefore(entries: readonly LogEntry[], end: LogEntry, within: typeof lead): LogEntry[] {
   const position = entries.indexOf(end);
-  const secondsBefore = ({ atSeconds }: LogEntry): number =>
-    atSeconds === undefined || end.atSeconds === undefined ? 0 : (end.atSeconds - atSeconds + 86_400) % 86_400;
   return entries
     .slice(Math.max(0, position - within.entriesMax), position)
-    .filter((it) => secondsBefore(it) <= within.secondsMax);
+    .filter((it) => secondsBetween(it, end) <= within.secondsMax);
+}
+
+/** 0 if an entry has no time. The lines of two threads can be out of order, which then looks like almost a day. */
+const secondsBetween = ({ atSeconds: from }: LogEntry, { atSeconds: to }: LogEntry): number =>
+  from === undefined || to === undefined ? 0 : (to - from + 86_400) % 86_400;
+
+/** Whether the times in the log show that the second entry is no immediate result of the first. */
+export function areApartInLog(first: LogEntry, second: LogEntry): boolean {
+  const seconds = secondsBetween(first, second);
+  return seconds > lead.secondsMax && seconds < 86_400 - shutdown.secondsMax;
+}
+
+const stopWords = /\b(?:shut(?:ting)? ?down|stopp(?:ing|ed)|exiting|terminating|aborting|quitting|giving up|bye)\b/i;
+
+/**
+ * Leaves out the old errors after which the server has gone on: it has logged a routine line, and has not begun to stop.
+ *
+ * @param areApart whether time has passed between two entries. Without the second, until the end of the process
+ */
+export function withoutOutlivedErrors(
+  entries: readonly LogEntry[],
+  areApart: (first: LogEntry, second?: LogEntry) => boolean,
+): LogEntry[] {
+  const stops = entries.filter(({ message }) => stopWords.test(message));
+  const lastRoutine = entries.findLastIndex((entry) => !reportsError(entry) && !stops.includes(entry));
+  const isOutlived = (entry: LogEntry): boolean =>
+    entry.level !== "fatal" &&
+    (entry.exception === undefined || entry.exception.ends === "unknown") &&
+    (reportsError(entry) || errorWords.test(entry.message)) &&
+    areApart(entry) &&
+    stops.every((stop) => stop.position < entry.position || areApart(entry, stop));
+  return entries.filter((entry, position) => position >= lastRoutine || !isOutlived(entry));
 }
 
 /** A line has one of these words if {@link reportsError} can be true for it. This test is much cheaper than reading it. */

@@ -34,13 +34,24 @@ export const signatureText = ({ words, place }: Signature): string =>
 
 const generalWordsOf = ({ message }: LogEntry): string => identityOf(message.replace(/ \[recovered.*\]$/, ""));
 
+/** These errors quote their input. In others, a quotation can be the name of a file, or an inner error. */
+const ofBadInput =
+  /\b(?:(?:Value|Syntax|Range|Unicode\w+)Error|(?:NumberFormat|IllegalArgument|\w*Parse)Exception)\b|\bparsing (?:time )?"|is not a char boundary/;
+const quotation = /(?<!\w)b?(['"`])(?:\\.|(?!\1)[^\\])*\1/g;
+/** The digit in a name such as S3Error is no value. */
+const className = /^[\w.$]+(?:Error|Exception)(?:: |$)/;
+
 function wordsOfEntry(entry: LogEntry): string {
   const { exception, message } = entry;
   if (exception?.isLiteral) return exactIdentityOf(message);
-  if (exception?.thrown !== undefined) return identityOf(exception.thrown);
   // The line tells two failed lookups apart, and the key differs from run to run.
   if (exception?.kind === "runtimeError" && message.startsWith("KeyError: ")) return "KeyError";
-  return generalWordsOf(entry);
+  if (exception === undefined) return generalWordsOf(entry);
+  const thrown = exception.thrown ?? message;
+  const hasInput = exception.frames[0]?.line !== undefined && ofBadInput.test(thrown);
+  const words = hasInput ? thrown.replace(quotation, "VALUE") : thrown;
+  const [name = ""] = className.exec(words) ?? [];
+  return name + generalWordsOf({ ...entry, message: words.slice(name.length) });
 }
 
 /** The messages of the entries as a part of a cause. */

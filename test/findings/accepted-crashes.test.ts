@@ -54,12 +54,22 @@ const exit: Exit = { status: statusOfCommand(1) };
 
 test.for<[string, Exit, { readonly [line: string]: number }]>([
   ["SIGSEGV at load+0x10", signalIn("SIGSEGV", "load", "main"), { "ERROR cannot find the config": 0 }],
-  ["SIGABRT at Log::load(int)+0x10", signalIn("SIGABRT", "Log::load(int)", "main"), { "loaded the index": 50 }],
+  [
+    "SIGABRT at main+0x10 and Log::load(int)+0x10",
+    signalIn("SIGABRT", "Log::load(int)", "main"),
+    { "loaded the index": 50 },
+  ],
   ["SIGABRT at load+0x10 and die+0x10", signalIn("SIGABRT", "die", "load", "main"), {}],
   ["SIGABRT at load+0x10 and give_up+0x10", signalIn("SIGABRT", "give_up", "load", "main"), { "two leaders": 0 }],
   ["two leaders at load+0x10", signalIn("SIGABRT", "load", "main"), { "ERROR slow disk": 1, "FATAL two leaders": 0 }],
   ["SIGABRT without a logged reason", signalIn("SIGABRT"), { "cannot find the config": 50 }],
   ["exit code 1 without a logged reason", exit, { "loaded the index": 500 }],
+  ["SIGABRT at trim+0x10 and oops+0x10", signalIn("SIGABRT", "oops", "trim", "main"), {}],
+  ["SIGILL at trim+0x10 and oops+0x10", signalIn("SIGILL", "oops", "trim", "main"), {}],
+  ["exit code 1 without a logged reason", exit, { "ERROR no stats.conf": 900, "INFO compacted the index": 0 }],
+  ["exit code 1 without a logged reason", exit, { "WARN cannot find stats.conf": 900, "INFO ready": 0 }],
+  ["two leaders", exit, { "ERROR no stats.conf": 900, "INFO ready": 899, "two leaders": 0 }],
+  ["two leaders", exit, { "ERROR two leaders": 900, "INFO shutting down": 899, "INFO wrote the index": 0 }],
   ["two leaders", exit, { "loaded the index": 1, "two leaders": 0 }],
   ["cannot read the log", exit, { "cannot find the config": 500, "loaded the index": 1, "cannot read the log": 0 }],
   ["two leaders", exit, { "kv: kv.c:7: work: Assertion `ok' failed.": 5_000, "two leaders": 0 }],

@@ -6,13 +6,13 @@ import type { Untested } from "../../findings/untested.ts";
 import { announces } from "../../log/end-reason.ts";
 import type { ExceptionEntry, LogEntry } from "../../log/entries.ts";
 import { identityOf } from "../../log/identity.ts";
-import { plainLineOf } from "../../log/lines.ts";
 import { placeOf, placeText } from "../../log/places.ts";
+import { withoutPrefixes } from "../../log/prefixes.ts";
 import { followsPanic, isBrokenConnection, isBug, isDiskError, isInterruption } from "../../log/runtimes/expected.ts";
 import type { Exception } from "../../log/runtimes/runtime.ts";
 import { earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
 import type { NodeEvent } from "../events.ts";
-import { isSuccess } from "../exit.ts";
+import { isSignal, isSuccess } from "../exit.ts";
 import { logMessageOf, reasonsOfEnd, shortened, stackOf } from "../logs/crash-log.ts";
 import type { End } from "../process-ends.ts";
 import { isCrash } from "../process-exit.ts";
@@ -20,12 +20,14 @@ import { conclusionOf } from "./conclusion.ts";
 import type { NodeCheck } from "./row.ts";
 
 type Logged = Extract<NodeEvent, { type: "exception" }>;
+type ChildCrash = Extract<NodeEvent, { type: "childCrash" }>;
 
 /** The end of a process, which the check `members-stay-up` judges together with its reason. */
 interface LastWords {
   readonly node: string;
   /** The last position of each line. */
   readonly lines: ReadonlyMap<string, number>;
+  readonly status: End["status"];
   readonly reason: LogEntry | undefined;
   /** A fault excuses the end, and so the run can hold. */
   readonly isExcused: boolean;
@@ -40,18 +42,23 @@ export const exceptions: NodeCheck<"logs"> = {
   begin({ names }) {
     const alarms: Violation[] = [];
     const logged: Logged[] = [];
+    const children: ChildCrash[] = [];
+    const unread = new Map<string, string>();
     const ends: LastWords[] = [];
     return {
       note(event) {
         if (event.type === "alarm") alarms.push(event.violation);
         if (event.type === "exception" && isUnexpected(event.entry.exception)) logged.push(event);
+        if (event.type === "childCrash") children.push(event);
+        if (event.type === "unreadReport" && !unread.has(event.node)) unread.set(event.node, event.message);
         if (event.type === "ended" && hasFailed(event.end)) ends.push(lastWordsOf(event.node, event.end));
       },
       conclude() {
-        const survived = logged.filter(
+        const survived = withoutRepeats(logged).filter(
           ({ node, entry }) => !ends.some((end) => end.node === node && explains(entry, end)),
         );
-        const violations = [...alarms, ...survived.filter((it) => !isOfBrokenDisk(it)).map(violationOf)];
+        const crashes = children.filter((it) => !isReported(it, ends, logged)).map(violationOfChild);
+        const violations = [...alarms, ...survived.filter((it) => !isOfBrokenDisk(it)).map(violationOf), ...crashes];
         const setAside = survived.filter(isOfBrokenDisk).map(({ entry }) => identityOf(entry.message));
         return {
           ...conclusionOf({
@@ -60,7 +67,7 @@ export const exceptions: NodeCheck<"logs"> = {
             evidence: "no member logged a panic or another error that clients cannot see",
             lack: "the run has no node",
           }),
-          gaps: [...new Set(setAside)].map(gapOf),
+          gaps: [...[...new Set(setAside)].map(gapOf), ...[...unread].map(gapOfUnread)],
         };
       },
     };
@@ -83,9 +90,48 @@ const isOfProbe = ({ ends, message, frames }: Exception): boolean =>
 const hasFailed = ({ status, reason, isTool }: End): boolean =>
   reason !== "stopped" && (reason !== "childEnd" || isTool === true) && !isSuccess(status);
 
+/** A panic hook of Rust can log a panic and then call the default hook, whose report also names the function. */
+function withoutRepeats(logged: readonly Logged[]): Logged[] {
+  const isOfDefaultHook = ({ entry }: Logged): boolean => entry.lines[0].startsWith("thread '");
+  const keyOf = ({ node, entry: { message, exception } }: Logged): string =>
+    `${node} ${exception.frames[0]?.file} ${exception.frames[0]?.line} ${message}`;
+  const complete = new Set(logged.filter(isOfDefaultHook).map(keyOf));
+  return logged.filter((it) => isOfDefaultHook(it) || !complete.has(keyOf(it)));
+}
+
+/** A parent reports the crash of a child within this time. */
+const reportsWithinMs = 1_000;
+
+/** Whether the crash is also the end of its node, or the child has logged a report of its own. */
+function isReported(
+  { node, signal, line, atMs = 0 }: ChildCrash,
+  ends: readonly LastWords[],
+  logged: readonly Logged[],
+): boolean {
+  const isItsEnd = ({ status, reason, isExcused }: LastWords): boolean =>
+    !isExcused && (isSignal(status, signal) || reason?.lines.includes(line) === true);
+  const isItsReport = ({ entry: { exception }, atMs: loggedAtMs = 0 }: Logged): boolean =>
+    exception.ends === "process" && isBug(exception) && Math.abs(atMs - loggedAtMs) <= reportsWithinMs;
+  return (
+    ends.some((it) => it.node === node && isItsEnd(it)) || logged.some((it) => it.node === node && isItsReport(it))
+  );
+}
+
+function violationOfChild({ node, signal, line, atMs }: ChildCrash): Violation {
+  const message = `${signal} in a child process`;
+  const exception: Exception = { kind: "runtimeError", ends: "process", message, thrown: message, frames: [] };
+  return violationOf({
+    type: "exception",
+    node,
+    atMs,
+    entry: { position: 0, lines: [line], message: line, exception },
+  });
+}
+
 const lastWordsOf = (node: string, end: End): LastWords => ({
   node,
-  lines: new Map(end.log.map((line, position) => [plainLineOf(line), position])),
+  lines: new Map(withoutPrefixes(end.log).map((line, position) => [line, position])),
+  status: end.status,
   reason: reasonsOfEnd(end, end.log)[0],
   isExcused: !isCrash(end.reason) && end.reason !== "ownFailure",
 });
@@ -118,6 +164,12 @@ const gapOf = (words: string): Untested => ({
   kind: "check",
   name: `panic: ${words}`,
   reason: "a node survived this panic or exception, which only reports the error of a disk that a fault has broken",
+});
+
+const gapOfUnread = ([node, message]: readonly [string, string]): Untested => ({
+  kind: "check",
+  name: `unread exception of ${node}`,
+  reason: `its log has a report that is cut short or has an unknown form; read it at: ${shortened(message)}`,
 });
 
 function firstOfEachKind(violations: readonly Violation[]): Violation[] {

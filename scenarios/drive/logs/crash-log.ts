@@ -3,11 +3,12 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
-import { endReasonOf } from "../../log/end-reason.ts";
+import { areApartInLog, endReasonOf, withoutOutlivedErrors } from "../../log/end-reason.ts";
 import { entriesIn, type LogEntry } from "../../log/entries.ts";
 import { printable } from "../../log/identity.ts";
 import { jsonFieldsOf, logLineOf } from "../../log/lines.ts";
 import { codeFrameText, isHelper, type Place, placeOf, placeText } from "../../log/places.ts";
+import { withoutPrefixes } from "../../log/prefixes.ts";
 import { followsPanic, isBrokenConnection, isBug, isInterruption } from "../../log/runtimes/expected.ts";
 import type { CodeFrame } from "../../log/runtimes/runtime.ts";
 import { type EarlierSignature, earlierSignatureOf, signatureText, wordsOfEntries } from "../../log/signature.ts";
@@ -17,10 +18,11 @@ import { type Exit, isSignal, type StackFrame, statusText } from "../exit.ts";
 export const noSpaceLine = /no space left on device|disk quota exceeded|disk is full/i;
 
 const ownLinesOf = (log: readonly string[]): string[] => log.filter((line) => !isAssertionLine(line));
+const ownEntriesOf = (log: readonly string[]): LogEntry[] => entriesIn(withoutPrefixes(ownLinesOf(log)));
 
 /** The message that says why the process has ended, or else its last one. Undefined for an empty log. */
 export function crashReasonIn(log: readonly string[]): string | undefined {
-  const entries = entriesIn(ownLinesOf(log));
+  const entries = ownEntriesOf(log);
   const entry = endReasonOf(entries)?.reason ?? entries.at(-1);
   return entry && shortened(entry.message || entry.lines.join(" "));
 }
@@ -34,7 +36,7 @@ function withoutLaterPanics(entries: readonly LogEntry[]): LogEntry[] {
 
 /** The entry that says why the process has ended. */
 export const endingEntryIn = (log: readonly string[]): LogEntry | undefined =>
-  endReasonOf(withoutLaterPanics(entriesIn(ownLinesOf(log))))?.reason;
+  endReasonOf(withoutLaterPanics(ownEntriesOf(log)))?.reason;
 
 /** Whether the process has ended because of a bug, such as a nil pointer or a broken assertion. */
 export function isRuntimeError(log: readonly string[]): boolean {
@@ -107,21 +109,23 @@ function earlierSignatureOfEnd({ status, program, fault }: Exit, log: readonly s
 const lastWordsMs = 100;
 /** A process that runs for longer after an exception has survived it. */
 const survivesAfterMs = 1_000;
-/** Only a few system calls lie between the message of a failure and its abort. */
-const abortsWithinMs = 2;
 
 /** The entries that say why the process has ended, the most probable one first. */
 export function reasonsOfEnd({ status, logAgesMs }: Exit, written: readonly string[]): LogEntry[] {
   const agesMs = logAgesMs && written.flatMap((line, at) => (isAssertionLine(line) ? [] : logAgesMs.slice(at, at + 1)));
   const isOlder = ({ position, lines }: LogEntry, limitMs: number): boolean =>
     agesMs?.slice(position, position + lines.length).every((ageMs, at) => ageMs > limitMs || lines[at] === "") === true;
-  const all = entriesIn(ownLinesOf(written));
+  const all = ownEntriesOf(written);
   const isSurvived = (entry: LogEntry): boolean =>
     (entry.exception?.ends === "thread" ||
       (entry.exception?.ends === "process" && status.type === "code" && entry !== all.at(-1))) &&
     isOlder(entry, survivesAfterMs);
   const entries = withoutLaterPanics(all.filter((entry) => !isSurvived(entry)));
-  const found = endReasonOf(entries);
+  const areApart = (first: LogEntry, second?: LogEntry): boolean =>
+    agesMs === undefined
+      ? areApartInLog(first, second ?? all.at(-1) ?? first)
+      : isOlder(first, lastWordsMs + ((second && agesMs[second.position]) ?? 0));
+  const found = endReasonOf(withoutOutlivedErrors(entries, areApart));
   if (found === undefined) return [];
   const { reason, isGuess } = found;
   if (status.type === "signal" && reason.exception?.ends !== "process") {
@@ -142,18 +146,17 @@ export function reasonsOfEnd({ status, logAgesMs }: Exit, written: readonly stri
 const opaqueFramesMax = 12;
 
 /** The log's frames come first, because all worlds have them. An assertion in C names only the innermost one. */
-function placeOfEnd({ status, stack = [], logAgesMs }: Exit, reason: LogEntry | undefined): Place {
+function placeOfEnd({ status, stack = [] }: Exit, reason: LogEntry | undefined): Place {
   const native = stack.filter(({ isOwn }) => isOwn).map(codeFrameOf);
   const { exception } = reason ?? {};
   // In a static program without symbols, any number of the innermost frames may be those of the C library.
   const isOpaque = stack.every((frame) => frame.isOwn && frame.function === undefined);
   if (isOpaque && exception?.frames[0] === undefined) return native.slice(0, opaqueFramesMax);
   if (exception === undefined) {
-    if (!isSignal(status, "SIGABRT")) return native.slice(0, 1);
+    if (!isSignal(status, "SIGABRT", "SIGILL", "SIGTRAP")) return native.slice(0, 1);
     const place = placeOf({ kind: "panic", frames: native });
-    // A function that logs and then aborts may do so for many callers, whatever its name is.
-    const hasJustLogged = reason === undefined && logAgesMs?.some((ageMs) => ageMs <= abortsWithinMs);
-    return hasJustLogged && place.length === 1 ? native.slice(0, 2).reverse() : place;
+    // A function may abort or trap for many callers, whatever its name is.
+    return reason === undefined && place.length === 1 ? native.slice(0, 2).reverse() : place;
   }
   const [first, second] = exception.frames;
   const callers = native.filter((frame) => !isHelper(frame));

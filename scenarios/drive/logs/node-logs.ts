@@ -5,10 +5,11 @@
 
 import { type CheckResult, findsHangs, type Violation } from "../../check/verdict.ts";
 import { compareText } from "../../history/operations.ts";
+import { childCrashIn } from "../../log/child-crashes.ts";
 import { isOfNetwork, mayReportError, reportsError, saysNothing } from "../../log/end-reason.ts";
 import { ExceptionReader } from "../../log/exception-reader.ts";
 import { identityOf } from "../../log/identity.ts";
-import { isStackLine, logLineOf } from "../../log/lines.ts";
+import { isStackLine, logLineOf, plainLineOf } from "../../log/lines.ts";
 import { assertionIn, type Circumstances, isAssertionLine } from "../assertions.ts";
 import type { NodeEvent } from "../events.ts";
 import { shortened } from "./crash-log.ts";
@@ -44,13 +45,16 @@ export class NodeLogs {
     this.#readers.get(node)?.delete(processId);
   }
 
-  /** Takes the lines of a node in order. Only the simulator knows their processes. */
+  /** Takes the lines of a node in order. Only the simulator knows their processes, and sees each of them end. */
   read(node: string, line: string, circumstances: Circumstances = {}, processId?: number): void {
     if (!this.#readers.has(node)) this.started(node);
     const reported = assertionIn(line);
     if (reported !== undefined) this.#emit({ type: "assertion", node, ...reported, ...circumstances });
     else if (!isAssertionLine(line)) {
       this.#readerOf(node, processId).read(line, circumstances);
+      const signal = processId === undefined ? childCrashIn(line) : undefined;
+      if (signal !== undefined)
+        this.#emit({ type: "childCrash", node, signal, line: plainLineOf(line), ...circumstances });
       this.#readOwn(node, line, circumstances);
     }
   }
@@ -97,7 +101,10 @@ export class NodeLogs {
     const readers = this.#readers.get(node);
     const reader =
       readers?.get(processId) ??
-      new ExceptionReader((entry, circumstances) => this.#emit({ type: "exception", node, entry, ...circumstances }));
+      new ExceptionReader<Circumstances>(({ exception, ...entry }, circumstances) => {
+        if (exception === undefined) this.#emit({ type: "unreadReport", node, message: entry.message });
+        else this.#emit({ type: "exception", node, entry: { ...entry, exception }, ...circumstances });
+      });
     readers?.set(processId, reader);
     return reader;
   }

@@ -19,6 +19,7 @@ const abortSignal = "6";
 
 /** Assertions, and the crash reports of Redis. */
 export const c: Runtime = {
+  proof: /Assertion [`'].*' failed|Assertion failed: .*\d\)$|\bTRAP: .*File: /,
   sign: /Assertion |' is not true|^TRAP: |Check failed: |Guru Meditation: |crashed by signal: /,
   lengthOf: () => 0,
   read({ head, message: logged }) {
@@ -56,6 +57,7 @@ const cppRuntimeErrors = /std::(?:out_of_range|length_error|logic_error|bad_(?!a
 
 /** An exception that nothing has caught. */
 export const cpp: Runtime = {
+  proof: /terminate called (?:after|without) /,
   sign: terminate,
   lengthOf: () => 0,
   read({ head, rest: [next] }) {
@@ -75,6 +77,8 @@ const memoryError = new RegExp(
 
 /** A damaged heap or stack. */
 export const glibc: Runtime = {
+  proof:
+    /\b(?:free|malloc|realloc)\(\): (?:invalid|corrupt|double free|unaligned)|double free or corruption \(|\*\*\*: terminated/,
   sign: memoryError,
   lengthOf: () => 0,
   read: ({ head }) =>

@@ -9,14 +9,20 @@ export const isBug = ({ kind }: Exception): boolean => kind !== "panic" && kind 
 const reports =
   (words: RegExp) =>
   (exception: Exception): boolean =>
-    !isBug(exception) && [exception.message, ...(exception.origins ?? [])].some((text) => words.test(text));
+    !isBug(exception) &&
+    [exception.thrown ?? exception.message, ...(exception.origins ?? [])].some((text) => words.test(text));
 
-/** The other side of a connection has gone or is silent. */
+/** The other side of a connection has gone or is silent. Only the phrases and classes of systems and libraries count. */
 export const isBrokenConnection = reports(
   new RegExp(
     [
-      "connection ?(?:refused|reset|closed|lost|abort|error|timed out)|broken ?pipe|no ?route ?to ?host|is unreachable",
-      "not ?connected|i/o timeout|closed network connection|socket hang up|fetch failed|TypeError: terminated",
+      // The phrase must end there, unlike in "connection closed twice".
+      String.raw`connection (?:refused|reset|closed|lost|abort(?:ed)?|error|timed out)\b(?! (?!(?:by|to|from|for|on|with|when|while|before|after|during|unexpectedly)\b)[a-z])`,
+      "Connection(?:Refused|Reset|Closed|Lost|Loss|Abort|Error)|broken ?pipe|no ?route ?to ?host|Not(?:Yet)?Connected",
+      "(?:network|host)(?: is | )?unreachable|(?:endpoint|socket) is not connected|server closed the connection",
+      "i/o timeout|closed network connection|socket hang up|TypeError: (?:fetch failed|terminated)",
+      String.raw`\b(?:Server|Client|WebSocket)Disconnect|\bClient(?:Connector|OS|Payload)Error|\b(?:Read|Write|Connect)Timeout`,
+      String.raw`\bhttp(?:x|core)\.(?:Connect|Read|Write|RemoteProtocol)Error|StreamClosedError|NoHttpResponseException`,
       String.raw`\bE(?:CONN[A-Z]+|PIPE|TIMEDOUT|(?:HOST|NET)UNREACH)\b|UND_ERR_|ERR_STREAM_PREMATURE_CLOSE`,
       String.raw`\b(?:Socket|SocketTimeout|Connect|ClosedChannel|AsynchronousClose|EOF|Http\w*Timeout)Exception`,
       String.raw`TimeoutError|socket\.timeout|IncompleteRead|RemoteDisconnected|EOFError|kind: (?:UnexpectedEof|TimedOut|WouldBlock)`,

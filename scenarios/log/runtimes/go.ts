@@ -29,6 +29,7 @@ const logger = /(?:^|\/)(?:zap|zapcore|zapgrpc|logrus|zerolog|[gk]log|go-hclog|l
 
 /** It also reads the stack that a logger adds to an error. */
 export const go: Runtime = {
+  proof: /\bpanic\(\{0x|\[signal SIG[A-Z]+: |fatal error: (?:concurrent map|all goroutines)/,
   sign: new RegExp(
     String.raw`[Pp]anic|PANIC|^goroutine \d|(?:^\t|\\t)\S+\.go:\d|"unexpected error"|${plainRuntimeErrors.source}`,
   ),

@@ -9,6 +9,7 @@ const excerptHead = /^\S+:\d+$/;
 const caret = /^\s*\^+$/;
 const version = /^Node\.js v\d/;
 const errorWords = /\b\w*(?:Error|Exception)(?: \[\w+\])?(?::|$)/;
+const anyError = /^[\w$]+(?: \[\w+\])?(?:: |$)/;
 const frameLine = /^\s+at .*(?:(?<!\.rs):\d+:\d+|<anonymous>)\)?(?: \{|,)?$/;
 const messageLinesMax = 40;
 
@@ -20,11 +21,15 @@ const uncaught = /\buncaught|\bunhandled ?(?:promise )?rejection/i;
 
 /** V8 prints the same stack for the main thread and for a worker. */
 export const javaScript: Runtime = {
+  proof: / {4}at .*\.[cm]?[jt]s:\d+:\d+/,
   sign: /(?:^|\\n) +at .*:\d+:\d+|^Node\.js v\d/,
   lengthOf(head, following) {
     if (excerptHead.test(head) && following(2).some((line) => caret.test(line))) {
       return 2 + following(reportLinesMax).findIndex((line) => version.test(line));
     }
+    // A handler can write its own words above an error of any name.
+    const [error, frame] = uncaught.test(head) ? following(2) : [];
+    if (error !== undefined && frame !== undefined && anyError.test(error) && frameLine.test(frame)) return 3;
     if (!head.includes("Error") || !errorWords.test(head)) return 0;
     const lines = following(messageLinesMax);
     const end = lines.find((line) => frameLine.test(line) || errorWords.test(line) || excerptHead.test(line));
@@ -36,7 +41,9 @@ export const javaScript: Runtime = {
     const afterExcerpt = rest.slice(rest.findIndex((line) => caret.test(line)) + 1);
     const [first = logged, ...stack] = excerptHead.test(head) ? afterExcerpt.filter(Boolean) : [logged, ...rest];
     // The stack in a field, or below a logger's message, begins with the error.
-    const inner = errorWords.test(first) ? undefined : stack.find((line) => errorWords.test(line));
+    const inner = errorWords.test(first)
+      ? undefined
+      : stack.find((line, at) => errorWords.test(line) || (at === 0 && anyError.test(line)));
     const message = (inner === undefined ? first : `${first}: ${inner.trim()}`).replace(/^Uncaught (?=\w*Error)/, "");
     const exception: Exception = {
       kind: "error",

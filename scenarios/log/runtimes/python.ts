@@ -1,6 +1,7 @@
 /*
  * The tracebacks of Python, with their chains and groups.
  */
+import { logLineOf } from "../lines.ts";
 import { isBrokenConnection } from "./expected.ts";
 import { type CodeFrame, type Exception, framesOf, type Runtime, reportLinesMax } from "./runtime.ts";
 
@@ -13,7 +14,8 @@ const uncaught =
 const outermostFrame = /(?:threading|multiprocessing\/process)\.py", line \d+, in _bootstrap/;
 const mainFrame = /, in (?:<module>|_run_module_as_main)$/;
 const chained = /^(?:During handling of the above|The above exception was the direct cause)/;
-const exceptionLine = /^(?:(?:[\w<>]+\.)*_?[A-Z]+[a-z]\w*|(?:\w+\.)+\w*(?:error|timeout))(?:: |:?$)/;
+const usualException = /^(?:(?:[\w<>]+\.)*_?[A-Z][A-Z\d]*[a-z]\w*|(?:\w+\.)+\w*(?:error|timeout))(?:: |:?$)/;
+const anyException = /^[\p{L}_][\p{L}\w.<>]*(?:: |:?$)/u;
 const fatalError = /^Fatal Python error: /;
 /** Other threads can write into a traceback. */
 const foreignLinesMax = 10;
@@ -25,6 +27,7 @@ const ownFrame =
 
 /** A report begins with the line that says what the exception has ended, if there is one. */
 export const python: Runtime = {
+  proof: /Traceback \(most recent call last\)|Fatal Python error: /,
   sign: /Traceback \(most recent call last\)|^Fatal Python error: /,
   lengthOf(head, following) {
     if (fatalError.test(head)) return 2 + following(reportLinesMax).findIndex((it) => it.startsWith("Current thread "));
@@ -47,8 +50,7 @@ export const python: Runtime = {
     if (chosen === undefined) return undefined;
     const isUncaught = uncaught.test(message) || lines.some((line) => outermostFrame.test(line));
     const isOfMain = lines.some((line, at) => traceback.test(line) && lines[at + 1]?.match(mainFrame));
-    const origins = isChain ? all.slice(0, -1).map((it) => it.message) : [];
-    return { ...chosen, ends: isUncaught ? "thread" : isOfMain ? "processOrNothing" : "unknown", origins };
+    return { ...chosen, ends: isUncaught ? "thread" : isOfMain ? "processOrNothing" : "unknown" };
   },
 };
 
@@ -60,18 +62,38 @@ function endOfChain(lines: readonly string[], start: number): number {
     if (chained.test(line)) end = position + 3;
     else if (open === 0 && position >= end) break;
     else if (traceback.test(line)) open++;
-    else if (exceptionLine.test(line)) [open, end] = [open - 1, position + 1];
+    else if (namesException(line, lines, position)) [open, end] = [open - 1, position + 1];
     else if (++foreign > foreignLinesMax) break;
   }
   return end;
 }
 
+/** A class can have any name. An unusual one must end the frames, or else it is the line of another thread. */
+function namesException(line: string, lines: readonly string[], position: number): boolean {
+  if (usualException.test(line)) return true;
+  if (!anyException.test(line) || !lines[position - 1]?.startsWith(" ")) return false;
+  const next = lines[position + 1];
+  const goesOn = next !== undefined && (/^ +[^ +]/.test(next) || usualException.test(next));
+  return !goesOn && logLineOf(line).message === line;
+}
+
+/**
+ * Whether an exception passes on the one before it. Libraries do so without `from`. In the program's own code, an exception
+ * without `from` is a failure of the handler.
+ *
+ * @param lines those between the two exceptions
+ */
+function passesOn(lines: readonly string[], [innermost]: readonly CodeFrame[]): boolean {
+  const link = lines.find((line) => chained.test(line));
+  return link !== undefined && (link.includes("direct cause") || innermost?.file?.includes("-packages/") === true);
+}
+
 function exceptionsIn(lines: readonly string[]): Exception[] {
   const exceptions: Exception[] = [];
-  let [open, start] = [0, 0];
+  let [open, start, lastEnd] = [0, 0, 0];
   for (const [position, message] of lines.entries()) {
     if (traceback.test(message)) [open, start] = [open + 1, position];
-    if (open === 0 || !exceptionLine.test(message)) continue;
+    if (open === 0 || !namesException(message, lines, position)) continue;
     open--;
     if (/^\w*ExceptionGroup: /.test(message)) continue;
     const kind = message.startsWith("AssertionError")
@@ -79,7 +101,11 @@ function exceptionsIn(lines: readonly string[]): Exception[] {
       : runtimeErrors.test(message)
         ? "runtimeError"
         : "error";
-    exceptions.push({ kind, ends: "unknown", message, frames: ownFramesOf(lines.slice(start, position)).reverse() });
+    const frames = ownFramesOf(lines.slice(start, position)).reverse();
+    const origin = passesOn(lines.slice(lastEnd, position), frames) ? exceptions.at(-1) : undefined;
+    const origins = origin === undefined ? [] : [origin.message, ...(origin.origins ?? [])];
+    exceptions.push({ kind, ends: "unknown", message, origins, frames });
+    lastEnd = position;
   }
   return exceptions;
 }

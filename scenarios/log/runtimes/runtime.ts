@@ -27,7 +27,7 @@ export interface Exception {
   readonly thrown?: string;
   /** The message is source code, so its numbers are no values. */
   readonly isLiteral?: true;
-  /** The messages of the exceptions that have led to it. */
+  /** The messages of the exceptions that it passes on. */
   readonly origins?: readonly string[];
   /** The frames outside the runtime and its library, innermost first. */
   readonly frames: readonly CodeFrame[];
@@ -51,6 +51,8 @@ export interface Report {
 export interface Runtime {
   /** Matches at least one line of each report. It is much cheaper than `read`. */
   readonly sign: RegExp;
+  /** Matches only a line of a report, after any prefix. If no row can read that entry, it is listed as not tested. */
+  readonly proof: RegExp;
   /**
    * The number of lines of a report that begins with `head`, or 0. Indented lines at its end need not be counted.
    *

@@ -4,8 +4,16 @@
 import { type CodeFrame, frameOf, type Runtime } from "./runtime.ts";
 
 /** Before Rust 1.73, the message stood in this line. */
-const panicHead =
-  /thread '.*'(?: \(\d+\))? panicked at (?:'(?<value>.*)', )?(?<file>\S+):(?<line>\d+):(?<column>\d+):?$/;
+const panicHead = /\bpanicked at (?:'(?<value>.*)', )?(?<file>\S*[^\s\d]):(?<line>\d+):(?<column>\d+):?$/;
+const location = String.raw`(?<file>[^\s"]+\.rs):(?<line>\d+)(?::(?<column>\d+))?`;
+/** A panic hook logs the text of the panic or its parts, as the crates log-panics and tracing-panic do. */
+const hookForms = [
+  String.raw`\bpanicked at '(?<value>.*)'[,:] ${location}`,
+  String.raw`\bpanic(?:ked| occurred| on .*?)? at ${location}:(?:\s|\\n)(?<value>.+)`,
+  String.raw`\bpanic\.payload"?[=:] ?"(?<value>.*?)",? ?"?panic\.location"?[=:] ?"?${location}`,
+].map((form) => new RegExp(form));
+/** tracing appends these to the message. */
+const hookFields = / panic\.\w+=.*/;
 const olderLongHead = /^thread '.*' panicked at '(?<value>.*)/;
 const olderEnd = /', (?<file>\S+):(?<line>\d+):(?<column>\d+)$/m;
 const fatalError = /^fatal runtime error: /;
@@ -22,7 +30,8 @@ const ofLibrary =
 
 /** The first line has the file and the line. The function is only in a backtrace. */
 export const rust: Runtime = {
-  sign: / panicked at |^fatal runtime error: /,
+  sign: /\bpanicked at |\bpanic.* at \S+\.rs:\d|\bpanic\.payload|^fatal runtime error: /,
+  proof: /\bpanicked at (?:'|\S+\.rs:\d)|\bpanic\.(?:payload|location|file)"?[=:]|fatal runtime error: /,
   lengthOf(head, following) {
     if (head.endsWith(" has overflowed its stack")) return 2;
     if (!head.endsWith(":") || !panicHead.test(head)) return 0;
@@ -30,15 +39,18 @@ export const rust: Runtime = {
     const end = lines.findIndex((line) => line === "stack backtrace:" || panicHead.test(line));
     return lines[end] === "stack backtrace:" ? end + 2 : 2;
   },
-  read({ head, rest }) {
+  read({ head, message, rest }) {
     const fatal = [head, ...rest].find((line) => fatalError.test(line));
     if (fatal !== undefined) return { kind: "runtimeError", ends: "process", message: fatal, frames: [] };
     const text = rest.join("\n");
-    const match = panicHead.exec(head) ?? olderLongHead.exec(head);
-    const value = match?.groups?.["value"] ?? rest[0];
+    const match = panicHead.exec(head) ?? hookIn(message) ?? hookIn(head) ?? olderLongHead.exec(head);
+    const value = (match?.groups?.["value"] ?? rest[0])?.replace(hookFields, "");
     if (match === null || !value || panicHead.test(value)) return undefined;
     const place = frameOf(olderEnd.exec(text) ?? match);
-    const own = [...text.matchAll(backtraceFrame)].map(frameOf).filter(isOwn).map(withPlainName);
+    const frames = [...text.matchAll(backtraceFrame)].map(frameOf);
+    // A backtrace that a hook has captured begins with that hook.
+    const start = frames.findIndex((frame) => frame.function?.includes("panic_with_hook")) + 1;
+    const own = frames.slice(start).filter(isOwn).map(withPlainName);
     return {
       kind: assertions.test(value) ? "assertion" : runtimeErrors.test(value) ? "runtimeError" : "panic",
       // A runtime with one thread runs its tasks on the main thread, and survives their panics.
@@ -49,6 +61,8 @@ export const rust: Runtime = {
     };
   },
 };
+
+const hookIn = (text: string) => hookForms.map((form) => form.exec(text)).find((match) => match !== null);
 
 const isOwn = ({ function: name, file }: CodeFrame): boolean =>
   !(name && ofLibrary.test(name)) && !(file && /^\/rustc\/|(?:^|\/)library\/(?:core|std|alloc)\//.test(file));

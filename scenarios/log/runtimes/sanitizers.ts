@@ -22,6 +22,7 @@ const ofSystem =
 
 /** ASan, LSan, MSan, TSan, UBSan and `go build -race`. */
 export const sanitizers: Runtime = {
+  proof: /WARNING: DATA RACE|irect leak of \d+ byte|:\d+:\d+: runtime error: /,
   sign: /Sanitizer: |irect leak of |: runtime error: |WARNING: DATA RACE/,
   lengthOf(head, following) {
     if (undefinedBehavior.test(head)) return following(1).some((line) => /^\S+: note: /.test(line)) ? 2 : 1;

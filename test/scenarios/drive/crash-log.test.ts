@@ -60,6 +60,7 @@ test.for([
   [['{"level":"ERROR","msg":"broken","invariant":"terms grow","term":"7"}'], "broken invariant=terms grow"],
   [["2026/01/01 00:00:09 cannot read snapshot: EOF", "2026/01/01 00:00:09 left"], "cannot read snapshot: EOF; left"],
   [["2026/01/01 00:00:01 config file not found", "2026/01/01 00:00:09 two leaders in term 4"], "two leaders in term N"],
+  [["00:00:01 ERROR no stats.conf", "00:00:09 INFO compacted the index"], "exit code 1 without a logged reason"],
 ] as const)("the log %j has the cause %j", ([log, identity]) => {
   expect(findingOf(log).cause).toBe(`members-stay-up: ${identity}`);
 });

@@ -56,6 +56,15 @@ test.for([...recorded.keys()])("%s has its violations, alone and across the end 
   }
 });
 
+test.for([...recorded.keys()].filter((name) => recordedLog(name).length > 1 && name !== "node-string"))(
+  "%s has its violations with a prefix on each line",
+  (name) => {
+    for (const prefixOf of [() => "[kv] ", (at: number) => `kv-1  | 2026-01-01T00:00:00.${at}Z `]) {
+      expect(placesIn(["ready", ...recordedLog(name)].map((line, at) => prefixOf(at) + line))).toEqual(placesOf(name));
+    }
+  },
+);
+
 test("a report hides no other that follows it at once", () => {
   for (const [first, firstLog] of recorded) {
     for (const [second, secondLog] of recorded) {
