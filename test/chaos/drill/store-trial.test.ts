@@ -109,7 +109,7 @@ test("a broken assertion of the server does not blame the file, and each other b
   expect(judge({ ...run, checks: [broken("assertions")] })).toEqual({
     warning: "s.ts breaks the check assertions even without faults",
   });
-  const panic = { rule: "crash", text: "n1 ends", message: "panic: runtime error: nil map", calls: [], watches: [] };
+  const panic = { rule: "crash", text: "n1 ends", showsBug: true, calls: [], watches: [] } as const;
   expect(judge({ ...run, checks: [resultOf("members-stay-up", [panic], 1, "")] })).toHaveProperty("warning");
   expect(judge({ ...run, checks: [broken("durable"), broken("lists")] })).toEqual({
     problem: expect.stringMatching(/check durable without.*also lists: wrong/s),
