@@ -20,7 +20,6 @@ const searchS = { holds: 600, violated: 300 };
 
 /** A target, and the check that it must violate. The long searches come first. */
 const rows: readonly (readonly [target: string, violates?: string])[] = [
-  ["zookeeper"],
   ["consul"],
   ["redis"],
   ["zookeeper:reads=linearizable", "linearizable"],

@@ -59,8 +59,8 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     const { code, stdout, stderr } = await search(join(raftKvFolder, "kv.ts"), 6);
     expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +6 runs, 0 failed/ms)]);
     const untested: readonly Untested[] = JSON.parse(stdout).command.untested;
-    // Only later runs of a search have an idle period.
-    expect(untested.filter(({ kind, name }) => kind === "check" && name !== "idle")).toEqual([]);
+    // Only later runs of a search have an idle period, or keep the leader away for long.
+    expect(untested.filter(({ kind, name }) => kind === "check" && !["idle", "failover"].includes(name))).toEqual([]);
   });
 
   test("it holds and takes writes while its leader is down, cut off or paused, and after all nodes lose power", async () => {

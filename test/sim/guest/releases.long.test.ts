@@ -55,6 +55,6 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     // The audit of restarts would free what a node has leaked.
     const run = await guestScope.run({ ...subject.planOf(subject.searched, 1), faults: [], audits: [] });
     expect(causeOf(run) ?? "none").toMatch(cause);
-    expect(run.untested?.filter(({ name }) => name === "leaks") ?? []).toEqual([]);
+    expect(run.untested?.filter(({ name }) => name.startsWith("leaks")) ?? []).toEqual([]);
   });
 });
