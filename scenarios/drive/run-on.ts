@@ -7,7 +7,7 @@ import type { Later } from "../later.ts";
 import type { Overrun } from "../run.ts";
 import { sleep, type Work } from "./work.ts";
 
-/** The simulator waits up to this many times a limit. */
+/** The factor by which the simulator extends a missed time limit. */
 export const patience = 10;
 
 /** A time limit that has just passed. */

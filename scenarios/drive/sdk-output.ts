@@ -4,7 +4,7 @@
 import { jsonFieldsOf } from "../log/lines.ts";
 import type { Assertion } from "./assertions.ts";
 
-/** The file in the directory of `sdkVariablesOf`. */
+/** The name of the file to which the SDKs write. */
 export const sdkFileName = "sdk.jsonl";
 
 /** The SDKs read the first variable. A program without an SDK finds the same file by the second. */

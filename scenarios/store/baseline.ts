@@ -13,7 +13,7 @@ export function withBaseline<Facts extends StoreFacts>(store: Facts, baseline: B
   return { ...store, limits: { ...limits, ...store.limits }, ...(withoutFailover && { withoutFailover }) };
 }
 
-/** Twice the measured time in whole seconds, because a later start has data to load, and a later call has rivals. */
+/** Doubles the time, and rounds it up to seconds. A later start loads more data, and later calls run concurrently. */
 export const limitFor = (measuredMs: number): number => Math.min(600_000, Math.ceil(measuredMs / 500) * 1_000);
 
 /** The entries that list the part `failover` of the check `majority` as not tested. */

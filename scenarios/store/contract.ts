@@ -2,7 +2,7 @@
  * Reads what a store file excludes and which limits it states. Only this file knows the switches of released versions:
  * all other code sees `except` and `limits`. A check needs no switch, because `except` takes each name of the table.
  */
-import { historyChecks, nodeChecks } from "../drive/checks/table.ts";
+import { checkTable } from "../drive/checks/table.ts";
 import type { Untested } from "../findings/untested.ts";
 import { promisedFaults } from "../plan/fault-fields.ts";
 import {
@@ -23,7 +23,7 @@ import type { ReleasedSwitches, Store, StoreFault, StoreLimits } from "./store.t
 /** The exceptions and limits of a store, whichever names its file uses. */
 export type Contract = Pick<Store, "except" | "limits">;
 
-const checkNames = [...historyChecks, ...nodeChecks].flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]);
+const checkNames = checkTable.flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]);
 
 const exceptShape: Shape = (value, place) => {
   if (!isRecord(value)) {
@@ -121,6 +121,6 @@ export const exceptionsOf = ({ except = {} }: Contract): Untested[] =>
   }));
 
 function subjectOf(name: string): string {
-  const whole = [...historyChecks, ...nodeChecks].find(({ parts = {} }) => name in parts);
+  const whole = checkTable.find(({ parts = {} }) => name in parts);
   return whole === undefined ? "it" : `this part of ${whole.name}`;
 }

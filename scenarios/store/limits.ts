@@ -47,10 +47,10 @@ export function remedyFor(
   return limits.length === 0 ? undefined : `if the server is only slow, raise ${limits.join(" or ")} in ${file}`;
 }
 
-/** Returns the run with the result of running on in each violation of that rule. The verdict stays. */
+/** Adds to each violation of the missed limit whether the server was slow or stuck. The verdict does not change. */
 export function withOverrun<Run extends Pick<RunResult, "checks">>(run: Run, overrun: Overrun | undefined): Run {
   if (overrun === undefined) return run;
-  // The guesses at the other limits of the run could contradict what is known now.
+  // The other violations lose their advice to raise a limit, because it could contradict this measurement.
   const explained = ({ limitRemedy, ...violation }: Violation): Violation =>
     violation.rule === overrun.rule
       ? { ...violation, limitRemedy: overrunText(overrun) }

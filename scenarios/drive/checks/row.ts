@@ -25,7 +25,7 @@ export interface CheckFacts {
   readonly isOfServer?: true;
   /** Its violations are hangs. The last errors and the blocked functions of the nodes tell their causes apart. */
   readonly findsHangs?: true;
-  /** When a correct server breaks it. The remedy then suggests `except`. */
+  /** The condition under which a correct server violates the check. The remedy quotes it, and suggests `except`. */
   readonly legalIf?: string;
 }
 
@@ -78,7 +78,7 @@ export interface CheckedRun {
   readonly missed: OnMissedLimit;
 }
 
-/** What a check gets that makes calls and faults of its own. */
+/** The argument of a check that makes its own calls and faults. */
 export type AuditWorld = CheckedRun & Pick<Means, "machines" | "server">;
 
 /** The state of a run when it is over. */

@@ -12,7 +12,7 @@ import { nodeChecks } from "./table.ts";
 /** What decides whether a row takes place. */
 export interface Conditions {
   readonly offers: Offers;
-  /** Those of the plan. */
+  /** The audits that the plan requests. */
   readonly audits: readonly string[];
   /** The checks and faults that the user has excluded. */
   readonly exceptions: readonly Untested[];
@@ -70,7 +70,7 @@ export class RunChecks {
     }
   }
 
-  /** Each row of the table has an entry among them. */
+  /** Returns a result for each check of nodes, or the reason why it was not tested. */
   results(end: RunEnd): Results {
     const all = [...this.#observers].map(([{ name, findsHangs }, observer]) => {
       const { checks, untested } = resultsOf(name, observer.conclude(end));

@@ -47,15 +47,17 @@ const partsOfHistoryChecks = new Map<string, NonNullable<CheckFacts["parts"]>>([
 ]);
 
 /** The checks that read only the history. A plan names those that apply, and balance.ts demands their results. */
-export const historyChecks: readonly CheckFacts[] = allChecks().map(({ name, meaning }) => ({
+const historyChecks: readonly CheckFacts[] = allChecks().map(({ name, meaning }) => ({
   name,
   meaning,
   parts: partsOfHistoryChecks.get(name) ?? {},
 }));
 
+/** All rows. The checks of the history come first. */
+export const checkTable: readonly CheckFacts[] = [...historyChecks, ...nodeChecks];
+
 /** Returns undefined for a result that is about the run itself, such as `run-complete`. */
-export const checkNamed = (name: string): CheckFacts | undefined =>
-  [...historyChecks, ...nodeChecks].find((row) => row.name === name);
+export const checkNamed = (name: string): CheckFacts | undefined => checkTable.find((row) => row.name === name);
 
 /** Whether the check looks into simulated nodes after their plan, which no drill can. */
 export const isInspection = (name: string | undefined): boolean =>

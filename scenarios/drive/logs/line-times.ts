@@ -2,7 +2,7 @@
  * Remembers when a node has written its last lines. Most logs have no exact times, and an old line explains no crash.
  */
 
-/** As many as an end has. */
+/** The log of an ended process has at most this many lines. */
 const linesMax = 8_000;
 
 /** Equal lines share the time of the last one. */

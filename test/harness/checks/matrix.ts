@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { hasEvidence } from "../../../scenarios/check/verdict.ts";
-import { historyChecks, nodeChecks } from "../../../scenarios/drive/checks/table.ts";
+import { checkTable } from "../../../scenarios/drive/checks/table.ts";
 import { type Case, runIn, shutdown, type World } from "./runs.ts";
 
 interface Subjects extends Case {
@@ -45,7 +45,7 @@ export const subjects: { readonly [check: string]: Subjects | typeof ofEtcd } = 
   corruption: ofEtcd,
 };
 
-export const rowNames = [...historyChecks, ...nodeChecks].map(({ name }) => name);
+export const rowNames = checkTable.map(({ name }) => name);
 
 /** Defines the tests of one column. */
 export function testEachCheckIn(world: World): void {
