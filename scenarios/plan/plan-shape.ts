@@ -26,6 +26,7 @@ import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
 import { fileSystemKinds, hazardNames } from "./hazards.ts";
+import { newestMachine } from "./machine-version.ts";
 import { auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";
 import { situations } from "./situations.ts";
 
@@ -250,12 +251,12 @@ export const planShape = objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },
           {
             version: name,
-            hasSdkOutput: trueOrFalse,
             classArchives: listOf(objectOf({ members: listOf(name), hash: name })),
           },
         ),
       },
     ),
+    machine: wholeNumber({ min: 1, max: newestMachine }),
     hazards: listOf(oneOfTexts(hazardNames)),
     notesLandmarks: trueOrFalse,
     asksSeldom: trueOrFalse,

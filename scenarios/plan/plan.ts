@@ -14,6 +14,7 @@ import { isOffered, storeWorkloads, workloadOf } from "../workload/index.ts";
 import type { PlannedExercises } from "./exercises.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
 import type { FileSystemKind, Hazard } from "./hazards.ts";
+import type { MachineVersion } from "./machine-version.ts";
 import type { Situation } from "./situations.ts";
 
 export const planFormat = "faultline-plan";
@@ -162,7 +163,7 @@ export interface PlannedStore {
   readonly target: string;
   /** Of the file and its packages. Only the same client repeats a run exactly. */
   readonly hash: string;
-  /** The client has Node's own `fetch`. The plans of earlier releases lack this field, and keep their simpler one. */
+  /** Marks version 2 of the machine in a plan without `machine`. */
   readonly fetch?: "node";
   /** Absent: the nodes run as WebAssembly. */
   readonly native?: NativePrograms;
@@ -185,8 +186,6 @@ export interface NativePrograms {
   readonly processor: string;
   /** As the command `version` of the file prints it. */
   readonly version?: string;
-  /** The guests get the variables of Antithesis' SDKs. That moves their memory, so the plans of earlier releases lack it. */
-  readonly hasSdkOutput?: boolean;
   /** The files in the cache with which the JVMs of these members start faster. */
   readonly classArchives?: readonly { readonly members: readonly string[]; readonly hash: string }[];
 }
@@ -217,6 +216,8 @@ export interface Plan {
   readonly store?: PlannedStore;
   /** The values that a search has chosen for settings of the store file. Absent: the defaults. */
   readonly settings?: { readonly [name: string]: string };
+  /** The version of the simulated machines. Read it with `machineVersionOf`. */
+  readonly machine?: MachineVersion;
   /** Of simulated machines that run real programs. Absent: none. */
   readonly hazards?: readonly Hazard[];
   /**

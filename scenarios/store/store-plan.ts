@@ -57,6 +57,7 @@ export function planOnStore(
     ...(features && { features }),
     ...(plan.settings && { settings: plan.settings }),
     ...(plan.audits && { audits: plan.audits }),
+    ...(plan.machine && { machine: plan.machine }),
     ...(plan.hazards && { hazards: plan.hazards }),
     ...(plan.notesLandmarks && { notesLandmarks: true }),
     ...(plan.asksSeldom && { asksSeldom: true }),

@@ -7,7 +7,8 @@ import { isAbsolute } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import type { NativePrograms, Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
+import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
+import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../guest/compile/go/build-error.ts";
@@ -46,17 +47,14 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
   return guest === undefined ? bare : asItRan(plan, subjectOf(afterTrial(guest, plan.store?.baseline)).adopt(bare));
 }
 
-/** A plan that has run without Node's `fetch` or without class archives gets neither, also with a repaired server or file. */
-function asItRan<Changed extends Plan>({ store: original }: Plan, changed: Changed): Changed {
-  if (original === undefined || changed.store === undefined) return changed;
-  const { fetch, native: present, ...store } = changed.store;
-  const asBefore = ({ classArchives, hasSdkOutput, ...programs }: NativePrograms): NativePrograms => ({
-    ...programs,
-    ...(original.native?.hasSdkOutput && hasSdkOutput && { hasSdkOutput }),
-    ...(original.native?.classArchives && classArchives && { classArchives }),
-  });
-  const native = present && asBefore(present);
-  return { ...changed, store: { ...store, ...(original.fetch && fetch && { fetch }), ...(native && { native }) } };
+/** A plan keeps its machine, and gets no class archives if it had none, also with a repaired server or file. */
+function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Changed {
+  const machine = isGuestPlan(original) ? machineVersionOf(original) : newestMachine;
+  const { store } = changed;
+  if (store?.native === undefined || original.store === undefined || original.store.native?.classArchives)
+    return { ...changed, machine };
+  const { classArchives: _unused, ...native } = store.native;
+  return { ...changed, machine, store: { ...store, native } };
 }
 
 /** Returns the plan as it is, if the cache still has its builds and its store file. @throws UsageError */
@@ -93,7 +91,11 @@ async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
 }
 
 async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
-  const { store, builds } = await storeTargetOf(presentTargetOf(planned), planned.native ? "native" : "wasm");
+  const { store, builds } = await storeTargetOf(
+    presentTargetOf(planned),
+    planned.native ? "native" : "wasm",
+    machineVersionOf(plan),
+  );
   const members = plan.members.map(({ name }) => name);
   tellChange(`the file of ${planned.target}`, planned.hash, store.hash);
   for (const { command, source, hash: now } of builds) {

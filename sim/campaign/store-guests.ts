@@ -2,8 +2,10 @@
  * Chooses the kind of guest for the nodes of a store, and compiles its Go packages for that kind.
  * WebAssembly comes first, because only it has the stalls and stacks of goroutines, and the check of leaks.
  */
+
 import { UsageError } from "../../reports/exit-code.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
+import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { programOf, versionIn } from "../../scenarios/store/command.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
@@ -14,7 +16,7 @@ import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { initialized, runOnNode } from "../guest/servers/store/first-start.ts";
 import { nativeProgramsOf } from "../guest/servers/store/native-programs.ts";
 import type { PreparedNode } from "../guest/servers/store/preparation.ts";
-import { whyNotWebAssembly } from "../guest/servers/store/programs.ts";
+import { type Programs, whyNotWebAssembly } from "../guest/servers/store/programs.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
 import type { Build } from "../guest/world/target.ts";
 import { buildEach, nativeBuildsOf } from "./store-builds.ts";
@@ -29,6 +31,7 @@ interface StoreOrder {
   readonly target: string;
   readonly name: string;
   readonly facts: StoreFacts;
+  readonly machine: MachineVersion;
   readonly nodes: readonly PreparedNode[];
 }
 
@@ -45,7 +48,7 @@ const buildOf = ({ source, command, version, hash }: Required<Build>): Build => 
 
 /** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
 export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefined): Promise<StoreGuests> {
-  const { target, name, facts, nodes } = order;
+  const { target, name, facts, nodes, machine } = order;
   const { go = {} } = facts;
   requireUse(order);
   if (kind === "native") return nativeGuests(order);
@@ -58,7 +61,7 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
       kind === "wasm" ? `to run it natively, give --guest native; ${drillAdvice(target)}` : drillAdvice(target);
     const built = await buildEach(target, go, (command, observer) => buildCommand(command, observer, advice));
     const builds = built.map(buildOf);
-    initialized(nodes, { builds, isNative: false }, name);
+    initialized(nodes, { builds, isNative: false, machine }, name);
     return { builds, untested: built.flatMap((each) => each.untested) };
   } catch (error) {
     if (kind === "wasm" || !(error instanceof NoWebAssembly)) throw error;
@@ -67,7 +70,7 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
 }
 
 /** @param why set if the file has Go packages, whose user may expect WebAssembly */
-async function nativeGuests({ target, name, facts, nodes }: StoreOrder, why?: string): Promise<StoreGuests> {
+async function nativeGuests({ target, name, facts, nodes, machine }: StoreOrder, why?: string): Promise<StoreGuests> {
   const { go = {}, install } = facts;
   const lack = whyNoNativeGuests();
   const subject = why === undefined ? name : `${name} cannot run as WebAssembly (${why}), so it`;
@@ -83,18 +86,19 @@ async function nativeGuests({ target, name, facts, nodes }: StoreOrder, why?: st
     throw new UsageError(`${name}: the program ${missing} is not installed; ${remedy}`);
   }
   const builds = facts.go === undefined ? [] : (await nativeBuildsOf(target, go)).map(buildOf);
-  const version = versionOf(name, facts, builds);
+  const guests = { builds, isNative: true, machine };
+  const version = versionOf(name, facts, guests);
   return {
     builds,
     untested: [],
-    native: { ...nativeProgramsOf(nodes, builds, name), ...(version && { version }) },
+    native: { ...nativeProgramsOf(nodes, guests, name), ...(version && { version }) },
   };
 }
 
 /** The command also shows whether the server behind a program such as java is installed. @throws UsageError */
-function versionOf(name: string, { version, install }: StoreFacts, builds: readonly Build[]): string | undefined {
+function versionOf(name: string, { version, install }: StoreFacts, programs: Programs): string | undefined {
   if (version === undefined) return undefined;
-  const { run } = runOnNode({ builds, isNative: true }, 0, [], undefined);
+  const { run } = runOnNode(programs, 0, [], undefined);
   const { exitCode, obstacle, lines } = run([version.map(String)], versionMsMax);
   if (exitCode === 0) return versionIn(lines.join("\n"));
   const remedy =

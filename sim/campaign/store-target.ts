@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from "node:util";
 import { UsageError } from "../../reports/exit-code.ts";
 import { bundleStore } from "../../reports/files/scenario-file/bundle-store.ts";
 import { plannedTargetOf, storePathOf } from "../../reports/files/scenario-file/compile-store.ts";
+import { type MachineVersion, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import { factsOf, type StoreFacts } from "../../scenarios/store/facts.ts";
 import { errorOf, errorText, type StoreError } from "../../scenarios/store/store-error.ts";
 import { readStoreName } from "../../scenarios/store/store-name.ts";
@@ -29,6 +30,7 @@ interface Evaluated {
 export async function storeTargetOf(
   text: string,
   kind?: GuestKind,
+  machine: MachineVersion = newestMachine,
 ): Promise<Required<Pick<GuestTarget, "builds" | "store">>> {
   const named = readStoreName(text);
   if ("problem" in named) throw new UsageError(named.problem);
@@ -37,9 +39,9 @@ export async function storeTargetOf(
   const bundled = { name, path, settings, ...(await bundleStore(path, advice)) };
   const hash = hashOf(JSON.stringify([bundled.hash, settings]));
   const { facts, nodes, keptFiles } = await describedBy(bundled, hash);
-  const { builds, untested, native } = await guestsOfStore({ target: text, name, facts, nodes }, kind);
+  const { builds, untested, native } = await guestsOfStore({ target: text, name, facts, nodes, machine }, kind);
   const target = plannedTargetOf(text);
-  const store = { target, hash, fetch: "node", ...(native && { native }) } as const;
+  const store = { target, hash, ...(native && { native }) };
   keepScript(store, { ...bundled, target: text, facts, untested, ...(keptFiles && { keptFiles }) });
   return { builds, store };
 }

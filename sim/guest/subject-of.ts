@@ -4,6 +4,7 @@
 
 import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
 import { someHazards } from "../../scenarios/plan/hazards.ts";
+import { newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { SimRandom } from "../random.ts";
 import { etcdSubject } from "./servers/etcd/subject.ts";
@@ -16,6 +17,7 @@ export function subjectOf({ builds, store, fileSystem }: GuestTarget): GuestSubj
   const subject = store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
   const complete = (generated: Plan): Plan => ({
     ...subject.complete(generated),
+    machine: newestMachine,
     notesLandmarks: true,
     ...(store && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")), asksSeldom: true }),
     ...(fileSystem && { fileSystem }),

@@ -48,7 +48,7 @@ const simulated: World = async (scripts, stops = false) => {
   const launch = (start: Start): NativeGuest => {
     const guest = new NativeGuest({
       ...start,
-      commands: scripts.map((script) => ({ words: ["sh", "-c", script], hasSdkOutput: true })),
+      commands: scripts.map((script) => ({ words: ["sh", "-c", script] })),
       isLogFile: (path) => matcherOf(`/data/${logs}`).test(path),
       onAssertion: (assertion = expect.unreachable()) => assertions.push(assertion),
       onProcessExit: note,

@@ -1,6 +1,7 @@
 /*
  * The disk of a machine: its files, and the time and the faults of each call that changes them.
  */
+
 import type { Random } from "../../../core/index.ts";
 import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../../../scenarios/disk/call-faults.ts";
 import type { PageRange } from "../../../scenarios/disk/file-content.ts";
@@ -15,6 +16,7 @@ import {
   usualBlockBytes,
 } from "../../../scenarios/disk/file-tree.ts";
 import type { FileSystemKind, Hazard } from "../../../scenarios/plan/hazards.ts";
+import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
@@ -28,6 +30,8 @@ export interface DiskOptions {
   readonly faults: CallFaults;
   readonly syncMs: { readonly min: number; readonly max: number };
   readonly random: Random;
+  /** Default: the newest. */
+  readonly version?: MachineVersion;
   /** Absent: ext4. */
   readonly fileSystem?: FileSystemKind | undefined;
   readonly hazards?: readonly Hazard[] | undefined;

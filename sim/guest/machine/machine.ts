@@ -1,6 +1,7 @@
 /*
  * A simulated machine. Its parts outlive its processes, and all kinds of guests share them.
  */
+import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { Network } from "./net/network.ts";
@@ -8,6 +9,7 @@ import type { Stalls } from "./stalls.ts";
 import type { Timeline } from "./timeline.ts";
 
 export interface Machine {
+  readonly version: MachineVersion;
   readonly name: string;
   readonly ip: number;
   readonly timeline: Timeline;

@@ -1,6 +1,7 @@
 /*
  * Runs a guest on a machine without a world around it.
  */
+import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { SimRandom } from "../../random.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { GuestProcess } from "../machine/process.ts";
@@ -21,8 +22,9 @@ export interface LoneOutcome {
 /** A machine without faults and without peers, which has an empty data directory. */
 export function machineWithData(
   { name, ip }: Pick<Machine, "name" | "ip"> = { name: "lone", ip: 0x0a00_0001 },
+  version: MachineVersion = newestMachine,
 ): Machine {
-  const machine = { ...loneMachine(0), name, ip, stalls: new Stalls(() => true) };
+  const machine = { ...loneMachine(0, version), name, ip, stalls: new Stalls(() => true) };
   const { tree } = machine.disk;
   machine.network.addHost(name, ip);
   tree.add({ directory: tree.root, name: homePath.slice(1) }, tree.newDirectory(0o700));

@@ -19,8 +19,6 @@ import { processorVariables } from "./linux/x86-64.ts";
 export interface NativeCommand {
   readonly words: readonly string[];
   readonly variables?: ReadonlyMap<string, string>;
-  /** It also gets the variables with which the SDKs of Antithesis report assertions, and runtimes print stacks. */
-  readonly hasSdkOutput?: boolean | undefined;
   /** The real paths of programs that Faultline has compiled, by their names. */
   readonly builds?: ReadonlyMap<string, string>;
   /** Further real files, by the paths at which the guest sees them. */
@@ -108,14 +106,14 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
   for (const [path, realPath] of command.shown ?? []) files.show(path, realPath);
   const path = builds.has(word) ? `${buildFolder}/${word}` : (real ?? word);
   const start = files.entryAt(files.root, directory);
-  const defaults = command.hasSdkOutput ? Object.entries({ ...stackVariables, ...sdkVariablesOf(sdkDirectory) }) : [];
+  const defaults = machine.version >= 3 ? Object.entries({ ...stackVariables, ...sdkVariablesOf(sdkDirectory) }) : [];
   const assignments = [...new Map([...defaults, ...variables])].map((pair) => pair.join("="));
   const image = imageFor(
     () =>
       imageOf((each) => files.entryAt(start, each), {
         path,
         words,
-        variables: command.hasSdkOutput ? assignments.map(withStackOption) : assignments,
+        variables: machine.version >= 3 ? assignments.map(withStackOption) : assignments,
       }),
     word,
   );

@@ -2,17 +2,20 @@
  * The machines on which a user's Go programs run during one run. Each has its own address, ports and clock. All share one
  * file system and may reach each other at 127.0.0.1, as the processes of `faultline run` do in real time.
  */
+
 import type { Random } from "../../../core/index.ts";
 import { messageOf } from "../../../core/text.ts";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { type Assertion, Assertions } from "../../../scenarios/drive/assertions.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
+import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { GoTests, type TestEvent } from "../../../scenarios/program/go/go-tests.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import type { BuiltPackage } from "../compile/build-package.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
+import type { Machine } from "../machine/machine.ts";
 import { Network } from "../machine/net/network.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { nsPerUs, Timeline } from "../machine/timeline.ts";
@@ -67,7 +70,8 @@ export class Guests {
     const { timeline } = this;
     const [name, ip] = [options.name.toLowerCase().replace(/[^a-z\d]+/g, "-"), firstIp + this.#all.length];
     const stalls = new Stalls((caller) => !unstalled.test(caller));
-    const machine = {
+    const machine: Machine = {
+      version: newestMachine,
       name,
       ip,
       timeline,

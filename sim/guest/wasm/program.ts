@@ -2,8 +2,10 @@
  * A compiled Go program, and saved copies of it after the initialization of its packages. That initialization is most of
  * the start of etcd, and each restart would repeat it.
  */
+
 import { setFlagsFromString } from "node:v8";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
+import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
 import { SimRandom } from "../../random.ts";
 import { Clock } from "../machine/clock.ts";
@@ -122,18 +124,19 @@ export class Program {
   }
 }
 
-export function loneMachine(startMs: number): Machine {
+export function loneMachine(startMs: number, version: MachineVersion = newestMachine): Machine {
   const [name, timeline, random] = ["lone", new Timeline(), new SimRandom(0)];
   const clock = new Clock(timeline, startMs);
   const faults = new CallFaults(timeline.later, () => undefined);
   const settings = { minDelayNs: 0, maxDelayNs: 0, lossPpm: 0, bytesPerSecond: 0 };
   return {
+    version,
     name,
     ip: 1,
     timeline,
     clock,
-    network: new Network({ timeline, random, settings }),
-    disk: new Disk({ timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random }),
+    network: new Network({ version, timeline, random, settings }),
+    disk: new Disk({ version, timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random }),
     stalls: new Stalls(() => false),
   };
 }

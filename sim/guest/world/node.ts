@@ -13,6 +13,7 @@ import type { OnMissedLimit } from "../../../scenarios/drive/run-on.ts";
 import { atOnce, launch, ready, type Work, waitFor } from "../../../scenarios/drive/work.ts";
 import type { Belief } from "../../../scenarios/history/trace.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
+import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { formOfPath, type Landmark, Landmarks } from "../../../scenarios/search/landmarks.ts";
 import { Clock } from "../machine/clock.ts";
@@ -76,7 +77,9 @@ export abstract class GuestNode {
     clock.skew(stage.random.fork(`clock/${name}`), ip);
     network.addHost(name, ip);
     const random = stage.random.fork(`disk/${name}`);
+    const version = machineVersionOf(plan);
     const disk = new Disk({
+      version,
       timeline,
       clock,
       name,
@@ -86,7 +89,7 @@ export abstract class GuestNode {
       hazards: plan.hazards,
       fileSystem: plan.fileSystem,
     });
-    this.machine = { name, ip, timeline, network, clock, disk, stalls: new Stalls(isOwn) };
+    this.machine = { version, name, ip, timeline, network, clock, disk, stalls: new Stalls(isOwn) };
     this.resetDrift();
   }
 

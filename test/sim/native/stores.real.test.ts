@@ -56,10 +56,8 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
 
   test("only the plans of earlier releases run without the variables of the SDKs", async () => {
     const plan = await shortPlan(redisWith(`start: after("echo sdk=$ANTITHESIS_OUTPUT_DIR")`));
-    const { store = expect.unreachable() } = plan;
-    const { hasSdkOutput: _new, ...native } = store.native ?? expect.unreachable();
     expect(await logOf(plan)).toContain("sdk=/run/antithesis");
-    expect(await logOf({ ...plan, store: { ...store, native } })).toContain("sdk=");
+    expect(await logOf({ ...plan, machine: 2 })).toContain("sdk=");
   });
 
   test("a new certificate is valid, and each run gets the same one", async () => {

@@ -1,8 +1,10 @@
 /*
  * TCP and UDP between simulated machines, the Unix sockets of each, and their names.
  */
+
 import type { Random } from "../../../../core/index.ts";
 import type { Hazard } from "../../../../scenarios/plan/hazards.ts";
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
 import { type Address, anyIp, type Binding, ipText, isLoopback, loopback, loopback6, Ports } from "./addresses.ts";
@@ -26,6 +28,8 @@ export interface Datagram {
 export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
+  /** Default: the newest. */
+  readonly version?: MachineVersion;
   readonly settings: LinkSettings;
   /** They affect only what a machine with a name receives, because a test's own clients are not under test. */
   readonly hazards?: readonly Hazard[] | undefined;

@@ -43,9 +43,17 @@ export class FileSystem {
   /** These replace what their directory has. Undefined hides a name. */
   readonly #mounts = new Map<string, Entry | undefined>();
 
-  constructor({ disk, timeline, clock, name }: Machine) {
+  constructor({ disk, timeline, clock, name, version }: Machine) {
     const faults = new CallFaults(timeline.later, () => undefined);
-    const memory = new Disk({ timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random: new SimRandom(0) });
+    const memory = new Disk({
+      version,
+      timeline,
+      clock,
+      name,
+      faults,
+      syncMs: { min: 0, max: 0 },
+      random: new SimRandom(0),
+    });
     this.#disk = new Volume(disk, 1);
     this.memory = new Volume(memory, 2);
     this.root = this.host.entryAt("/") ?? directoryEntry(() => ({}))("/");

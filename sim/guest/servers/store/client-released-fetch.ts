@@ -1,5 +1,5 @@
 /*
- * The `fetch` of plans without `store.fetch`, which earlier releases have written. Node's own sends other bytes at other
+ * The `fetch` of version 1 of the machine. Node's own sends other bytes at other
  * times, so these plans could lose their failures. Do not improve it.
  */
 import { Agent, type IncomingMessage, request as send } from "node:http";

@@ -6,10 +6,12 @@
  * Node's event loop, the world waits for a turn of it. The sandbox avoids such turns, because each one
  * restarts the world's watchdog, which is slow.
  */
+
 import childProcess from "node:child_process";
 import { Console } from "node:console";
 import os from "node:os";
 import { Writable } from "node:stream";
+import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { detectEscapes } from "../../../sandbox/escapes.ts";
 import { replace } from "../../../sandbox/replace.ts";
@@ -47,14 +49,14 @@ export class ClientSandbox {
   #hasRealImmediate = false;
   #isInTicks = false;
 
-  constructor({ seed, store }: Pick<Plan, "seed" | "store">, observer: SandboxObserver) {
+  constructor(plan: Pick<Plan, "seed" | "store" | "machine">, observer: SandboxObserver) {
     // This module keeps the timers that it finds when it is loaded.
     process.getBuiltinModule("node:http2");
     const { onUncaught } = observer;
     const { execSync, execFileSync, spawnSync } = childProcess;
-    const isReleased = store !== undefined && store.fetch === undefined;
+    const isReleased = machineVersionOf(plan) === 1;
     this.#observer = observer;
-    this.#time = new VirtualTime(seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
+    this.#time = new VirtualTime(plan.seed, { clockOffsetMs: () => 0, startMs: () => 0 }, onUncaught);
     this.#restorers = [
       () => this.#time.restore(),
       catchUncaught((thrown) => {

@@ -96,7 +96,7 @@ export function runOnNode(
   files: readonly DataFile[],
   wallMs: number | undefined,
 ) {
-  const machine = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) });
+  const machine = machineWithData({ name: `n${position + 1}`, ip: ipOf(position) }, programs.machine);
   setUpMachine(machine, files, wallMs);
   const run = (commands: Commands, limitMs: number): LoneOutcome =>
     runAlone(
@@ -127,7 +127,7 @@ export function initialized(
     if (node.initialize.length === 0) return { ...node, sources: new Map() };
     const inputs = node.files.map(({ bytes, ...file }) => [file, bytes && hashOf(bytes)]);
     const wallMs = wallMsFor(nodes);
-    const name = `initialized-${hashOf(JSON.stringify([position, node.initialize, inputs, wallMs, programs.isNative, programs.builds.map(({ hash }) => hash)]))}`;
+    const name = `initialized-${hashOf(JSON.stringify([position, node.initialize, inputs, wallMs, programs.isNative, programs.machine, programs.builds.map(({ hash }) => hash)]))}`;
     const known = kept<Pick<InitializedNode, "files" | "sources">>(name);
     const isCurrent = known !== undefined && [...known.sources].every(([path, stamp]) => stampOf(path) === stamp);
     return {

@@ -22,16 +22,16 @@ const loadingMs = 500;
  */
 export function nativeProgramsOf(
   prepared: readonly PreparedNode[],
-  builds: Programs["builds"],
+  programs: Programs,
   fileName: string,
 ): NativePrograms {
-  const programs = { builds, isNative: true };
+  const { builds } = programs;
   const nodes = initialized(prepared, programs, fileName);
   // Nodes of one kind differ only by their numbers and addresses.
   const kinds = nodes.map(({ commands }) => commands.join().replace(/\d+/g, ""));
   const tried = nodes.flatMap(({ files, commands }, position) => {
     if (kinds.indexOf(kinds[position] ?? "") < position) return [];
-    const alone = () => runOnNode({ ...programs, hasSdkOutput: true }, position, files, wallMsFor(prepared));
+    const alone = () => runOnNode(programs, position, files, wallMsFor(prepared));
     const paths = [...alone().run(commands, loadingMs).hostFiles];
     const isJava = paths.some((path) => basename(path) === "libjvm.so");
     const hash = isJava ? archiveClasses(alone().machine, nativeCommandsOf(builds, commands)) : undefined;
@@ -48,7 +48,6 @@ export function nativeProgramsOf(
   return {
     files,
     processor: cpus()[0]?.model.trim() || "unknown",
-    hasSdkOutput: true,
     ...(classArchives.length > 0 && { classArchives }),
   };
 }

@@ -1,7 +1,9 @@
 /*
  * Starts the commands of a store's node on a machine: as WebAssembly, or as native programs.
  */
+
 import { readFileSync } from "node:fs";
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../../scenarios/store/command.ts";
 import { cachedPathOf } from "../../compile/cache.ts";
@@ -17,7 +19,7 @@ import { type Commands, dataDirectory, type PreparedNode } from "./preparation.t
 export interface Programs {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
-  readonly hasSdkOutput?: boolean | undefined;
+  readonly machine: MachineVersion;
   readonly classArchives?: NativePrograms["classArchives"] | undefined;
 }
 
@@ -42,11 +44,11 @@ export function nativeCommandsOf(builds: Programs["builds"], commands: Commands)
 
 /** For WebAssembly, `whyNotWebAssembly` must have accepted the commands. @throws BuildError if a build was removed */
 export function startCommands(programs: Programs, commands: Commands, start: Start): GuestProcess {
-  const [{ builds, isNative, classArchives, hasSdkOutput }, { name }] = [programs, start.machine];
+  const [{ builds, isNative, classArchives }, { name }] = [programs, start.machine];
   if (isNative) {
     const archive = classArchives?.find(({ members }) => members.includes(name));
     const native = nativeCommandsOf(builds, commands).map((each) => (archive ? withArchive(each, archive.hash) : each));
-    return new NativeGuest({ ...start, commands: native.map((each) => ({ ...each, hasSdkOutput })) });
+    return new NativeGuest({ ...start, commands: native });
   }
   const [{ words = [], variables: own = [] } = {}] = commands.map(splitCommand);
   const variables = new Map([["HOSTNAME", name], ["HOME", dataDirectory], ["PWD", "/"], ...own]);

@@ -7,6 +7,7 @@ import { shellWord } from "../../../../core/text.ts";
 import { detoursOf } from "../../../../reports/socket-trace.ts";
 import { checkRun } from "../../../../scenarios/check/check-run.ts";
 import { launch, waitFor } from "../../../../scenarios/drive/work.ts";
+import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import { factsOf, problemOfVaried } from "../../../../scenarios/store/facts.ts";
@@ -130,7 +131,11 @@ export class StoreRun {
     const own = await prepareNodes(store);
     if ("error" in own) throw new BuildError(errorText(own.error, script));
     const prepared = stored.keptFiles === undefined ? own : firstOf(stored.keptFiles, this.#plan.settings, own);
-    const programs = { builds: this.#plan.builds ?? [], isNative: this.#plan.store?.native !== undefined };
+    const programs = {
+      builds: this.#plan.builds ?? [],
+      isNative: this.#plan.store?.native !== undefined,
+      machine: machineVersionOf(this.#plan),
+    };
     const problem = programs.isNative
       ? undefined
       : whyNotWebAssembly(
@@ -139,8 +144,8 @@ export class StoreRun {
         );
     if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
     const wallMs = wallMsFor(prepared);
-    const { classArchives, hasSdkOutput } = this.#plan.store?.native ?? {};
-    const started = { ...programs, classArchives, hasSdkOutput };
+    const { classArchives } = this.#plan.store?.native ?? {};
+    const started = { ...programs, classArchives };
     return initialized(prepared, programs, script.name).map((node) => ({
       ...node,
       programs: started,

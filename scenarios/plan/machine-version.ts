@@ -1,0 +1,27 @@
+/*
+ * The versions of the simulated machine. A plan shows its bug only on the machine on which it was found, because one
+ * more random number or one more microsecond changes the rest of a run. So a plan records the version, and the
+ * simulator keeps the behaviour of each. A call that used to end the run needs no new version when it begins to work.
+ */
+
+/**
+ * 1. The client of a store has a simple `fetch`.
+ * 2. The client has Node's own `fetch`.
+ * 3. Disks write pages back in any order, TCP has timeouts, a boot resets the monotonic clock, and the project has a
+ *    fixed path. A guest also gets the variables of Antithesis' SDKs, and seeded values from the processor's generator.
+ */
+export type MachineVersion = 1 | 2 | 3;
+
+/** The version of new plans, of drills, and of runs without a plan. */
+export const newestMachine = 3 satisfies MachineVersion;
+
+/** The fields of a plan that decide its version. */
+export interface VersionedPlan {
+  readonly machine?: MachineVersion;
+  readonly store?: { readonly fetch?: "node" };
+}
+
+/** Returns the version on which a simulated plan has run. Plans of the versions 1 and 2 may lack the field `machine`. */
+export function machineVersionOf({ machine, store }: VersionedPlan): MachineVersion {
+  return machine ?? (store !== undefined && store.fetch === undefined ? 1 : 2);
+}
