@@ -51,6 +51,3 @@ export function memberFlags(member: MemberAddresses, cluster: InitialCluster): s
     ...(cluster.certificates === undefined ? [] : tlsFlags(cluster.certificates)),
   ];
 }
-
-/** Makes etcd 3.4 write JSON lines, as later releases and Faultline's member do. */
-export const jsonLogFlags = ["--logger=zap", "--log-outputs=stderr"] as const;

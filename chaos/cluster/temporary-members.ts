@@ -1,12 +1,14 @@
 /*
  * The members behind `startCluster`: their flags, which of them can serve, and errors that quote their logs.
  */
+
 import { existsSync, readFileSync } from "node:fs";
+import { jsonLogFlags } from "../../scenarios/server/etcd/member-settings.ts";
 import { ClusterError } from "./cluster-error.ts";
 import type { Link, LinkState } from "./link/links.ts";
 import { ProxyLinks } from "./link/proxy-links.ts";
 import { LocalMembers } from "./local-members.ts";
-import { jsonLogFlags, memberFlags } from "./member-flags.ts";
+import { memberFlags } from "./member-flags.ts";
 import { whyNoLinkFaults } from "./member-program.ts";
 import type { ClusterSettings } from "./options.ts";
 import { logExcerpt } from "./process/crash-reason.ts";

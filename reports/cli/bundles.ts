@@ -37,7 +37,7 @@ export const commandFile = join(dist, "faultline.js");
 export const bundlesFolder = join(dist, "bundles");
 export const bundlePath = (name: string, folder = bundlesFolder): string => join(folder, `${name}.cjs`);
 /** The package has only this form. The bundles share much code, and would otherwise be half of its size. */
-export const compressedPath = (name: string): string => `${bundlePath(name)}.br`;
+export const compressedPath = (name: string, folder = bundlesFolder): string => `${bundlePath(name, folder)}.br`;
 /** V8's bytecode of the bundle. It fits only the Node that wrote it, so it is not part of the package. */
 export const bytecodePath = (name: string, folder = bundlesFolder): string =>
   join(folder, `${name}.${process.version}.bytecode`);
@@ -88,12 +88,14 @@ export function writeBytecode(name: string, folder = bundlesFolder): void {
 export function runBundle<Module>(name: string, folder = bundlesFolder): Module {
   const [filename, bytecode] = [bundlePath(name, folder), bytecodePath(name, folder)];
   const cachedData = existsSync(bytecode) ? readFileSync(bytecode) : undefined;
-  const source = existsSync(filename) ? readFileSync(filename, "utf8") : decompressed(name);
+  const source = codeOfBundle(name, folder);
   return new Script(source, { filename, cachedData }).runInThisContext()({}, createRequire(filename), folder);
 }
 
-function decompressed(name: string): string {
+/** Reads the plain form of a bundle, or else the compressed one. */
+export function codeOfBundle(name: string, folder: string): string {
+  if (existsSync(bundlePath(name, folder))) return readFileSync(bundlePath(name, folder), "utf8");
   const { brotliDecompressSync } = process.getBuiltinModule("node:zlib");
   // With the default size of a chunk, the result would be joined from a hundred parts.
-  return brotliDecompressSync(readFileSync(compressedPath(name)), { chunkSize: 4 << 20 }).toString();
+  return brotliDecompressSync(readFileSync(compressedPath(name, folder)), { chunkSize: 4 << 20 }).toString();
 }

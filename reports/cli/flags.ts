@@ -134,10 +134,16 @@ function rangeOf(text: string): SeedRange {
 const targetForms = [
   { name: "faultline", pattern: /^faultline$/, help: "faultline" },
   {
+    name: "member",
+    pattern: /^faultline-native$/,
+    help: "faultline-native (Faultline's whole member, not only its core)",
+    elsewhere: "On real processes, that member is --target faultline",
+  },
+  {
     name: "binary",
     pattern: /^etcd$/,
     help: "etcd (the binary in FAULTLINE_ETCD or PATH)",
-    elsewhere: "An installed etcd runs as real processes, in faultline drill",
+    elsewhere: "An installed etcd runs in faultline sim and drill",
   },
   {
     name: "build",
@@ -174,7 +180,7 @@ export const namesEtcdBuild = (text: string): boolean => formOf(text)?.name === 
 const formOf = (text: string) => targetForms.find(({ pattern }) => pattern.test(text));
 
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
-export const simulatedTargets: readonly TargetForm[] = ["faultline", "build", "store"];
+export const simulatedTargets: readonly TargetForm[] = ["faultline", "member", "binary", "build", "store"];
 export const localTargets: readonly TargetForm[] = ["faultline", "binary", "build"];
 export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "store", "endpoints"];
 

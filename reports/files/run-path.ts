@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { isOwnTarget } from "../../scenarios/history/tested.ts";
+import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { writingTo } from "./output.ts";
@@ -15,7 +15,7 @@ type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "targ
 
 /** The name of the directory of a simulated run. It names the target, unless that is Faultline's own core. */
 export function runNameOf(run: NamedRun): string {
-  if (isOwnTarget(run.target)) return nameWithoutTarget(run);
+  if (isOwnTarget(run.target) && run.target !== nativeMemberTarget) return nameWithoutTarget(run);
   // Several branches of one seed can fail, each in its own way.
   const branch = run.varied && run.digest !== undefined ? `-${run.digest.slice(0, 6)}` : "";
   return `${nameWithoutTarget(run)}${branch}-${targetWordOf(run.target)}`;
@@ -29,7 +29,8 @@ const targetLengthMax = 40;
 
 /** The path of a checkout can be long, and two paths can give one file name. So it is cut, and gets a hash. */
 function targetWordOf(target: string): string {
-  if (/^etcd@\d[\w.,-]*$/.test(target) && target.length <= targetLengthMax) return fileNameOf(target);
+  if (/^(?:faultline-native|etcd|etcd@\d[\w.,-]*)$/.test(target) && target.length <= targetLengthMax)
+    return fileNameOf(target);
   const hash = createHash("sha256").update(target).digest("hex").slice(0, 6);
   return `${fileNameOf(target.replace(/@.*\/(?=.)/, "@")).slice(0, targetLengthMax)}-${hash}`;
 }

@@ -36,9 +36,12 @@ interface TestingRun {
   readonly tested?: Tested | undefined;
 }
 
+/** The target of the simulator that runs the process of Faultline's member. There, "faultline" is only its core. */
+export const nativeMemberTarget = "faultline-native";
+
 /** Whether the target of a run names Faultline's own members, with or without TLS. */
 export const isOwnTarget = (target: string | undefined): boolean =>
-  target === "faultline" || target === "faultline-tls";
+  target === "faultline" || target === "faultline-tls" || target === nativeMemberTarget;
 
 /** Whether the run simulated Faultline's own core, and not a stock etcd. */
 export const simulatesOwnCore = ({ world, target }: TestingRun): boolean => world === "sim" && target === "faultline";

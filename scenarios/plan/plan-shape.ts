@@ -238,7 +238,12 @@ export const planShape = objectOf(
     meant: objectOf({ violated: name, withinSeeds: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }) }),
     contenders: objectOf({ service: oneOfTexts(["lock", "election"]), clients: wholeNumber({ min: 1, max: 1_000 }) }),
     exercises: plannedExercises,
-    builds: listOf(objectOf({ source: name, version: name, hash: name, members: listOf(name) }, { command: name })),
+    builds: listOf(
+      objectOf(
+        { source: name, version: name, hash: name, members: listOf(name) },
+        { command: name, native: objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }) },
+      ),
+    ),
     store: objectOf(
       { target: name, hash: name },
       {

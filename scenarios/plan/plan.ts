@@ -146,13 +146,15 @@ export interface PlannedContenders {
 
 /** A Go program that is compiled for the simulator: a stock etcd, or a command of a store file. */
 export interface PlannedBuild {
-  /** A release of etcd such as 3.7.5, the path of its working tree, or a package as the store file names it. */
+  /** A release of etcd such as 3.7.5, the path of its working tree or binary, or a package as the store file names it. */
   readonly source: string;
-  /** The name of the program in the store file. Absent: etcd. */
+  /** The name of the program in the store file, or "faultline" for Faultline's member. Absent: etcd. */
   readonly command?: string;
   readonly version: string;
   /** Of the compiled program. Only the same program repeats a run exactly. */
   readonly hash: string;
+  /** Only for a binary of etcd and for Faultline's member, which run as native guests. */
+  readonly native?: NativePrograms;
   /** The members that begin with it. */
   readonly members: readonly string[];
 }

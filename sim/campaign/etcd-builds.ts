@@ -4,11 +4,17 @@
 
 import { isAbsolute } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
+import { nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import { buildNativeCommand } from "../guest/compile/build-command.ts";
 import { buildEtcd, buildNativeEtcd } from "../guest/compile/build-etcd.ts";
 import { type EtcdSource, etcdSourceOf } from "../guest/compile/sources/etcd-source.ts";
 import type { Build } from "../guest/world/target.ts";
 import { type ObserverOf, whileCompiling } from "./compiling.ts";
+import type { GuestKind } from "./store-guests.ts";
+
+/** With `--guest native`, the target "faultline" is the whole member, as in a drill. */
+export const targetWithGuest = (target = "faultline", kind?: GuestKind): string =>
+  target === "faultline" && kind === "native" ? nativeMemberTarget : target;
 
 /** Returns the releases and checkouts of etcd that `--target` names. Empty for Faultline's own core. @throws UsageError */
 export function etcdSourcesOf(target = "faultline"): readonly string[] {

@@ -12,20 +12,28 @@ import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../guest/compile/go/build-error.ts";
+import { programOf } from "../guest/servers/etcd/etcd-program.ts";
 import { subjectOf } from "../guest/subject-of.ts";
-import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
+import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
+import { nativeMembers, presentBuildOf } from "./native-members.ts";
 import { differencesOf } from "./other-system.ts";
 import type { GuestKind } from "./store-guests.ts";
 import { storeTargetOf } from "./store-target.ts";
 
 /** False for Faultline's own core. @throws UsageError */
-export const namesGuest = (target = "faultline"): boolean => namesStore(target) || etcdSourcesOf(target).length > 0;
+export const namesGuest = (target = "faultline"): boolean =>
+  namesStore(target) || nativeMembers.has(target) || etcdSourcesOf(target).length > 0;
 
 /** Returns undefined for Faultline's own core. @throws UsageError */
-export async function guestOfTarget(target: string | undefined, kind?: GuestKind): Promise<GuestTarget | undefined> {
-  if (target !== undefined && namesStore(target)) return storeTargetOf(target, kind);
-  if (kind !== undefined) throw new UsageError("--guest applies only to a store file: leave it out");
+export async function guestOfTarget(target = "faultline", kind?: GuestKind): Promise<GuestTarget | undefined> {
+  if (namesStore(target)) return storeTargetOf(target, kind);
+  const nativeBuild = nativeMembers.get(target);
+  if (nativeBuild !== undefined && kind !== "wasm") return { builds: [nativeBuild()] };
+  if (kind !== undefined) {
+    const other = kind === "wasm" ? "etcd@RELEASE always runs as WebAssembly" : "--target etcd runs a binary natively";
+    throw new UsageError(`--guest ${kind} does not apply to --target ${target}: leave it out; ${other}`);
+  }
   const builds = await buildsOfTarget(target);
   return builds && { builds };
 }
@@ -49,7 +57,9 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
 
 /** A plan keeps its machine, and gets no class archives if it had none, also with a repaired server or file. */
 function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Changed {
-  const machine = isGuestPlan(original) ? machineVersionOf(original) : newestMachine;
+  // No native member of etcd has run on the earlier machines.
+  const isNewKind = changed.store === undefined && nativeOf(changed) !== undefined && nativeOf(original) === undefined;
+  const machine = isGuestPlan(original) && !isNewKind ? machineVersionOf(original) : newestMachine;
   const { store } = changed;
   if (store?.native === undefined || original.store === undefined || original.store.native?.classArchives)
     return { ...changed, machine };
@@ -61,7 +71,10 @@ function asItRan<Changed extends Plan>(original: Plan, changed: Changed): Change
 export function withRecordedBuilds(plan: AnyPlan): AnyPlan {
   if (!isGuestPlan(plan)) throw new UsageError("--build applies only to the plan of a Go server: leave it out");
   try {
-    for (const { hash } of plan.builds) cachedPathOf(hash);
+    for (const build of plan.builds) {
+      if (build.native === undefined) cachedPathOf(build.hash);
+      else programOf(build);
+    }
     subjectOf(plan);
     return plan;
   } catch (error) {
@@ -74,6 +87,7 @@ export function withRecordedBuilds(plan: AnyPlan): AnyPlan {
 /** Tells if a build differs, because the run then differs too. @throws UsageError */
 async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
   if (plan.store !== undefined) return asItRan(plan, await withOwnStore(plan, plan.store));
+  if (nativeOf(plan) !== undefined) return withOwnMembers(plan);
   const sources = plan.builds.map(({ source }) => source);
   const missing = sources.find((source) => isAbsolute(source) && !existsSync(source));
   if (missing !== undefined) {
@@ -90,6 +104,16 @@ async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
   return { ...plan, builds };
 }
 
+function withOwnMembers(plan: GuestPlan): GuestPlan {
+  const builds = plan.builds.map((old) => {
+    if (!isAbsolute(old.source) || existsSync(old.source)) return { ...old, ...presentBuildOf(old) };
+    const remedy = `give --target ${subjectOf(plan).name}`;
+    throw new UsageError(`the plan ran on ${old.source}, which does not exist here: ${remedy}`);
+  });
+  tellDifferences(plan, { ...plan, builds });
+  return { ...plan, builds };
+}
+
 async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<GuestPlan> {
   const { store, builds } = await storeTargetOf(
     presentTargetOf(planned),
@@ -101,12 +125,16 @@ async function withOwnStore(plan: GuestPlan, planned: PlannedStore): Promise<Gue
   for (const { command, source, hash: now } of builds) {
     tellChange(`${command} (${source})`, plan.builds.find((old) => old.command === command)?.hash, now);
   }
-  const differences = differencesOf(plan, { ...plan, store });
+  tellDifferences(plan, { ...plan, store });
+  return afterTrial({ ...plan, store, builds: builds.map((build) => ({ ...build, members })) }, planned.baseline);
+}
+
+function tellDifferences(recorded: GuestPlan, present: GuestPlan): void {
+  const differences = differencesOf(recorded, present);
   if (differences.length > 0)
     process.stderr.write(
       `the plan ran with other programs or on another processor, so this run may differ: ${differences.join("; ")}\n`,
     );
-  return afterTrial({ ...plan, store, builds: builds.map((build) => ({ ...build, members })) }, planned.baseline);
 }
 
 function tellChange(name: string, before: string | undefined, now: string): void {

@@ -5,13 +5,13 @@
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { isGuestPlan } from "../guest/world/target.ts";
+import { isGuestPlan, nativeOf } from "../guest/world/target.ts";
 
 const furtherSchedulesMax = 8;
 
 /** One clause for each difference between the systems of the two plans. Empty unless both have native guests. */
 export function differencesOf(recorded: AnyPlan, present: AnyPlan): readonly string[] {
-  const [before, now] = [recorded, present].map((plan) => (isGuestPlan(plan) ? plan.store?.native : undefined));
+  const [before, now] = [recorded, present].map((plan) => (isGuestPlan(plan) ? nativeOf(plan) : undefined));
   return before && now ? nativeDifferences(before, now) : [];
 }
 

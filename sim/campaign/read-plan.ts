@@ -7,10 +7,12 @@ import { dirname, join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { readJsonFile } from "../../reports/files/text-file.ts";
+import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { missingWorkloadOf } from "../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
+import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 
 /** @throws UsageError when there is no plan, or when it cannot run */
@@ -31,11 +33,12 @@ export function recordedDigest(path: string): string | undefined {
 }
 
 /** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */
-export function noteOnDrill(path: string): string | undefined {
-  const { world, repeatPlan = "use the command in its report.html" } = verdictBeside(path);
-  return world === "real"
-    ? `this only simulated the plan of a run on real processes; to repeat that run: ${repeatPlan}`
-    : undefined;
+export function noteOnDrill(path: string, simulated: AnyPlan): string | undefined {
+  const { world, target, repeatPlan = "use the command in its report.html" } = verdictBeside(path);
+  if (world !== "real") return undefined;
+  const members = isOwnTarget(target) ? `--target ${nativeMemberTarget}` : "--target";
+  const onCore = isGuestPlan(simulated) ? "" : `, on Faultline's core; to simulate its own members, add ${members}`;
+  return `this only simulated the plan of a run on real processes${onCore}; to repeat that run: ${repeatPlan}`;
 }
 
 /** If the run has several findings, puts the one first that the report in or beside this path explains. */

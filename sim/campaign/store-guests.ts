@@ -44,7 +44,7 @@ interface StoreGuests {
 
 const versionMsMax = 10_000;
 
-const buildOf = ({ source, command, version, hash }: Required<Build>): Build => ({ source, command, version, hash });
+const buildOf = ({ source, command, version, hash }: Required<Omit<Build, "native">>): Build => ({ source, command, version, hash });
 
 /** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
 export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefined): Promise<StoreGuests> {

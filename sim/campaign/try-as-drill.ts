@@ -11,6 +11,7 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { commandFile } from "../../reports/cli/bundles.ts";
 import type { Progress } from "../../reports/cli/command.ts";
+import { UsageError } from "../../reports/exit-code.ts";
 import type { DrillTrial } from "../../reports/explain/drill-trial.ts";
 import { readRun } from "../../reports/files/read-run.ts";
 import { readShrunk } from "../../reports/files/run-directory.ts";
@@ -21,9 +22,11 @@ import { isCommandOf } from "../guest/compile/build-command.ts";
 import { isSourceOf } from "../guest/compile/build-etcd.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
 import { type EtcdSource, etcdSourceOf } from "../guest/compile/sources/etcd-source.ts";
-import { isGuestPlan } from "../guest/world/target.ts";
+import { areOwn } from "../guest/servers/etcd/builds.ts";
+import { type GuestPlan, isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import { buildObservers } from "./compiling.ts";
 import { buildNativeEtcds } from "./etcd-builds.ts";
+import { presentBuildOf } from "./native-members.ts";
 import { goCommandsOf } from "./store-builds.ts";
 
 export interface DrillOrder {
@@ -45,17 +48,27 @@ export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefi
   const check = failed.checks.find(({ verdict }) => verdict === "violated")?.name;
   if (isInspection(check)) return { problem: `a drill lacks the check ${check}` };
   try {
-    if (plan.store !== undefined) requireSameCode(plan.store.target, plan.builds);
-    const sources = plan.store === undefined ? plan.builds.map(sameSourceOf) : [];
-    const binaries = await buildNativeEtcds(sources, buildObservers(order.progress, order.signal));
-    return await drill(causeOf(failed), binaries, order);
+    return await drill(causeOf(failed), await binariesOf(plan, order), order);
   } catch (error) {
     if (order.signal.aborted) return { problem: "the command was interrupted" };
-    if (error instanceof BuildError) return { problem: error.message };
+    if (error instanceof BuildError || error instanceof UsageError) return { problem: error.message };
     throw error;
   } finally {
     order.progress.clear();
   }
+}
+
+/** The binaries of etcd for the drill. Empty for a store and for Faultline's member. @throws BuildError */
+async function binariesOf(plan: GuestPlan, { progress, signal }: DrillOrder): Promise<readonly string[]> {
+  const { store, builds } = plan;
+  if (store !== undefined) {
+    requireSameCode(store.target, builds);
+    return [];
+  }
+  if (nativeOf(plan) === undefined) return buildNativeEtcds(builds.map(sameSourceOf), buildObservers(progress, signal));
+  const changed = builds.find((build) => presentBuildOf(build).hash !== build.hash);
+  if (changed !== undefined) throw new BuildError(`${changed.source} has changed since the simulation`);
+  return areOwn(builds) ? [] : builds.map(({ source }) => source);
 }
 
 /** The drill compiles the present code, in which the user may have repaired the bug. @throws BuildError */
@@ -90,7 +103,7 @@ async function drill(symptom: string | undefined, binaries: readonly string[], o
   }
 }
 
-/** Runs `faultline drill` with the shrunk plan. The members begin with the first binary of etcd. Without one, the plan names its store. */
+/** Runs `faultline drill` with the shrunk plan. The members begin with the first binary of etcd. Without one, they are the plan's store, or Faultline's. */
 export async function runDrill(
   [first, ...others]: readonly string[],
   { path, signal, progress }: Pick<DrillOrder, "path" | "signal"> & Partial<DrillOrder>,

@@ -182,8 +182,12 @@ function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "var
   if (variations.length > 0) return { varied: true };
   const builtIn = scopes[scope].isSmall ? ["--scope", scope] : [scenario];
   const source = file === undefined ? builtIn : ["--from", file.path];
-  const target = guest === undefined ? [] : ["--target", subjectOf(guest).name];
+  const subject = guest && subjectOf(guest);
+  const target = subject === undefined ? [] : ["--target", subject.name];
   if (guest?.fileSystem !== undefined) target.push("--file-system", guest.fileSystem);
-  const repeat = faultlineLine(["sim", ...source, "--seed", String(seed), ...target, ...flagsOfMode(mode)]);
+  const repeat = faultlineLine(
+    ["sim", ...source, "--seed", String(seed), ...target, ...flagsOfMode(mode)],
+    subject?.selection,
+  );
   return repeat === repeatLine({ scenario, seed, world: "sim", target: "faultline" }) ? {} : { repeat };
 }

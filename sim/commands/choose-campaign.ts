@@ -44,7 +44,7 @@ import { planOf } from "../cluster/runner.ts";
 import { nativeHashOf } from "../guest/servers/store/native-programs.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { whyNotOnGuests } from "../guest/world/profile.ts";
-import type { GuestTarget } from "../guest/world/target.ts";
+import { type GuestTarget, nativeOf } from "../guest/world/target.ts";
 import type { RunMode } from "../scope.ts";
 import { scenarioScope, scopes } from "../scopes.ts";
 import { defaultShrinking } from "./write-run-command.ts";
@@ -283,6 +283,7 @@ function chooseSearch(selection: Selection, flags: CampaignFlags): Campaign["sea
 
 /** Describes the campaign. It includes a hash of each scenario file, so that shards of two versions cannot be merged. */
 function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags): string {
+  const native = guest && nativeOf(guest);
   return [
     ...scenarios.map(({ name }) => name),
     ...files.map(({ compiled }) => `--from ${hashOfTexts([compiled.code])}`),
@@ -290,7 +291,7 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
       ({ command = "etcd", version, hash }) => `--target ${command}@${version} (build ${hash})`,
     ),
     ...(guest?.store === undefined ? [] : [`(store file ${guest.store.hash})`]),
-    ...(guest?.store?.native === undefined ? [] : [`--guest native (programs ${nativeHashOf(guest.store.native)})`]),
+    ...(native === undefined ? [] : [`--guest native (programs ${nativeHashOf(native)})`]),
     `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(rangeFrom(flags.seed, flags.seeds))}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),
     ...(flags.searchS === undefined ? [] : [`--search-s ${flags.searchS}`]),

@@ -20,7 +20,7 @@ import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
-import { isGuestPlan } from "../guest/world/target.ts";
+import { isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import type { TraceOptions } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { shrinkLimitsOf } from "./choose-campaign.ts";
@@ -116,7 +116,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
     repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
   };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
-  const notes = [agreement?.detail, noteOnDrill(path)].filter((note) => note !== undefined);
+  const notes = [agreement?.detail, noteOnDrill(path, plan)].filter((note) => note !== undefined);
   const recorded = recordedDigest(path);
   if (recorded !== undefined && recorded !== result.digest && !flags.verify && flags.target === undefined) {
     notes.push(`the recorded run has digest ${recorded}, this one ${result.digest}: the code has changed since`);
@@ -143,7 +143,7 @@ function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | unde
 }
 
 function debugOf(plan: AnyPlan, member: string, { untilMs, out, attach }: Flags): TraceOptions["debug"] {
-  const names = isGuestPlan(plan) && plan.store?.native ? plan.members.map(({ name }) => name) : [];
+  const names = isGuestPlan(plan) && nativeOf(plan) ? plan.members.map(({ name }) => name) : [];
   if (names.length === 0)
     throw new UsageError("--debug needs the plan of native guests; for WebAssembly, use --goroutines");
   if (!names.includes(member)) throw new UsageError(`--debug ${member}: give one of ${names.join(", ")}`);

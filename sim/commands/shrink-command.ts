@@ -9,7 +9,7 @@ import { Option } from "commander";
 import { budgetOf } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
-import { flag } from "../../reports/cli/flags.ts";
+import { flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
@@ -27,6 +27,7 @@ import { scopeOf } from "../scope-of-plan.ts";
 import { defaultShrinking, guestShrinkRunsDefault, replayLine, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
 
 interface Flags {
+  readonly target?: string;
   readonly build?: "current" | "recorded";
   readonly shrinkS?: number;
   readonly shrinkRuns?: number;
@@ -54,6 +55,7 @@ export function run(argv: readonly string[]): Promise<number> {
         .hideHelp(),
     )
     .addOption(flag("--build"))
+    .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
     .addOption(flag("--without-invariants").hideHelp())
     .addOption(flag("--json"));
   return runVerb(program, argv, shrink);
@@ -66,7 +68,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const empty = flags.shrinkS === 0 ? "--shrink-s" : flags.shrinkRuns === 0 ? "--shrink-runs" : undefined;
   if (empty !== undefined) throw new UsageError(`${empty} 0 shrinks nothing: give more, or use faultline replay`);
   const given = readPlan(path);
-  const plan = flags.build === "recorded" ? withRecordedBuilds(given) : await withPresentBuilds(given);
+  const plan = flags.build === "recorded" ? withRecordedBuilds(given) : await withPresentBuilds(given, flags.target);
   process.stderr.write(`${worldLineOf(plan)}\n`);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const progress = new Progress();
@@ -75,7 +77,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   progress.clear();
   const failure = firstRuleOf(failed);
   if (failure === undefined) {
-    const why = noteOnDrill(path) ?? "shrinking needs a plan that violates a check";
+    const why = noteOnDrill(path, plan) ?? "shrinking needs a plan that violates a check";
     throw new UsageError(`the plan in ${path} does not fail: ${why}`);
   }
   const isDirectory = statSync(path).isDirectory();
@@ -84,7 +86,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
   // The report of a drill, or of other code, may describe another failure.
   const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
-  const summary = summaryOf({ ...failed, repeat: replayLine(path, mode) });
+  const summary = summaryOf({ ...failed, repeat: replayLine(path, mode, flags.target) });
   progress.print(linesOfFound({ summary, directory: isRepeated ? path : undefined }));
   const budget = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
   const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress };

@@ -9,6 +9,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { requireWritableDirectory } from "../../reports/files/output.ts";
 import { fileSystemKinds } from "../../scenarios/plan/hazards.ts";
 import { scopeNames } from "../../scenarios/plan/step-plan.ts";
+import { targetWithGuest } from "../campaign/etcd-builds.ts";
 import { guestKinds } from "../campaign/store-guests.ts";
 import {
   type CampaignFlags,
@@ -77,7 +78,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       new Option(
         "--guest <kind>",
-        "how the nodes of a store file run (default: wasm for Go packages that compile to it)",
+        "how the nodes of a store file run (default: wasm for Go packages that compile to it); native also turns --target faultline into faultline-native",
       ).choices(guestKinds),
     )
     .addOption(
@@ -158,7 +159,8 @@ function exhaustive(names: readonly string[], flags: Flags): Promise<number> {
 
 async function campaign(names: readonly string[], flags: Flags): Promise<number> {
   const given = givenFlag(flags, (name) => exhaustiveFlags.includes(name));
-  if (given === undefined) return simulate(await chooseCampaign(names, flags));
+  if (given === undefined)
+    return simulate(await chooseCampaign(names, { ...flags, target: targetWithGuest(flags.target, flags.guest) }));
   const other = given === "--budget-s" ? "use --search-s" : `leave ${given} out`;
   throw new UsageError(`${given} needs --exhaustive: add it, or ${other}`);
 }

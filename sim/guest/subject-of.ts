@@ -10,16 +10,18 @@ import { SimRandom } from "../random.ts";
 import { etcdSubject } from "./servers/etcd/subject.ts";
 import { storeSubject } from "./servers/store/subject.ts";
 import type { GuestSubject } from "./servers/subject.ts";
-import type { GuestTarget } from "./world/target.ts";
+import { type GuestTarget, nativeOf } from "./world/target.ts";
 
-/** The new plans of a store get hazards. Those of etcd get none, because its topics are tuned to machines without them. */
+/** New plans get hazards. Those of etcd as WebAssembly get none, because its topics are tuned to machines without them. */
 export function subjectOf({ builds, store, fileSystem }: GuestTarget): GuestSubject {
   const subject = store === undefined ? etcdSubject(builds) : storeSubject(store, builds);
+  const hasHazards = store !== undefined || nativeOf({ builds }) !== undefined;
   const complete = (generated: Plan): Plan => ({
     ...subject.complete(generated),
     machine: newestMachine,
     notesLandmarks: true,
-    ...(store && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")), asksSeldom: true }),
+    ...(hasHazards && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")) }),
+    ...(store && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),
   });
   const planOf: GuestSubject["planOf"] = (scenario, seed) =>

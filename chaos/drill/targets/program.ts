@@ -1,7 +1,8 @@
 /*
  * The targets `faultline` and `etcd`: programs that take etcd's flags, and so get the settings of a scenario.
  */
-import { jsonLogFlags, memberFlags } from "../../cluster/member-flags.ts";
+import { jsonLogFlags } from "../../../scenarios/server/etcd/member-settings.ts";
+import { memberFlags } from "../../cluster/member-flags.ts";
 import type { MemberProgram } from "../../cluster/member-program.ts";
 import { settingsOf } from "../../cluster/settings.ts";
 import type { Launcher, MemberSetup } from "../members/member-processes.ts";

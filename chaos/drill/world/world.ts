@@ -19,6 +19,7 @@ import type { Fault } from "../../../scenarios/plan/faults.ts";
 import { allAbilitiesOf } from "../../../scenarios/plan/interrupt-faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { skipsSyncs } from "../../../scenarios/server/etcd/member-settings.ts";
 import type { EtcdOperator } from "../../../scenarios/server/etcd/operator.ts";
 import type { Recorder } from "../../../scenarios/session/recorder.ts";
 import { textsOfSettings } from "../../../scenarios/store/settings.ts";
@@ -369,8 +370,7 @@ function needsOf({ plan, prologueFaults = [] }: DrillOptions): ReadonlySet<Abili
 
 function mayLoseState(options: DrillOptions): boolean {
   const needs = needsOf(options);
-  const isUnsynced = options.plan.members.some(({ flags }) => flags?.some((flag) => flag.includes("unsafe-no-fsync")));
-  return isUnsynced || needs.has("oldDisk") || needs.has("logDamage");
+  return options.plan.members.some(skipsSyncs) || needs.has("oldDisk") || needs.has("logDamage");
 }
 
 function usersOf({ clients, watches }: Plan): string[] {

@@ -177,7 +177,7 @@ export const leavingMembers: NamedTopic = {
 export const lostDisks: NamedTopic = {
   name: "lost-disks",
   why: "A member whose disk is old, empty or damaged must recover without harm to the others.",
-  needs: ["ownMember"],
+  needs: ["ownMember", "oldDisk"],
   alone: { ownMembersWhy: "etcd does not promise to survive the loss of its data" },
   generate: (random) => ({
     voters: 3,

@@ -54,8 +54,9 @@ export const rolesIn = (text: string): { readonly memberId: bigint; readonly bel
     return role === undefined ? [] : [{ memberId: BigInt(`0x${id}`), belief: { role, term: Number(term) } }];
   });
 
-/** Whether the line says that the member begins to serve clients. */
-export const showsServing = (line: string): boolean => line.includes('"ready to serve client requests"');
+/** Whether the line says that the member begins to serve clients. etcd 3.4 logs only the second message. */
+export const showsServing = (line: string): boolean => 
+  line.includes('"ready to serve client requests"') || line.includes('"serving client traffic');
 
 /** The peer URL of the member whose removal the line reports. */
 export const removedPeerIn = (line: string): string | undefined =>

@@ -118,3 +118,10 @@ function* firstAccepted(candidates: Spellings): Asking<readonly string[] | undef
 
 /** Whether the output of `etcd FLAG --version` shows that the program has the flag. A wrong value counts as known. */
 export const showsKnownFlag = (output: string): boolean => !output.includes("not defined");
+
+/** Makes etcd 3.4 write JSON lines, as later releases and Faultline's member do. */
+export const jsonLogFlags = ["--logger=zap", "--log-outputs=stderr"] as const;
+
+/** Whether a flag lets the member lose what it has acknowledged. */
+export const skipsSyncs = ({ flags = [] }: Pick<PlannedMember, "flags">): boolean =>
+  flags.some((given) => given.includes("unsafe-no-fsync"));

@@ -3,6 +3,7 @@
  */
 
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
+import type { Variables } from "../../../scenarios/history/tested.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../scenarios/plan/profile.ts";
 import type { Scenario } from "../../../scenarios/plan/scenario.ts";
@@ -12,6 +13,8 @@ import type { GuestWorld, WorldOptions } from "../world/world.ts";
 export interface GuestSubject {
   /** As the user gives it with `--target`. */
   readonly name: string;
+  /** The environment variables that belong to that name. Absent: none. */
+  readonly selection?: Variables | undefined;
   readonly profile: WorldProfile;
   /** The scenario among whose seeds a search chooses. */
   readonly searched: GuidedScenario;

@@ -47,7 +47,7 @@ export class GuestMachines implements Machines {
     this.names = server.nodes.map(({ name }) => name);
     this.restartsAfterDiskError = server.store && excepts(server.store, "disk-recovery");
     this.stopMs = server.store?.limits?.stopMs;
-    this.shutdownMsPerPeer = server.store === undefined ? etcdShutdownMsPerPeer : 0;
+    this.shutdownMsPerPeer = server.store === undefined && !server.isOwnMember ? etcdShutdownMsPerPeer : 0;
     this.operator = server.operator;
     this.operations = server.operations;
   }
@@ -76,7 +76,7 @@ export class GuestMachines implements Machines {
   whyNot(fault: Fault): string | undefined {
     // The table skips an operation that the server lacks.
     if (fault.fault === "operation") return undefined;
-    if (fault.fault !== "damageDisk") return whyNotSimulated(fault);
+    if (fault.fault !== "damageDisk") return whyNotSimulated(fault, this.#server.isOwnMember);
     return this.#server.store?.survivesDamage?.includes(fault.how)
       ? undefined
       : "the server does not promise to survive it";

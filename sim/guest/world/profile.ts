@@ -33,11 +33,13 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
 });
 
 export const etcdProfile = profileWith("flags", "users", "exercises");
+/** Faultline's member has further settings and exercises. */
+export const ownMemberProfile = profileWith("flags", "users", "exercises", "ownMember");
 
 /** Returns undefined if this world can make the fault. */
-export function whyNotSimulated(fault: Fault): string | undefined {
+export function whyNotSimulated(fault: Fault, isOwnMember = false): string | undefined {
   const lacking = allAbilitiesOf(fault).find((ability) => !ownAbilities.includes(ability));
-  if (lacking === "oldDisk") return "etcd does not promise to survive an old or empty disk";
+  if (lacking === "oldDisk" && !isOwnMember) return "etcd does not promise to survive an old or empty disk";
   return lacking && `simulated machines lack the ability "${abilities[lacking].title}"`;
 }
 

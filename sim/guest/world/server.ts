@@ -25,6 +25,8 @@ export interface GuestServer extends Server {
   /** Absent: the faults that need the server's API are skipped. */
   readonly operator?: Operator;
   readonly operations?: Operations | undefined;
+  /** Its nodes are Faultline's member, which promises more than etcd. */
+  readonly isOwnMember?: boolean;
   /** Absent: it has no store file. */
   readonly store?: StoreFacts;
   /** Starts the initial nodes, and ends when all of them serve. Otherwise it returns the problem. */

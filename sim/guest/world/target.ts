@@ -2,7 +2,7 @@
  * The programs that the machines of a simulated run have.
  */
 import type { AnyPlan } from "../../../scenarios/plan/any-plan.ts";
-import type { Baseline, Plan, PlannedBuild, PlannedStore } from "../../../scenarios/plan/plan.ts";
+import type { Baseline, NativePrograms, Plan, PlannedBuild, PlannedStore } from "../../../scenarios/plan/plan.ts";
 
 export type Build = Omit<PlannedBuild, "members">;
 
@@ -16,6 +16,10 @@ export interface GuestTarget extends Pick<Plan, "fileSystem"> {
 export type GuestPlan = Plan & Required<Pick<Plan, "builds">>;
 
 export const isGuestPlan = (plan: AnyPlan): plan is GuestPlan => "builds" in plan && plan.builds !== undefined;
+
+/** What the nodes of a target or a plan have loaded. Undefined unless they are native guests. */
+export const nativeOf = ({ store, builds }: Partial<GuestTarget>): NativePrograms | undefined =>
+  store?.native ?? builds?.[0]?.native;
 
 /** Returns the target with what the trial of its store has learned. Each plan records that, so a replay needs no trial. */
 export function afterTrial<Target extends GuestTarget>(target: Target, learned: Baseline | undefined): Target {

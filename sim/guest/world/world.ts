@@ -34,6 +34,7 @@ import { GuestMachines } from "./machines.ts";
 import type { GuestNode } from "./node.ts";
 import type { GuestServer, ServerKind } from "./server.ts";
 import type { LogLine, Stage } from "./stage.ts";
+import { nativeOf } from "./target.ts";
 import { TraceRecorder } from "./trace-recorder.ts";
 import type { Watched } from "./watchdog.ts";
 
@@ -141,7 +142,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       calm: this.calm,
       run: (again, repetition) => this.run.repeat(again, repetition),
     };
-    this.leaks = plan.store?.native === undefined ? new LeakSearch(leakWorld) : undefined;
+    this.leaks = nativeOf(plan) === undefined ? new LeakSearch(leakWorld) : undefined;
     this.run = new Run(plan, this.server, {
       ...{ nowMs, later: timeline.later, launch, logs: this.logs },
       signs: () => ready(this.#machines?.signs()),

@@ -66,10 +66,21 @@ export class FileSystem {
     this.#mounts.set(path, make?.(path));
   }
 
-  /** Shows a real file or directory at a path, also inside the guest's own directories. */
+  /** Shows a real file or directory at a path, also inside the guest's own directories. Missing parents appear too. */
   show(path: string, realPath: string): void {
     const entry = this.host.entryAt(path, realPath);
-    if (entry !== undefined) this.#mounts.set(path, entry);
+    if (entry === undefined) return;
+    let directory = this.root;
+    for (const name of namesIn(posix.dirname(path))) {
+      const parent = below(directory, name);
+      if (this.childOf(directory, name) === undefined)
+        this.mount(
+          parent,
+          directoryEntry(() => ({})),
+        );
+      directory = this.entryAt(directory, name);
+    }
+    this.#mounts.set(path, entry);
   }
 
   childOf(directory: Entry, name: string): Entry | undefined {

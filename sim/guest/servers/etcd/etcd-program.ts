@@ -1,32 +1,48 @@
 /*
  * Loads the builds of etcd that a plan names. A thread loads each of them once.
  */
-import { readFileSync } from "node:fs";
+
 import type { PlannedBuild, PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import {
   askForSettings,
   type MemberSettings,
   showsKnownFlag,
 } from "../../../../scenarios/server/etcd/member-settings.ts";
-import { cachedPathOf } from "../../compile/cache.ts";
-import { optimizeLate, Program } from "../../wasm/program.ts";
+import type { Build } from "../../world/target.ts";
+import type { Launcher } from "./launch/launcher.ts";
+import { binaryCommandOf, nativeLauncher } from "./launch/native.ts";
+import { memberCommandOf } from "./launch/own-member.ts";
+import { wasmLauncher } from "./launch/wasm.ts";
 
-/** etcd starts on WebAssembly only with the first variable. The other two make Go collect garbage less often. */
-const environment = ["ETCD_UNSUPPORTED_ARCH=wasm", "GOGC=400", "GOMEMLIMIT=200MiB"];
+/** The `command` of a build of Faultline's member. It is also the `source` of the member in this package. */
+export const ownCommand = "faultline";
+/** The binary of `--target etcd` that needs no variable. */
+export const usualBinary = "/usr/bin/etcd";
+
+/** Whether the build is Faultline's member, which promises more than etcd. */
+export const isOwnBuild = ({ command }: Build): boolean => command === ownCommand;
+
+function launcherOf(build: Build): Launcher {
+  const { source, hash, native } = build;
+  if (native === undefined) return wasmLauncher(hash);
+  return nativeLauncher(isOwnBuild(build) ? memberCommandOf(hash) : binaryCommandOf(source, hash), hash);
+}
 
 export class EtcdProgram {
   readonly build: PlannedBuild;
-  readonly program: Program;
+  /** Its name in messages. */
+  readonly title: string;
+  readonly launcher: Launcher;
   readonly #hasFlag = new Map<string, boolean>();
 
   constructor(build: PlannedBuild) {
-    optimizeLate();
     this.build = build;
-    this.program = new Program(readFileSync(cachedPathOf(build.hash)), environment);
+    this.title = isOwnBuild(build) ? "Faultline's member" : `etcd ${build.version}`;
+    this.launcher = launcherOf(build);
   }
 
   settingsOf(member: Pick<PlannedMember, "config" | "flags">): MemberSettings {
-    const asking = askForSettings(member, false);
+    const asking = askForSettings(member, isOwnBuild(this.build));
     let step = asking.next();
     while (step.done !== true) step = asking.next(this.#accepts(step.value));
     return step.value;
@@ -35,14 +51,11 @@ export class EtcdProgram {
   /** The flag comes last. If it lacks its value, it would take `--version` as that, and a server would run forever. */
   #accepts(flag: string): boolean {
     const [name = flag] = flag.split("=");
-    const answer = this.#hasFlag.get(name) ?? showsKnownFlag(this.program.outputOf(inputOf(["--version", flag])));
+    const answer = this.#hasFlag.get(name) ?? showsKnownFlag(this.launcher.outputOf(["--version", flag]));
     this.#hasFlag.set(name, answer);
     return answer;
   }
 }
-
-/** See `overlay/etcd/main.go`. */
-export const inputOf = (flags: readonly string[]): string => ["etcd", ...flags].join("\0");
 
 const loaded = new Map<string, EtcdProgram>();
 

@@ -16,6 +16,7 @@ import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts
 import { ipText } from "../../machine/net/network.ts";
 import type { Stage } from "../../world/stage.ts";
 import { peerPort } from "./addresses.ts";
+import { areOwn } from "./builds.ts";
 import { linkOf } from "./exercise-link.ts";
 import type { EtcdMember } from "./member.ts";
 import { hasUsers, storeFile } from "./users.ts";
@@ -26,7 +27,9 @@ interface Etcd {
   connectionTo(member: EtcdMember): GrpcClientOptions;
 }
 
-const withoutV2 = (names: readonly ExerciseName[]) => names.filter((name) => name !== "v2");
+/** Only Faultline's member has the API v2. */
+const possibleOf = (names: readonly ExerciseName[], { builds }: Plan) =>
+  names.filter((name) => name !== "v2" || areOwn(builds));
 
 /** The parts of the plan's exercises that only a drill runs. */
 export function untestedExercises(plan: Plan): readonly Untested[] {
@@ -35,7 +38,9 @@ export function untestedExercises(plan: Plan): readonly Untested[] {
   const entry = (name: string, why: string): Untested => ({ kind: "test", name, reason: `${why}; run it in a drill` });
   if (hasUsers(plan)) return [entry("exercises", "beside the users of a plan, an exercise needs a TLS certificate")];
   return [
-    ...([...during, ...after].includes("v2") ? [entry("v2", "this exercise needs Faultline's member")] : []),
+    ...([...during, ...after].includes("v2") && !areOwn(plan.builds)
+      ? [entry("v2", "this exercise needs Faultline's member")]
+      : []),
     ...(procedures.includes("restore") ? [entry("restore", "this procedure needs etcdutl and real files")] : []),
   ];
 }
@@ -52,7 +57,8 @@ export function beginExercises(
   const { during, after, procedures } = plan.exercises;
   const exercises = {
     ...plan.exercises,
-    ...{ during: withoutV2(during), after: withoutV2(after) },
+    during: possibleOf(during, plan),
+    after: possibleOf(after, plan),
     procedures: procedures.filter((name) => name !== "restore" && repetition === 0),
   };
   const cluster = clusterOf(stage, etcd, makeFault);
@@ -60,7 +66,7 @@ export function beginExercises(
   return new ExerciseRun({ plan: { ...plan, exercises }, cluster, random, repetition }).begin();
 }
 
-function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault): ExercisedCluster {
+function clusterOf({ nowMs, timeline, plan }: Stage, etcd: Etcd, makeFault: MakeFault): ExercisedCluster {
   const { nodes, operator } = etcd;
   const named = (name: string): EtcdMember => {
     const member = nodes.find((each) => each.name === name);
@@ -74,7 +80,7 @@ function clusterOf({ nowMs, timeline }: Stage, etcd: Etcd, makeFault: MakeFault)
     sha256: (bytes) => createHash("sha256").update(bytes).digest(),
     links: nodes.map((member) => linkOf(member.name, etcd.connectionTo(member))),
     hasCertificates: false,
-    isOwn: false,
+    isOwn: areOwn(plan.builds),
     running: () =>
       nodes.filter((it) => it.isRunning && it.membership === "now" && !it.isRemoved).map(({ name }) => name),
     isVoter: (name) => !named(name).isLearner,

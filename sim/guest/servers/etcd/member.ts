@@ -1,6 +1,7 @@
 /*
  * A node that runs etcd: its flags, and what its log tells about it.
  */
+
 import { type MemberId, memberIdOf } from "../../../../core/index.ts";
 import { logMessageOf } from "../../../../scenarios/drive/logs/crash-log.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
@@ -10,9 +11,10 @@ import { ipText } from "../../machine/net/network.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import { GuestNode } from "../../world/node.ts";
 import type { LogLine, Stage } from "../../world/stage.ts";
+import { setUpMachine } from "../store/first-start.ts";
 import { clientPort, ipOf, peerPort } from "./addresses.ts";
 import { buildOf } from "./builds.ts";
-import { type EtcdProgram, inputOf, programOf } from "./etcd-program.ts";
+import { type EtcdProgram, programOf } from "./etcd-program.ts";
 import { readGauges } from "./gauges.ts";
 import { hasUsers, storeKey, userFlags } from "./users.ts";
 
@@ -39,6 +41,8 @@ export class EtcdMember extends GuestNode {
     super(stage, planned, { ip, isOwn: (name) => name.startsWith("go.etcd.io/") });
     this.#observer = observer;
     this.program = programOf(buildOf(stage.plan, planned));
+    // A native guest cannot create its data directory in the root.
+    if (this.program.build.native !== undefined) setUpMachine(this.machine, []);
     if (hasUsers(stage.plan)) storeKey(this.machine.disk.tree);
   }
 
@@ -71,16 +75,17 @@ export class EtcdMember extends GuestNode {
   }
 
   protected launch(options: Launch): GuestProcess {
-    const { plan } = this.stage;
-    const input = inputOf([
+    const { plan, giveUp } = this.stage;
+    const flags = [
       ...this.#placeFlags(),
       ...this.settings.flags,
       ...(hasUsers(plan) ? userFlags : []),
       ...this.#flagsOfStart,
-    ]);
+    ];
     const { etcdVerify } = this.planned;
-    const variables = etcdVerify === undefined ? [] : [`ETCD_VERIFY=${etcdVerify}`];
-    return this.program.program.start({ ...options, input }, plan.seed + plan.members.indexOf(this.planned), variables);
+    const variables = new Map(etcdVerify === undefined ? [] : [["ETCD_VERIFY", etcdVerify]]);
+    const seed = plan.seed + plan.members.indexOf(this.planned);
+    return this.program.launcher.start({ flags, variables, seed }, { ...options, giveUp });
   }
 
   protected read(line: string): void {

@@ -1,5 +1,5 @@
 /*
- * Describes stock etcd to the world: its members, its clients, and the errors in its logs that a member survives.
+ * Describes etcd, or Faultline's member, to the world: its members, its clients, and the errors that they log.
  */
 
 import type { AuditedServer } from "../../../../scenarios/drive/checks/audited.ts";
@@ -9,13 +9,14 @@ import { ready, sleep, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import { auditedEtcdOf } from "../../../../scenarios/server/etcd/audited.ts";
 import { alarmIn, removedPeerIn } from "../../../../scenarios/server/etcd/member-log.ts";
+import { skipsSyncs } from "../../../../scenarios/server/etcd/member-settings.ts";
 import type { EtcdOperator } from "../../../../scenarios/server/etcd/operator.ts";
 import { ipText } from "../../machine/net/network.ts";
 import type { GuestServer, ServerKind } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
 import { clientPort, peerPort } from "./addresses.ts";
-import { targetNameOf, testedOf } from "./builds.ts";
+import { areOwn, targetNameOf, testedOf } from "./builds.ts";
 import { dialOf } from "./dial.ts";
 import { beginExercises, untestedExercises } from "./exercises.ts";
 import { EtcdMember } from "./member.ts";
@@ -34,6 +35,8 @@ export class EtcdServer implements GuestServer {
   readonly names: readonly string[];
   readonly operator: EtcdOperator;
   readonly audited: AuditedServer;
+  readonly isOwnMember: boolean;
+  readonly #mayLoseState: boolean;
   readonly #stage: Stage;
   /** By user, one for each member. */
   readonly #clients = new Map<string | undefined, readonly GrpcClient[]>();
@@ -43,6 +46,8 @@ export class EtcdServer implements GuestServer {
   constructor(stage: Stage) {
     const observer = { started: this.#recordSettings, line: this.#read };
     this.#stage = stage;
+    this.isOwnMember = areOwn(stage.plan.builds);
+    this.#mayLoseState = stage.plan.members.some(skipsSyncs);
     this.nodes = stage.plan.members.map((planned) => new EtcdMember(stage, planned, observer));
     this.names = this.nodes.map(({ name }) => name);
     this.operator = operatorOf(stage, this.nodes, this.clientsOf(undefined));
@@ -126,18 +131,18 @@ export class EtcdServer implements GuestServer {
   }
 
   decoderOf(port: number): Decoder | undefined {
-    return port === peerPort ? raftMessagesOf : undefined;
+    return port === peerPort && !this.isOwnMember ? raftMessagesOf : undefined;
   }
 
   /** Records each setting or flag that a release does not take as given, once. Another release may lack other flags. */
-  readonly #recordSettings = ({ settings, program: { build } }: EtcdMember): void => {
+  readonly #recordSettings = ({ settings, program: { title } }: EtcdMember): void => {
     const recorded = this.#recordedSettings;
     if (recorded === undefined) return;
     const events = [
       ...settings.lacking.map(
         (detail) => ({ type: "fault", fault: "setting", members: [], result: "skipped", detail }) as const,
       ),
-      ...settings.changed.map((flag) => ({ type: "flag", ...flag, program: `etcd ${build.version}` }) as const),
+      ...settings.changed.map((flag) => ({ type: "flag", ...flag, program: title }) as const),
     ];
     for (const event of events) {
       const key = JSON.stringify(event);
@@ -147,7 +152,7 @@ export class EtcdServer implements GuestServer {
   };
 
   readonly #read = ({ name }: EtcdMember, line: string): void => {
-    const alarm = alarmIn(name, line, true);
+    const alarm = alarmIn(name, line, this.#mayLoseState);
     if (alarm !== undefined) this.#stage.logs.note(alarm);
     const removedUrl = removedPeerIn(line);
     if (removedUrl === undefined) return;

@@ -4,17 +4,18 @@
 import { scenarios } from "../../../../scenarios/catalog/index.ts";
 import { combined } from "../../../../scenarios/catalog/search/combined.ts";
 import type { Scenario } from "../../../../scenarios/plan/scenario.ts";
-import { etcdProfile, whyNotOnGuests, whyNotSimulated } from "../../world/profile.ts";
+import { whyNotOnGuests, whyNotSimulated } from "../../world/profile.ts";
 import type { Build } from "../../world/target.ts";
 import { advance } from "../../world/watchdog.ts";
 import { GuestWorld } from "../../world/world.ts";
 import type { GuestSubject } from "../subject.ts";
-import { completedPlan, etcdPlanOf, targetNameOf, withBuilds } from "./builds.ts";
+import { completedPlan, etcdPlanOf, profileOf, selectionOf, targetNameOf, withBuilds } from "./builds.ts";
 import { etcd } from "./server.ts";
 
 export const etcdSubject = (builds: readonly Build[]): Omit<GuestSubject, "planOf"> => ({
   name: targetNameOf({ builds }),
-  profile: etcdProfile,
+  selection: selectionOf(builds),
+  profile: profileOf(builds),
   searched: combined,
   scenarios: () => scenarios.filter(runsCompletely),
   complete: (plan) => completedPlan(plan, builds),

@@ -47,10 +47,13 @@ export function nativeProgramsOf(
   });
   return {
     files,
-    processor: cpus()[0]?.model.trim() || "unknown",
+    processor: processorName(),
     ...(classArchives.length > 0 && { classArchives }),
   };
 }
+
+/** The model of this computer's processor. */
+export const processorName = (): string => cpus()[0]?.model.trim() || "unknown";
 
 /** Equal for the same programs and libraries, on any processor. */
 export const nativeHashOf = ({ files }: NativePrograms): string => hashOf(files.map(({ hash }) => hash).join());

@@ -1,0 +1,99 @@
+/*
+ * Provides the members of etcd that run as native guests: Faultline's own member, or a binary of etcd. The variables
+ * FAULTLINE_MEMBER and FAULTLINE_ETCD choose them, as in a drill.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { bundlePath, bundlesFolder, codeOfBundle, compressedPath, isCurrent } from "../../reports/cli/bundles.ts";
+import { UsageError } from "../../reports/exit-code.ts";
+import { faultlineVersion, nativeMemberTarget } from "../../scenarios/history/tested.ts";
+import type { NativePrograms } from "../../scenarios/plan/plan.ts";
+import { hashOf } from "../guest/compile/cache.ts";
+import { findProgram, type NativeCommand } from "../guest/native/command.ts";
+import { homePath } from "../guest/native/kernel/system-files.ts";
+import { whyNoNativeGuests } from "../guest/native/support.ts";
+import { isOwnBuild, ownCommand, usualBinary } from "../guest/servers/etcd/etcd-program.ts";
+import { binaryCommandOf, runBriefly } from "../guest/servers/etcd/launch/native.ts";
+import { installMember, memberCommandOf } from "../guest/servers/etcd/launch/own-member.ts";
+import { processorName } from "../guest/servers/store/native-programs.ts";
+import type { Build } from "../guest/world/target.ts";
+
+/** By the value of `--target`. Each function throws a UsageError. */
+export const nativeMembers: ReadonlyMap<string, () => Build> = new Map([
+  [nativeMemberTarget, () => memberBuildOf(chosenMember())],
+  ["etcd", () => binaryBuildOf(chosenBinary())],
+]);
+
+/** Returns what the source of a recorded build gives now. @throws UsageError */
+export const presentBuildOf = (build: Build): Build =>
+  isOwnBuild(build) ? memberBuildOf(build.source) : binaryBuildOf(build.source);
+
+function chosenMember(): string {
+  const script = process.env["FAULTLINE_MEMBER"];
+  return script ? resolve(script) : ownCommand;
+}
+
+function chosenBinary(): string {
+  const given = process.env["FAULTLINE_ETCD"];
+  return given ? resolve(given) : (findProgram(usualBinary) ?? findProgram("etcd") ?? usualBinary);
+}
+
+function memberBuildOf(source: string): Build {
+  requireNativeGuests("Faultline's member", "faultline");
+  if (!isCurrent("etcd")) throw new UsageError("the bundle of Faultline's member is outdated: run npm run build");
+  const isThisPackage = source === ownCommand;
+  const hash = installMember(codeOfBundle("etcd", isThisPackage ? bundlesFolder : bundleFolderOf(source)));
+  const native = loadedBy(memberCommandOf(hash), "Faultline's member");
+  return { source, command: ownCommand, version: isThisPackage ? faultlineVersion : "unknown", hash, native };
+}
+
+/** The bundle lies beside the script, or the script is the dist/chaos/etcd-command.js of another copy of Faultline. */
+function bundleFolderOf(script: string): string {
+  const hasBundle = (folder: string): boolean =>
+    existsSync(bundlePath("etcd", folder)) || existsSync(compressedPath("etcd", folder));
+  const found = [dirname(script), join(dirname(script), "../bundles")].find(hasBundle);
+  if (found !== undefined && existsSync(script)) return found;
+  const problem = existsSync(script) ? "has no bundle etcd.cjs" : "does not exist";
+  throw new UsageError(
+    `FAULTLINE_MEMBER: ${script} ${problem}; name the dist/chaos/etcd-command.js of a built Faultline, or unset the variable`,
+  );
+}
+
+function binaryBuildOf(source: string): Build {
+  const refusal = (problem: string): UsageError =>
+    new UsageError(`--target etcd: ${source} ${problem}; install etcd-server or set FAULTLINE_ETCD to the binary`);
+  requireNativeGuests("a binary of etcd", "etcd");
+  if (findProgram(source) === undefined)
+    throw refusal(existsSync(source) ? "is not an executable file" : "does not exist");
+  const bytes = readFileSync(source);
+  if (!isElf(bytes)) throw refusal("is a script, or no program for Linux");
+  const hash = hashOf(bytes);
+  const command = binaryCommandOf(source, hash);
+  const version = /^etcd Version: (\d+\.\d+\.\d+)/m.exec(runBriefly(command, ["--version"]).lines.join("\n"))?.[1];
+  if (version === undefined) throw refusal("--version prints no version of etcd");
+  return { source, version, hash, native: loadedBy(command, source) };
+}
+
+function requireNativeGuests(title: string, drilled: string): void {
+  const lack = whyNoNativeGuests();
+  if (lack === undefined) return;
+  throw new UsageError(`${title} must run as a native guest, but ${lack}; use faultline drill --target ${drilled}`);
+}
+
+const isElf = (bytes: Buffer): boolean => bytes.toString("latin1", 0, 4) === "\x7fELF";
+
+/** Starts a sole member, and hashes the programs, libraries and scripts that it loads. @throws UsageError if it ends */
+function loadedBy(command: NativeCommand, title: string): NativePrograms {
+  const { exitCode, lines, hostFiles } = runBriefly(command, [`--data-dir=${homePath}`]);
+  if (exitCode !== undefined)
+    throw new UsageError(
+      [`${title} does not start in the simulator; its log ends with:`, ...lines.slice(-10)].join("\n"),
+    );
+  const shownPaths = new Map([...(command.shown ?? [])].map(([path, realPath]) => [realPath, path]));
+  const files = [...hostFiles].flatMap((path) => {
+    const bytes = readFileSync(path);
+    const name = basename(shownPaths.get(path) ?? path);
+    return isElf(bytes) || /\.c?js$/.test(path) ? { name, hash: hashOf(bytes) } : [];
+  });
+  return { files, processor: processorName() };
+}

@@ -1,0 +1,130 @@
+/*
+ * Installs Faultline's member for a guest. The guest sees the program `faultline-etcd` in a folder of its own, with only
+ * the files that it needs. So a checkout and an installed package give the same run, wherever they lie.
+ */
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { createRequire } from "node:module";
+import { basename, dirname, join } from "node:path";
+import { assert } from "../../../../../core/index.ts";
+import { bundlePath, bundlesFolder, bytecodePath, compressedPath } from "../../../../../reports/cli/bundles.ts";
+import { hashOf } from "../../../compile/cache.ts";
+import { BuildError, RemovedFromCache } from "../../../compile/go/build-error.ts";
+import { machineWithData } from "../../../native/alone.ts";
+import type { NativeCommand } from "../../../native/command.ts";
+import { keepFile, keptPathOf } from "../../store/kept.ts";
+import { runBriefly } from "./native.ts";
+
+const root = "/faultline-member";
+const shownBundles = `${root}/dist/bundles`;
+const dist = dirname(bundlesFolder);
+
+const [mainFile, loaderFile] = ["chaos/etcd-command.js", "reports/cli/bundles.js"];
+/** The parts of `dist` that load the bundle, and those that the bundle loads. */
+const distFiles = [
+  mainFile,
+  loaderFile,
+  "chaos/member/ports/file-descriptors.js",
+  "core/text.js",
+  "reports/exit-code.js",
+  "reports/native-library.js",
+  "bundles/packages",
+];
+/** These have native libraries, so no bundle contains them. */
+const outsidePackages = ["lmdb", "koffi", "@node-rs/bcrypt", "@node-rs/crc32"];
+
+const nodeWords = [process.execPath];
+
+/** The names of the files in the cache. */
+const keptNamesOf = (hash: string) => ({
+  manifest: "member-package.json",
+  bundle: `member-${hash}.cjs`,
+  bytecode: `member-${hash}-${hashOf(JSON.stringify([nodeWords, process.versions]))}.bytecode`,
+});
+
+/** Puts a bundle of the member into the cache, and returns its hash. @throws BuildError */
+export function installMember(code: string): string {
+  const hash = hashOf(code);
+  const { manifest, bundle, bytecode } = keptNamesOf(hash);
+  // Each use writes the files again, so that they cannot expire during a search.
+  keepFile(manifest, JSON.stringify({ type: "module" }));
+  keepFile(bundle, code);
+  keepFile(bytecode, existsSync(keptPathOf(bytecode)) ? readFileSync(keptPathOf(bytecode)) : bytecodeOf(hash));
+  return hash;
+}
+
+/** The command that starts the installed member with this hash. @throws BuildError if the cache has lost it */
+export const memberCommandOf = (hash: string): NativeCommand => ({
+  words: [...nodeWords, `${root}/dist/${mainFile}`],
+  shown: new Map([
+    ...sourcesOf(hash),
+    [bytecodePath("etcd", shownBundles), existingPathOf(keptNamesOf(hash).bytecode)],
+    ...packagesOf(outsidePackages, dist, root),
+  ]),
+});
+
+/** The path of a file in the guest, and its real path. */
+type Shown = readonly [path: string, realPath: string];
+
+function sourcesOf(hash: string): readonly Shown[] {
+  const { manifest, bundle } = keptNamesOf(hash);
+  return [
+    [`${root}/package.json`, existingPathOf(manifest)],
+    [bundlePath("etcd", shownBundles), existingPathOf(bundle)],
+    // The loader demands that the compressed form exists. It reads only the plain one, so any file will do.
+    [compressedPath("etcd", shownBundles), existingPathOf(manifest)],
+    ...distFiles.map((file): Shown => [`${root}/dist/${file}`, realpathSync(join(dist, file))]),
+  ];
+}
+
+function existingPathOf(name: string): string {
+  const path = keptPathOf(name);
+  if (!existsSync(path)) throw new RemovedFromCache(`${path} was removed`);
+  return realpathSync(path);
+}
+
+interface Manifest {
+  readonly dependencies?: object;
+  readonly optionalDependencies?: object;
+}
+
+/**
+ * Each package gets its dependencies in a `node_modules` of its own, however the package manager has arranged them.
+ * Those that are not installed are left out, as the libraries for other systems are.
+ *
+ * @param user the real folder from which the packages are required
+ * @param shownUser that folder in the guest
+ */
+function packagesOf(names: readonly string[], user: string, shownUser: string): readonly Shown[] {
+  const { resolve } = createRequire(join(user, "index.js"));
+  return names.flatMap((name) => {
+    const candidates = resolve.paths(name)?.map((folder) => join(folder, name, "package.json"));
+    const manifest = candidates?.find((path) => existsSync(path));
+    if (manifest === undefined) return [];
+    const [path, realPath] = [`${shownUser}/node_modules/${name}`, realpathSync(dirname(manifest))];
+    const { dependencies, optionalDependencies }: Manifest = JSON.parse(readFileSync(manifest, "utf8"));
+    return [[path, realPath], ...packagesOf(Object.keys({ ...dependencies, ...optionalDependencies }), realPath, path)];
+  });
+}
+
+/** A guest compiles the bundle, because it then gets the same bytes each time. @throws BuildError */
+function bytecodeOf(hash: string): Uint8Array {
+  const machine = machineWithData();
+  const { tree } = machine.disk;
+  let directory = tree.root;
+  for (const name of shownBundles.split("/").slice(1)) {
+    const child = tree.newDirectory(0o700);
+    tree.add({ directory, name }, child);
+    directory = child;
+  }
+  const script = `import("${root}/dist/${loaderFile}").then(({ writeBytecode }) => writeBytecode("etcd"))`;
+  const { exitCode, lines } = runBriefly(
+    { words: nodeWords, shown: new Map(sourcesOf(hash)) },
+    ["-e", script],
+    machine,
+  );
+  if (exitCode !== 0)
+    throw new BuildError(["Node cannot compile the bundle of the member; build it again", ...lines].join("\n"));
+  const file = directory.entries.get(basename(bytecodePath("etcd")));
+  assert(file?.type === "file", "the loader writes the bytecode beside the bundle");
+  return file.content.read(0, file.content.size);
+}
