@@ -59,17 +59,19 @@ const escapes: ReadonlyMap<string, Escape> = new Map([
 /**
  * @param isProgramRunning false while other code of the process runs, for example the callback of an earlier test
  * @param adopt receives all other resources of the program
+ * @param isVirtual whether the caller makes the new resource end in virtual time
  * @returns a function that ends the detection
  */
 export function detectEscapes(
   fail: (error: unknown) => void,
   isProgramRunning: () => boolean,
   adopt: (type: string, resource: object) => void,
+  isVirtual: (type: string) => boolean = () => false,
 ): () => void {
   const init = (_id: number, type: string, _trigger: number, resource: object): void => {
     if (type === "PROMISE" || !isProgramRunning()) return;
     const problem = escapes.get(type);
-    if (problem === undefined) {
+    if (problem === undefined || isVirtual(type)) {
       adopt(type, resource);
       return;
     }

@@ -11,13 +11,22 @@ import { types } from "node:util";
 type Method = (this: object, ...parameters: unknown[]) => unknown;
 
 export class ThreadPool {
-  /** Jobs of `crypto` that are still on the thread pool. */
+  /** Jobs that are still on the thread pool. */
   readonly #jobs: Promise<unknown>[] = [];
+  #lastQueued: Promise<unknown> = Promise.resolve();
 
   /** Call this with each asynchronous resource that the program creates. */
   adopt(type: string, resource: object): void {
     if (type === "ZLIB") adoptStream(resource);
     else if (type.endsWith("REQUEST") && "run" in resource) this.#adoptJob(resource);
+  }
+
+  /** Starts the job when those queued before it have ended. Its result arrives in an immediate of the virtual clock. */
+  enqueue<Result>(start: () => Result | Promise<Result>): Promise<Result> {
+    const job = this.#lastQueued.then(start);
+    this.#lastQueued = Promise.allSettled([job]);
+    this.#jobs.push(job);
+    return new Promise((resolve) => setImmediate(resolve, job));
   }
 
   /** Virtual time must not pass while this is true. */

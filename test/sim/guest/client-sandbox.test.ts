@@ -1,13 +1,17 @@
 /*
  * A store's client in virtual time, against servers of Node on the simulated network.
  */
+
 import { once } from "node:events";
+import { createReadStream, readFileSync, stat } from "node:fs";
+import { access, opendir, readFile } from "node:fs/promises";
 import { createServer as createHttpServer, get, type RequestListener } from "node:http";
 import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
 import { connect } from "node:net";
 import { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
+import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -208,4 +212,26 @@ test("no connection leaves the simulated network, and TLS is named as unsupporte
   ]);
   const { noted } = await simulated(server, () => once(connectTls(port, host), "secureConnect"));
   expect(noted).toContain("uses TLS, whose random numbers no seed reaches");
+});
+
+test("asynchronous calls to real files end in their order, before any timer", async () => {
+  const { filename, dirname } = import.meta;
+  const [content, statOf] = [readFileSync(filename, "utf8"), promisify(stat)];
+  const { value, noted } = await simulated({ emit: () => undefined }, async () => {
+    const seen: unknown[] = [];
+    setTimeout(() => seen.push("timer"), 1);
+    await Promise.all([
+      statOf(filename).then((status) => seen.push(status.isFile())),
+      statOf(dirname).then((status) => seen.push(status.isFile())),
+      access(`${filename}.missing`).catch(({ code }) => seen.push(code)),
+    ]);
+    const texts = [await readFile(filename, "utf8"), (await createReadStream(filename, "utf8").toArray()).join("")];
+    return [...seen, ...texts];
+  });
+  expect([value, noted]).toEqual([[true, false, "ENOENT", content, content], []]);
+});
+
+test("opendir is reported, because it ends in real time", async () => {
+  const { noted } = await simulated({ emit: () => undefined }, async () => (await opendir("/")).closeSync());
+  expect(String(noted)).toContain("it uses a real file");
 });

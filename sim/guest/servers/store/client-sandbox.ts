@@ -14,6 +14,7 @@ import { Writable } from "node:stream";
 import { machineVersionOf } from "../../../../scenarios/plan/machine-version.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { detectEscapes } from "../../../sandbox/escapes.ts";
+import { isQueuedFileRequest, queueFileRequests } from "../../../sandbox/file-requests.ts";
 import { replace } from "../../../sandbox/replace.ts";
 import { ThreadPool } from "../../../sandbox/thread-pool.ts";
 import { catchUncaught } from "../../../sandbox/uncaught.ts";
@@ -86,7 +87,7 @@ export class ClientSandbox {
     };
   }
 
-  /** From now on, the client has no input or output but through the simulated network. */
+  /** From now on, the client reaches only the simulated network and real files. */
   connect(machine: Pick<ClientMachine, "network" | "ip" | "hosts">): void {
     const { onUnsupported, onUncaught } = this.#observer;
     const adopt = (type: string, resource: object): void => {
@@ -97,7 +98,8 @@ export class ClientSandbox {
     this.#sockets = new ClientSockets({ ...machine, onActivity: this.wake, onUnsupported, onUncaught });
     this.#restorers.push(
       this.#sockets.restore,
-      detectEscapes(onUncaught, () => true, adopt),
+      queueFileRequests(this.#threadPool),
+      detectEscapes(onUncaught, () => true, adopt, isQueuedFileRequest),
     );
   }
 

@@ -3,7 +3,7 @@
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { opendir } from "node:fs/promises";
 import { connect } from "node:net";
 import { setting, store } from "faultline";
 
@@ -19,7 +19,7 @@ const client = setting("client", ["correct", "mute", "typo", "real-file", "globa
 
 async function ask(socket, line) {
   if (!socket.writable) throw new Error("the connection is closed");
-  if (client === "real-file") await readFile(process.execPath);
+  if (client === "real-file") await opendir("/");
   if (client === "global-counter") globalThis.tinyCalls = (globalThis.tinyCalls ?? 0) + 1;
   socket.write(`${line} ${globalThis.tinyCalls ?? Math.random()}\n`);
   return new Promise((resolve, reject) => {
