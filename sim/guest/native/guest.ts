@@ -14,7 +14,7 @@ import { Caller } from "./kernel/caller.ts";
 import { Execution, type ExecutionOptions, type MadeCall } from "./kernel/execution.ts";
 import { Kernel } from "./kernel/kernel.ts";
 import type { Process } from "./kernel/process.ts";
-import { origin } from "./kernel/signals.ts";
+import { origin, signals } from "./kernel/signals.ts";
 import { mountSystemFiles } from "./kernel/system-files.ts";
 import type { Thread } from "./kernel/thread.ts";
 import { ended, Obstacle } from "./linux/errors.ts";
@@ -93,9 +93,13 @@ export class NativeGuest implements GuestProcess {
 
   pause(): void {
     this.kernel.scheduler.isPaused = true;
+    for (const process of this.kernel.processes.values()) process.stops += 1;
   }
 
   resume(): void {
+    // A drill ends a pause with SIGCONT, for which a process may have a handler.
+    if (this.isPaused && this.kernel.machine.version >= 3)
+      this.#send(signals.resume, [...this.kernel.processes.values()]);
     this.kernel.scheduler.isPaused = false;
     for (const { threads } of this.kernel.processes.values()) for (const thread of threads) thread.wake();
   }

@@ -1,14 +1,15 @@
 /*
  * The calls that create, copy, control and close descriptors. Source: dup(2), fcntl(2), ioctl(2) and pipe(2).
  */
+
 import { O } from "../files/open-file.ts";
 import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Call, Caller, Calls } from "../kernel/caller.ts";
-import { get64, ints, pageBytes } from "../linux/bytes.ts";
+import { ints, pageBytes } from "../linux/bytes.ts";
 import { E, lack } from "../linux/errors.ts";
-import { describeInterface, interfaceList, requestBytes } from "../sockets/interfaces.ts";
 import { SocketFile } from "../sockets/socket-file.ts";
 import { lockCommands, lockRange } from "./locks.ts";
+import { socketIoctl } from "./socket-requests.ts";
 import { settled } from "./transfers.ts";
 
 const commands = {
@@ -23,8 +24,8 @@ const commands = {
   },
 };
 const requests = {
-  ...{ unsentBytes: 0x5411, unreadBytes: 0x541b, setNonBlocking: 0x5421, keepOnExec: 0x5450, closeOnExec: 0x5451 },
-  ...{ signalsIo: 0x5452, atUrgentMark: 0x8905, listInterfaces: 0x8912 },
+  ...{ unreadBytes: 0x541b, setNonBlocking: 0x5421, keepOnExec: 0x5450, closeOnExec: 0x5451 },
+  ...{ signalsIo: 0x5452 },
 };
 const [changeableFlags, signalsIo] = [O.append | O.nonBlocking, 0o20000];
 
@@ -105,22 +106,8 @@ function ioctl(caller: Caller, descriptor: number, given: number, at: number): n
       return caller.read(at, 4).readInt32LE() ? lack("SIGIO") : 0;
     default:
       // No file is a terminal, and the disk has no special requests.
-      return file instanceof SocketFile ? socketIoctl(caller, request, at) : E.NOTTY;
+      return file instanceof SocketFile ? socketIoctl(caller, file, request, at) : E.NOTTY;
   }
-}
-
-function socketIoctl(caller: Caller, request: number, at: number): number {
-  const { ip } = caller.machine;
-  if (request === requests.unsentBytes || request === requests.atUrgentMark) return caller.write(at, ints(0));
-  if (request >> 8 !== 0x89) return E.NOTTY;
-  if (request === requests.listInterfaces) {
-    const header = caller.read(at, 16);
-    const [room, listAt] = [header.readInt32LE(), get64(header, 8)];
-    const list = interfaceList(ip).subarray(0, listAt === 0 ? undefined : room - (room % requestBytes));
-    return caller.writeIfAsked(listAt, list) || caller.write(at, ints(list.length));
-  }
-  const answer = describeInterface(ip, request, caller.read(at, requestBytes));
-  return typeof answer === "number" ? answer : caller.write(at, answer);
 }
 
 /** The handlers, by the names of their calls. */

@@ -3,7 +3,7 @@
  */
 import { nsPerMs } from "../../machine/timeline.ts";
 import { NamedFile } from "../files/entry.ts";
-import { Epoll } from "../files/epoll.ts";
+import { Epoll, withoutSynonyms, withSynonyms } from "../files/epoll.ts";
 import { O, type OpenFile, ready } from "../files/open-file.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
 import { after, type Deadline, never, timeBytes } from "../kernel/time.ts";
@@ -12,10 +12,8 @@ import { E } from "../linux/errors.ts";
 import { epollEventBytes } from "../linux/x86-64.ts";
 
 const operations = { add: 1, remove: 2, change: 3 } as const;
-/** POLLRDNORM and POLLWRNORM, which mean the same as POLLIN and POLLOUT here. */
-const [normalIn, normalOut] = [0x40, 0x100];
 /** What makes a descriptor ready for each set of select(2). */
-const selected = [ready.in | ready.hangUp | ready.error, ready.out | ready.error, 0];
+const selected = [ready.in | ready.hangUp | ready.error, ready.out | ready.error, ready.urgent];
 
 const afterMs = (caller: Caller, ms: number): Deadline =>
   (ms | 0) < 0 ? never : after(caller.machine, (ms | 0) * nsPerMs);
@@ -33,6 +31,7 @@ function control(caller: Caller, epollDescriptor: number, operation: number, des
   const isKnown = epoll.has(descriptor, file);
   if (isKnown === (operation === operations.add)) return isKnown ? E.EXIST : E.NOENT;
   const event = operation === operations.remove ? undefined : caller.read(at, epollEventBytes);
+  if (caller.machine.version < 3) event?.writeInt32LE(withoutSynonyms(event.readInt32LE()));
   epoll.unwatch(descriptor, file);
   if (event !== undefined) epoll.watch(descriptor, file, event);
   return 0;
@@ -41,10 +40,11 @@ function control(caller: Caller, epollDescriptor: number, operation: number, des
 function* takeEvents(caller: Caller, descriptor: number, at: number, countMax: number, deadline: Deadline): Waiting {
   const epoll = caller.file(descriptor);
   if (!(epoll instanceof Epoll) || (countMax | 0) <= 0) return E.INVAL;
-  return yield* untilAny(caller, [epoll], deadline, () => {
+  const attempt = (): number => {
     const events = epoll.take(countMax | 0);
-    return events.length && (caller.write(at, Buffer.concat(events)) || events.length);
-  });
+    return events.length === 0 ? E.AGAIN : caller.write(at, Buffer.concat(events)) || events.length;
+  };
+  return yield* caller.until<number>(attempt, { on: [epoll], deadline, onSignal: E.INTR, failsAfterStop: true });
 }
 
 function* poll(caller: Caller, at: number, count: number, deadline: Deadline): Waiting {
@@ -54,8 +54,8 @@ function* poll(caller: Caller, at: number, count: number, deadline: Deadline): W
   const numbers = Array.from({ length: count >>> 0 }, (_, position) => records.readInt32LE(8 * position));
   const mark = (number: number, position: number): boolean => {
     const events = number < 0 ? 0 : (descriptors.find(number)?.poll() ?? ready.invalid);
-    const all = events | (events & ready.in ? normalIn : 0) | (events & ready.out ? normalOut : 0);
-    const found = all & (records.readUInt16LE(8 * position + 4) | ready.error | ready.hangUp | ready.invalid);
+    const found =
+      withSynonyms(events) & (records.readUInt16LE(8 * position + 4) | ready.error | ready.hangUp | ready.invalid);
     records.writeUInt16LE(found, 8 * position + 6);
     return found !== 0;
   };

@@ -155,7 +155,7 @@ export const signalCalls: Calls = {
   *rt_sigtimedwait(caller, at, infoAt, timeAt) {
     const { thread, process } = caller;
     const [wanted, deadline] = [maskAt(caller, at), caller.deadlineIn(timeAt)];
-    const wait = { on: [process.changes], deadline, onTimeout: E.AGAIN, onSignal: E.INTR };
+    const wait = { on: [process.changes], deadline, onTimeout: E.AGAIN, onSignal: E.INTR, failsAfterStop: true };
     const info = yield* caller.until(() => process.takeSignal(thread, wanted) ?? E.AGAIN, wait);
     return typeof info === "number" ? info : caller.writeIfAsked(infoAt, infoBytes(info)) || info.signal;
   },

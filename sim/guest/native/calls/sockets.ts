@@ -10,7 +10,7 @@ import { E, lack, Refusal } from "../linux/errors.ts";
 import { RouteSocket } from "../sockets/interfaces.ts";
 import { TcpSocket, UdpSocket } from "../sockets/internet.ts";
 import { type LocalNames, LocalSocket } from "../sockets/local.ts";
-import { family, option, SocketFile, type SocketKind, socketType } from "../sockets/socket-file.ts";
+import { family, type Message, option, SocketFile, type SocketKind, socketType } from "../sockets/socket-file.ts";
 import { create } from "./names.ts";
 import { gather, lengthOf, messageFlags, receive, scatter, send, settled, vectorsAt, waitFor } from "./transfers.ts";
 
@@ -131,6 +131,12 @@ function filesIn(caller: Caller, control: Buffer): readonly OpenFile[] | undefin
   return files.length > 0 ? files : undefined;
 }
 
+function sendWith(caller: Caller, socket: SocketFile, message: Message, flags: number): Waiting {
+  if (!(flags & messageFlags.urgent)) return send(caller, socket, message, flags);
+  if (!(socket instanceof TcpSocket)) throw new Refusal(E.OPNOTSUPP);
+  return send(caller, socket, { ...message, isUrgent: true }, flags);
+}
+
 function sendMessage(caller: Caller, descriptor: number, at: number, flags: number): Waiting {
   const [socket, given] = [socketOf(caller, descriptor), caller.read(at, header.size)];
   const nameBytes = get64(given, header.name) === 0 ? 0 : given.readInt32LE(header.nameBytes);
@@ -139,7 +145,7 @@ function sendMessage(caller: Caller, descriptor: number, at: number, flags: numb
     address: nameBytes === 0 ? undefined : addressAt(caller, get64(given, header.name), nameBytes),
     files: filesIn(caller, caller.read(get64(given, header.control), get64(given, header.controlBytes))),
   };
-  return send(caller, socket, message, flags);
+  return sendWith(caller, socket, message, flags);
 }
 
 function* receiveMessage(caller: Caller, descriptor: number, at: number, flags: number): Waiting {
@@ -217,7 +223,7 @@ export const socketCalls: Calls = {
   },
   sendto(caller, descriptor, at, length, flags, toAt, toLength) {
     const address = toAt === 0 || (toLength | 0) === 0 ? undefined : addressAt(caller, toAt, toLength);
-    return send(caller, socketOf(caller, descriptor), { bytes: caller.read(at, length), address }, flags);
+    return sendWith(caller, socketOf(caller, descriptor), { bytes: caller.read(at, length), address }, flags);
   },
   *recvfrom(caller, descriptor, at, length, flags, fromAt, fromLengthAt) {
     const message = yield* receive(caller, socketOf(caller, descriptor), length, flags);

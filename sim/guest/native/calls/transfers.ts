@@ -10,7 +10,7 @@ import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
 import { after } from "../kernel/time.ts";
 import { get64, longs, noBytes } from "../linux/bytes.ts";
-import { E, lack, Refusal } from "../linux/errors.ts";
+import { E, Refusal } from "../linux/errors.ts";
 import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
 
 /** The places of a guest's memory that one call reads or fills. */
@@ -57,7 +57,13 @@ export function waitFor(caller: Caller, file: OpenFile, timeout: string, flags =
   if (file.flags & O.nonBlocking || flags & messageFlags.dontWait) return { deadline: () => 0, onTimeout: E.AGAIN };
   const limitNs = file instanceof SocketFile ? file.timeoutNs(timeout) : Number.POSITIVE_INFINITY;
   const onSignal = Number.isFinite(limitNs) ? E.INTR : E.RESTART;
-  return { on: [file], deadline: after(caller.machine, limitNs), onTimeout: E.AGAIN, onSignal };
+  return {
+    on: [file],
+    deadline: after(caller.machine, limitNs),
+    onTimeout: E.AGAIN,
+    onSignal,
+    failsAfterStop: onSignal === E.INTR,
+  };
 }
 
 /** On Linux, a packet within a machine arrives before its call returns, and so does a refusal. Returns that result. */
@@ -69,9 +75,9 @@ export function* settled(caller: Caller, file: OpenFile, result: number): Waitin
 
 /** Waits for the next message of a socket. */
 export function* receive(caller: Caller, socket: SocketFile, length: number, flags: number): Waiting<Message | number> {
-  if (flags & messageFlags.urgent) lack("urgent data of TCP");
   if (flags & messageFlags.errors) return E.AGAIN;
   const peeks = (flags & messageFlags.peek) !== 0;
+  if (flags & messageFlags.urgent) return socket.receiveUrgent(peeks);
   const wait = waitFor(caller, socket, option.receiveTimeout, flags);
   const first = yield* caller.until(() => socket.receive(length, peeks), wait);
   const wantsAll = flags & messageFlags.waitAll && !peeks && socket.kind.type === socketType.stream;
@@ -90,13 +96,12 @@ export function* receive(caller: Caller, socket: SocketFile, length: number, fla
 export function* send(caller: Caller, file: OpenFile, message: Message, flags: number): Waiting {
   const { kernel, process, thread } = caller;
   const { bytes } = message;
-  if (flags & messageFlags.urgent) lack("urgent data of TCP");
   if (file instanceof SocketFile) kernel.beforeEffect();
   const wait = waitFor(caller, file, option.sendTimeout, flags);
   let done = 0;
   const attempt = (): number =>
     file instanceof SocketFile
-      ? file.send(done === 0 ? message : { bytes: bytes.subarray(done) })
+      ? file.send(done === 0 ? message : { ...message, bytes: bytes.subarray(done), files: undefined })
       : file.write(Buffer.from(bytes.buffer, bytes.byteOffset + done, bytes.length - done));
   do {
     const count = yield* caller.until<number>(attempt, wait);

@@ -15,8 +15,18 @@ interface Interest {
   readonly watcher: () => void;
 }
 
+/** POLLRDNORM and POLLWRNORM. */
+const [normalIn, normalOut] = [0x40, 0x100];
+
+/** Adds the events that mean the same as POLLIN and POLLOUT. */
+export const withSynonyms = (events: number): number =>
+  events | (events & ready.in ? normalIn : 0) | (events & ready.out ? normalOut : 0);
+
+/** Removes those events. */
+export const withoutSynonyms = (events: number): number => events & ~(normalIn | normalOut);
+
 const readyOf = ({ file, events }: Interest): number =>
-  events === undefined ? 0 : file.poll() & (events | ready.error | ready.hangUp);
+  events === undefined ? 0 : withSynonyms(file.poll()) & (events | ready.error | ready.hangUp);
 
 /** It is readable while one of its files is ready. */
 export class Epoll extends OpenFile {

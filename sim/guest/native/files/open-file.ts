@@ -9,7 +9,7 @@ import { type FileStatus, ownOpenFlags } from "../linux/x86-64.ts";
 export const guestUser = 1_000;
 
 /** The events of poll(2). */
-export const ready = { in: 1, out: 4, error: 8, hangUp: 16, invalid: 32, peerEnded: 0x2000 } as const;
+export const ready = { in: 1, urgent: 2, out: 4, error: 8, hangUp: 16, invalid: 32, peerEnded: 0x2000 } as const;
 
 /** The flags of open(2). */
 export const O = {

@@ -22,6 +22,8 @@ export interface Wait {
   readonly onTimeout?: number;
   /** The result if a handler of a signal must run. Absent: signals wait for the end of the call. */
   readonly onSignal?: number;
+  /** The call fails with EINTR when its stopped process continues, also without a handler. signal(7) lists these calls. */
+  readonly failsAfterStop?: boolean;
 }
 
 /** A call that may wait. It yields what it waits for. */
@@ -121,7 +123,9 @@ export class Caller {
       if (result !== E.AGAIN) return result;
       if (wait.deadline !== undefined && wait.deadline() <= 0) return wait.onTimeout ?? 0;
       if (wait.onSignal !== undefined && this.process.interrupts(this.thread)) return wait.onSignal;
+      const { stops } = this.process;
       yield wait;
+      if (wait.failsAfterStop && this.process.stops > stops && this.machine.version >= 3) return E.INTR;
     }
   }
 

@@ -195,6 +195,7 @@ export class Kernel {
     if (effect === "end") this.end(process, signal);
     if (effect !== "stop") return;
     process.isStopped = true;
+    process.stops += 1;
     process.unseenStatus = statusOf.stop(signal);
     this.#tellParent(process, process.unseenStatus);
   }

@@ -53,6 +53,8 @@ export class Process {
   readonly timers = new Map<number, Timer>();
   parentDeathSignal = 0;
   isStopped = false;
+  /** How often a signal or a pause of its node has stopped it. */
+  stops = 0;
   /** Its parent waits in vfork(2). */
   isBorrowing = false;
   /** As wait(2) gives them: its end, and a stop or a continuation that its parent has not seen. */

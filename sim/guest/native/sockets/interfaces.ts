@@ -60,15 +60,27 @@ const answers = new Map<number, (each: Interface) => Buffer>([
   [0x8921, ({ mtu }) => ints(mtu)],
   [0x8927, ({ hardware, hardwareAddress }) => Buffer.concat([shorts(hardware), hardwareAddress])],
   [0x8933, ({ index }) => ints(index)],
+  [0x8917, ({ ip }) => ipv4Of(ip)], // SIOCGIFDSTADDR
+  [0x891d, () => ints(0)], // SIOCGIFMETRIC
+  [0x8942, () => ints(1_000)], // SIOCGIFTXQLEN
+  [0x8970, () => ints(0)], // SIOCGIFMAP
 ]);
+
+/** ethtool, bonds, time stamps of the hardware, and private requests. A driver need not have any of them. */
+const isForDriver = (code: number): boolean =>
+  [0x8946, 0x894a, 0x8993, 0x8994, 0x89b1].includes(code) || code >> 4 === 0x89f;
+
+/** Whether that ioctl asks a question about one interface. */
+export const isAboutInterface = (code: number): boolean => answers.has(code) || isForDriver(code);
 
 /** Answers an ioctl about one interface with the new `struct ifreq`, or with an error. */
 export function describeInterface(ip: number, code: number, request: Buffer): Buffer | number {
-  const answer = answers.get(code) ?? lack(`ioctl 0x${code.toString(16)} of a socket`);
+  const answer = answers.get(code);
   const found = interfacesOf(ip).find(({ index, name }) =>
     code === nameOfIndex ? index === request.readInt32LE(nameBytes) : name === textIn(request.subarray(0, nameBytes)),
   );
-  return found === undefined ? E.NODEV : requestOf(found, answer(found));
+  if (found === undefined) return E.NODEV;
+  return answer === undefined ? E.OPNOTSUPP : requestOf(found, answer(found));
 }
 
 const types = { done: 3, getLinks: 18, getAddresses: 22, getRoutes: 26 } as const;

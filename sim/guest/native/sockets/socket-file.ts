@@ -26,6 +26,8 @@ export interface Message {
   readonly address?: Buffer | undefined;
   /** SCM_RIGHTS. The message holds a reference of each. */
   readonly files?: readonly OpenFile[] | undefined;
+  /** MSG_OOB: the last byte is urgent. */
+  readonly isUrgent?: boolean | undefined;
 }
 
 /** Each has the level and the number of an option. */
@@ -88,6 +90,16 @@ export abstract class SocketFile extends OpenFile {
 
   get isListening(): boolean {
     return false;
+  }
+
+  /** Whether the next byte of the stream is the urgent one. */
+  get isAtUrgentMark(): boolean {
+    return false;
+  }
+
+  /** MSG_OOB. It never waits. */
+  receiveUrgent(_peeks: boolean): Message | number {
+    return E.OPNOTSUPP;
   }
 
   listen(): number {
