@@ -1,8 +1,8 @@
 /*
  * Computes the registers of a function's caller from the description of its frame. Source: DWARF 5 §6.4 and §2.5.
  */
-import type { FrameDescription } from "./call-frames.ts";
-import { type DwarfReader, UnreadableTable } from "./dwarf-reader.ts";
+import type { FrameDescription } from "../elf/call-frames.ts";
+import { type DwarfReader, UnreadableTable } from "../elf/dwarf-reader.ts";
 
 /** The registers in one frame, by their numbers in DWARF. A lost value is undefined. */
 export type RegisterValues = readonly (number | undefined)[];

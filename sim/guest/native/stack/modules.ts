@@ -3,12 +3,12 @@
  */
 import { readdirSync, statSync } from "node:fs";
 import { basename } from "node:path";
+import { CallFrames } from "../elf/call-frames.ts";
+import { readElfTables } from "../elf/elf-tables.ts";
 import type { Process } from "../kernel/process.ts";
 import { type RealMapping, realMappingsOf } from "../kernel/system-files.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { layout } from "../linux/x86-64.ts";
-import { CallFrames } from "./call-frames.ts";
-import { readElfTables } from "./elf-tables.ts";
 import { Symbols } from "./symbols.ts";
 
 /** A mapped program or library. */

@@ -2,7 +2,7 @@
  * Finds the function at an address of a module. An optimizer splits and copies functions, and gives the pieces names such
  * as `put.cold` and `put.part.0`. Here they all belong to `put`.
  */
-import type { ElfSymbol } from "./elf-tables.ts";
+import type { ElfSymbol } from "../elf/elf-tables.ts";
 
 /** A function, or a piece of one. */
 export interface FunctionSymbol extends ElfSymbol {

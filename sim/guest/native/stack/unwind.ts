@@ -3,11 +3,12 @@
  * Code without tables, such as that of Go, musl or a JIT compiler, is passed by its frame pointer or by a search for a
  * return address. A damaged stack ends the walk.
  */
+
+import { UnreadableTable } from "../elf/dwarf-reader.ts";
 import { get64 } from "../linux/bytes.ts";
 import { Refusal } from "../linux/errors.ts";
 import type { Tracee } from "../linux/tracee.ts";
 import { handledSignalOffset, Registers } from "../linux/x86-64.ts";
-import { UnreadableTable } from "./dwarf-reader.ts";
 import { describedCaller, type RegisterValues, register } from "./frame-rules.ts";
 import type { Modules } from "./modules.ts";
 
