@@ -24,6 +24,7 @@ const rules: { readonly [folder: string]: FolderRule } = {
       /^fast-check$/,
       /^piscina$/,
       /^koffi$/,
+      /^iced-x86$/,
       /^gecko-profiler-demangle\//,
       /^esbuild$/,
       /^@sinonjs\/fake-timers$/,

@@ -20,6 +20,7 @@ import type { Thread } from "./kernel/thread.ts";
 import { ended, Obstacle } from "./linux/errors.ts";
 import { supervisor } from "./linux/supervisor.ts";
 import { ProcessLogs } from "./logs.ts";
+import { placeTextOf } from "./stack/stack.ts";
 
 /** What each start of a node gets. */
 export interface Start extends Launch {
@@ -144,10 +145,10 @@ export class NativeGuest implements GuestProcess {
         onCall?.(call);
       },
       onFault: (fault) => this.#notes.noteFault(process, thread, fault),
+      placeText: () => placeTextOf(thread, process),
       onLongSpin: () => {
-        const place = `0x${thread.tracee.registers.instructionAt.toString(16)}`;
         this.#options.onRemark?.(
-          `faultline has seen thread ${thread.id} of ${process.name} spin for a second at ${place}`,
+          `faultline has seen thread ${thread.id} of ${process.name} spin for a second in ${placeTextOf(thread, process)}`,
         );
       },
     });

@@ -91,7 +91,7 @@ test("a thread that waits in a loop without a call lets the others run", () => {
 test("a remark names a thread that spins for long", () => {
   const remarks: string[] = [];
   run([probe, "idle"], { onRemark: (text) => remarks.push(text) });
-  expect(remarks).toEqual([expect.stringMatching(/ of probe spin for a second at 0x4d0/)]);
+  expect(remarks).toEqual([expect.stringMatching(/ of probe spin for a second in (?:idle|main)/)]);
 });
 
 test("the sites of stalls do not depend on the length of an argument", () => {
@@ -99,7 +99,7 @@ test("the sites of stalls do not depend on the length of an argument", () => {
 });
 
 test.for([
-  ["loop", /^probe on lone computes for 50 ms of real time without waiting, in a loop at 0x4d0/],
+  ["loop", /^probe on lone computes for 50 ms of real time without waiting: thread \d+ \(probe\) is in (?:loop|main)/],
   ["rare_calls", /^probe on lone computes for 50 ms of real time without waiting/],
   ["watch", /^probe on lone needs an event of inotify for \/data\/settings\/new, which/],
   ["missing", /^probe on lone needs mq_open, which the simulator lacks$/],

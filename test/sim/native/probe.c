@@ -318,7 +318,7 @@ static void spin(void) {
 }
 
 static void idle(void) { alarm(2); for (;;); }
-static void loop(void) { for (;;) counter++; }
+static void loop(void) { for (;;) counter = counter * 5 + 1; }
 static void rare_calls(void) { for (;;) if (++counter % (1 << 20) == 0) getppid(); }
 static void missing(void) { syscall(SYS_mq_open, "name", 0); }
 

@@ -63,7 +63,11 @@ function* clone(
 function fork({ kernel, process, thread }: Caller, flags: number): Thread {
   const [id, sharesMemory] = [kernel.newId(), (flags & cloneFlags.memory) !== 0];
   const tracee = thread.tracee.clone(sharesMemory ? "sharesMemory" : "copy");
-  const made = new Process(id, sharesMemory ? process.space : new AddressSpace(id, process.space), process);
+  const made = new Process(
+    id,
+    sharesMemory ? process.space : new AddressSpace(id, kernel.machine.version, process.space),
+    process,
+  );
   made.isBorrowing = (flags & cloneFlags.waits) !== 0;
   const child = kernel.addProcess(made, tracee);
   child.alternateStack = thread.alternateStack;

@@ -37,12 +37,12 @@ const sizes = { header: 64, segment: 56, section: 64, symbol: 24, dynamic: 16 } 
 const [loadSegment, functionType, libraryNameTag] = [1, 2, 14];
 
 /** Returns undefined if the file has another format. */
-export function readElfTables(path: string): ElfTables | undefined {
+export function readElfTables(path: string, { withSymbols = true } = {}): ElfTables | undefined {
   const file = openSync(path, "r");
   try {
     const fileBytes = fstatSync(file).size;
     // A program also runs with damaged sections, because no loader reads them.
-    return tablesOf((offset, length) => {
+    return tablesOf(withSymbols, (offset, length) => {
       if (offset < 0 || length <= 0 || offset + length > fileBytes) return noBytes;
       const bytes = Buffer.allocUnsafe(length);
       return bytes.subarray(0, readSync(file, bytes, 0, length, offset));
@@ -52,7 +52,7 @@ export function readElfTables(path: string): ElfTables | undefined {
   }
 }
 
-function tablesOf(read: (offset: number, length: number) => Buffer): ElfTables | undefined {
+function tablesOf(withSymbols: boolean, read: (offset: number, length: number) => Buffer): ElfTables | undefined {
   const header = read(0, sizes.header);
   if (header.toString("latin1", 0, 5) !== "\x7fELF\x02") return undefined;
   const segments = rowsOf(read(get64(header, 32), header.readUInt16LE(56) * sizes.segment), sizes.segment);
@@ -69,7 +69,7 @@ function tablesOf(read: (offset: number, length: number) => Buffer): ElfTables |
   return {
     libraryName: nameRow && textIn(textsOf(dynamic).subarray(get64(nameRow, 8))),
     loadedSegments: segments.map((row) => segmentOf(row)).filter(({ type }) => type === loadSegment),
-    symbols: functionsOf(bytesOf(symbols), textsOf(symbols)),
+    symbols: withSymbols ? functionsOf(bytesOf(symbols), textsOf(symbols)) : [],
     callFrames: { at: callFrames?.at ?? 0, bytes: bytesOf(callFrames) },
   };
 }

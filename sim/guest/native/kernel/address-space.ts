@@ -2,12 +2,14 @@
  * The memory of a native process. The supervisor chooses the address of each mapping, so that it is the same in each run.
  * Source: mmap(2) and mremap(2).
  */
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { MappedSource, NamedFile } from "../files/entry.ts";
 import { cText, roundUp } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { must, supervisor } from "../linux/supervisor.ts";
-import type { Tracee } from "../linux/tracee.ts";
+import { noBreakpoints, type Tracee } from "../linux/tracee.ts";
 import { layout } from "../linux/x86-64.ts";
+import { trapRandomInstructions } from "../processor/random-traps.ts";
 
 /** The rights of a mapping. */
 export const protection = { none: 0, read: 1, write: 2, execute: 4 } as const;
@@ -46,6 +48,9 @@ interface SharedRegion {
 export class AddressSpace {
   /** The id of the process that has created it. */
   readonly id: number;
+  /** The instructions at which each of its threads must stop. */
+  breakpoints = noBreakpoints;
+  readonly #version: MachineVersion;
   /** No address is used twice, so the supervisor need not see munmap(2). */
   #lowest: number = layout.mappingsBelow;
   #heapEnd: number = layout.heapAt;
@@ -54,9 +59,11 @@ export class AddressSpace {
   #opened: { readonly key: string; readonly descriptor: number } | undefined;
 
   /** @param original the space that a fork has copied */
-  constructor(id: number, original?: AddressSpace) {
+  constructor(id: number, version: MachineVersion, original?: AddressSpace) {
     this.id = id;
+    this.#version = version;
     if (original === undefined) return;
+    this.breakpoints = original.breakpoints;
     this.#lowest = original.#lowest;
     this.#heapEnd = original.#heapEnd;
     this.#shared = original.#shared;
@@ -100,6 +107,10 @@ export class AddressSpace {
       if (result === E.EXIST) result = this.#place(sizeBytes, (at) => mapAt(at, mapFlags.noReplace));
     }
     if (result < 0) return result;
+    if (source !== undefined && !isShared && request.protection & protection.execute && this.#version >= 3) {
+      const added = trapRandomInstructions(tracee, { path: source.path, offset, at: result, sizeBytes });
+      if (added.length > 0) this.breakpoints = [...new Set([...this.breakpoints, ...added])];
+    }
     const identity = source?.identity ?? `memory ${this.id} ${result}`;
     this.#note({ at: result, sizeBytes, identity, offset, file }, isShared);
     return result;

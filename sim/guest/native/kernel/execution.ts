@@ -2,14 +2,18 @@
  * Runs one thread from call to call, lets it wait in virtual time, and starts its handlers of signals.
  * A signal arrives only at the return from a call, so it arrives at the same instruction in each run.
  */
+
+import { assert } from "../../../../core/index.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { longs } from "../linux/bytes.ts";
 import { E, lack, Obstacle, Refusal } from "../linux/errors.ts";
-import { runWatched } from "../linux/spin.ts";
 import { supervisor } from "../linux/supervisor.ts";
 import { alarmMs, type Fault } from "../linux/tracee.ts";
-import { callName, clockReadingNs } from "../linux/x86-64.ts";
+import { callName, clockReadingNs, clockReadingsMax } from "../linux/x86-64.ts";
+import { LoopWatch } from "../processor/loops.ts";
+import { answerRandomTrap } from "../processor/random-traps.ts";
 import type { Call, Caller, Wait, Waiting } from "./caller.ts";
+import { Patience } from "./patience.ts";
 import {
   actionFlags,
   bitOf,
@@ -43,11 +47,13 @@ export interface ExecutionOptions {
   onCall(call: MadeCall): void;
   /** Runs before a fault starts its handler or ends the process. */
   onFault(fault: Fault): void;
-  /** Runs when the thread has been in one cycle without a call for about a virtual second. */
+  /** Runs when the thread has been in one loop without a call for about a virtual second. */
   onLongSpin(): void;
+  /** Names the functions in which the thread stands. */
+  placeText(): string;
 }
 
-/** A thread in a cycle sleeps for this time, times the number of its sleeps in a row. */
+/** A thread in a loop without calls sleeps for this time, times the number of its sleeps in a row. */
 const spinSleepNs = nsPerMs / 2;
 const longSpinSleeps = 64;
 const firstWallNs = BigInt(firstWallSeconds) * BigInt(nsPerSecond);
@@ -64,6 +70,9 @@ export function alternateStackBytes({ alternateStack, isOnAlternateStack }: Thre
 export class Execution {
   readonly #caller: Caller;
   readonly #options: ExecutionOptions;
+  readonly #loops: LoopWatch;
+  /** Before version 3, a thread that polls with calls never sleeps. */
+  readonly #patience: Patience | undefined;
   #made: MadeCall | undefined;
   /** The call that waits, and what for. */
   #waiting: Waiting<number | undefined> | undefined;
@@ -71,17 +80,23 @@ export class Execution {
   /** A signal has interrupted the last call, which may have to start again. */
   #mayRestart = false;
   #spinSleeps = 0;
+  /** It waits because it has polled, and not in a call. */
+  #isResting = false;
   /** The real CPU time since that virtual time. Undefined after a wait. */
   #computed: { readonly sinceNs: number; realMs: number } | undefined;
 
   constructor(caller: Caller, options: ExecutionOptions) {
     this.#caller = caller;
     this.#options = options;
+    const isFair = caller.machine.version >= 3;
+    this.#loops = new LoopWatch(caller.thread.tracee, isFair);
+    this.#patience = isFair ? new Patience() : undefined;
   }
 
   /** Goes on with the call that has waited. When that has ended, runs up to the next call, and begins it. */
   step(): void {
     const { thread, process } = this.#caller;
+    assert(thread.state === "ready", "only a ready thread runs", thread.id);
     if (process.isStopped) this.#suspend();
     else if (this.#waiting !== undefined) this.#handle();
     if (thread.state === "ready" && !process.isStopped && this.#runToCall()) this.#handle();
@@ -89,17 +104,20 @@ export class Execution {
 
   /** Returns false if the thread cannot go on now. */
   #runToCall(): boolean {
-    const { thread, kernel, machine } = this.#caller;
+    const { thread, process, kernel, machine } = this.#caller;
     const { timeline, clock } = machine;
     if (!this.#deliverSignals()) return false;
     supervisor().showTime(clock.monotonicNs, firstWallNs + BigInt(clock.wallNs));
-    const stop = runWatched(thread.tracee, this.#onAlarm, this.#spinSleeps > 0);
-    this.#spinSleeps = stop === "cycle" ? this.#spinSleeps + 1 : 0;
+    thread.tracee.breakAt(process.space.breakpoints);
+    const stop = this.#loops.run(this.#onAlarm);
+    // The call may hand over a lock, which the loop would take again at once.
+    if (stop === "call" && this.#spinSleeps > 0 && this.#patience) kernel.scheduler.yield(thread);
+    this.#spinSleeps = stop === "loop" ? this.#spinSleeps + 1 : 0;
     const costNs = kernel.scheduler.callNs + supervisor().readings * clockReadingNs;
     timeline.nowNs += clock.trueNsOf(costNs);
     thread.cpuNs += costNs;
-    if (stop === "cycle") this.#waiting = this.#rest();
-    else if (stop !== "call" && !this.#readsCounter(stop)) this.#raise(stop);
+    if (stop === "loop") this.#restFor(this.#spinSleeps * spinSleepNs);
+    else if (stop !== "call") this.#handleFault(stop);
     if (this.#spinSleeps === longSpinSleeps) this.#options.onLongSpin();
     return stop === "call";
   }
@@ -112,9 +130,17 @@ export class Execution {
       this.#computed = { sinceNs: nowNs, realMs: 0 };
     this.#computed.realMs += alarmMs;
     if (this.#computed.realMs <= computeMsMax) return;
-    const place = `0x${thread.tracee.registers.instructionAt.toString(16)}`;
-    throw new Obstacle(`computes for ${computeMsMax} ms of real time without waiting, in a loop at ${place}`);
+    throw new Obstacle(
+      `computes for ${computeMsMax} ms of real time without waiting: thread ${thread.id} (${thread.name}) is in ${this.#options.placeText()}. ` +
+        "If it waits for another thread there, let the loop call sched_yield, or run a drill",
+    );
   };
+
+  #handleFault(fault: Fault): void {
+    const { thread, kernel } = this.#caller;
+    if (this.#readsCounter(fault)) this.#restFor(this.#patience?.afterReading());
+    else if (!answerRandomTrap(thread.tracee, fault, (length) => kernel.randomBytes(length))) this.#raise(fault);
+  }
 
   /** A fault can be neither blocked nor ignored. */
   #raise(fault: Fault): void {
@@ -126,8 +152,14 @@ export class Execution {
     } else kernel.end(process, signal);
   }
 
-  *#rest(): Waiting<undefined> {
-    yield* this.#caller.sleep({ deadline: after(this.#caller.machine, this.#spinSleeps * spinSleepNs) });
+  #restFor(durationNs = 0): void {
+    if (durationNs > 0) this.#waiting = this.#rest(durationNs);
+  }
+
+  *#rest(durationNs: number): Waiting<undefined> {
+    this.#isResting = true;
+    yield* this.#caller.sleep({ deadline: after(this.#caller.machine, durationNs) });
+    this.#isResting = false;
     return undefined;
   }
 
@@ -157,7 +189,9 @@ export class Execution {
     if (result === undefined) return;
     this.#mayRestart = result === E.RESTART;
     caller.thread.tracee.registers.setResult(this.#mayRestart ? E.INTR : result);
-    if (this.#made !== undefined) Object.assign(this.#made, { result, path: caller.lastPath });
+    assert(this.#made !== undefined, "a result belongs to a call");
+    Object.assign(this.#made, { result, path: caller.lastPath });
+    this.#restFor(this.#patience?.afterCall(this.#made.number, result, supervisor().readings >= clockReadingsMax));
   }
 
   #begin(): ReturnType<Call> {
@@ -176,6 +210,7 @@ export class Execution {
     if (thread.state === "ended") return;
     this.#wait = wait;
     this.#computed = undefined;
+    if (!this.#isResting) this.#patience?.reset();
     this.#suspend();
     for (const watched of wait.on ?? []) watched.watchers.add(thread.wake);
     if (wait.deadline !== undefined) whenDue(machine, wait.deadline, () => this.#wait === wait && thread.wake());

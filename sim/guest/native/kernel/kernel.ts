@@ -129,7 +129,7 @@ export class Kernel {
   /** Starts a process without a parent. @param streams its standard input, output and error */
   start(image: Image, directory: Entry, streams: readonly OpenFile[]): Process {
     const id = this.newId();
-    const process = new Process(id, new AddressSpace(id), { directory, image });
+    const process = new Process(id, new AddressSpace(id, this.machine.version), { directory, image });
     for (const stream of streams) process.add(stream, 0);
     this.#load(process, this.addProcess(process, Tracee.launch()));
     return process;
@@ -155,7 +155,7 @@ export class Kernel {
   exec(process: Process, caller: Thread, image: Image): void {
     this.#endThreads(process, false);
     process.image = image;
-    process.space = new AddressSpace(this.newId());
+    process.space = new AddressSpace(this.newId(), this.machine.version);
     const thread = this.addThread(process, Tracee.launch(), process.id);
     thread.mask = caller.mask;
     thread.pending.push(...caller.pending);

@@ -60,7 +60,7 @@ class Supervisor {
   }
 
   /** Returns a negative error number, as the kernel does. */
-  call(number: number, a = 0, b = 0, c = 0, d = 0, e = 0, f = 0): number {
+  call(number: number, a = 0, b = 0, c = 0, d: number | bigint = 0, e = 0, f = 0): number {
     const result: number = this.#syscall(number, a, b, c, d, e, f);
     return result === -1 ? -this.#koffi.errno() : result;
   }

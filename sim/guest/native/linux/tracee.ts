@@ -6,7 +6,15 @@ import { HostError } from "../../../../scenarios/program/run-errors.ts";
 import { get64, longs, pageBytes, set64 } from "./bytes.ts";
 import { E, ended, Obstacle, Refusal } from "./errors.ts";
 import { type Area, must, supervisor } from "./supervisor.ts";
-import { callNumber, extendedRegisterSet, gateEnd, launcherSteps, Registers, registerBytes } from "./x86-64.ts";
+import {
+  callNumber,
+  debugRegisters,
+  extendedRegisterSet,
+  gateEnd,
+  launcherSteps,
+  Registers,
+  registerBytes,
+} from "./x86-64.ts";
 
 /** A signal that an instruction has raised. */
 export interface Fault {
@@ -21,9 +29,24 @@ type Stop = "call" | "alarm" | "step" | Fault;
 /** A real timer stops a process after each such CPU time. */
 export const alarmMs = 50;
 
+/** The code of SIGTRAP for a breakpoint of the processor. */
+export const breakpointCode = 4;
+/** The breakpoints of a new thread. */
+export const noBreakpoints: readonly number[] = [];
+
 const request = {
-  ...{ resume: 7, step: 9, getRegisters: 12, setRegisters: 13, detach: 17 },
-  ...{ setOptions: 0x4200, getSignal: 0x4202, getRegisterSet: 0x4204, setRegisterSet: 0x4205 },
+  readCode: 1,
+  writeCode: 4,
+  writeUser: 6,
+  resume: 7,
+  step: 9,
+  getRegisters: 12,
+  setRegisters: 13,
+  detach: 17,
+  setOptions: 0x4200,
+  getSignal: 0x4202,
+  getRegisterSet: 0x4204,
+  setRegisterSet: 0x4205,
 };
 /** Follows fork, vfork, clone and seccomp. The last option kills the guests when the supervisor ends. */
 const traceOptions = 0x2 | 0x4 | 0x8 | 0x80 | 0x10_0000;
@@ -47,6 +70,7 @@ export class Tracee {
   readonly #gate = new Registers();
   /** As wait(2) has given it. Undefined while the thread is traced. */
   #endStatus: number | undefined;
+  #breakpoints = noBreakpoints;
 
   private constructor(realId: number) {
     this.realId = realId;
@@ -133,6 +157,7 @@ export class Tracee {
       // Yama would allow only an ancestor to attach. A kernel without Yama refuses this call.
       thread.call("prctl", allowedTracer, anyTracer);
       thread.call("setitimer", virtualTimer, thread.#supervisor.share(longs(0, 0, 0, 0)));
+      thread.breakAt(noBreakpoints);
       thread.#store(thread.registers);
     }
     for (const thread of threads) {
@@ -176,6 +201,26 @@ export class Tracee {
     }
   }
 
+  /** Changes a byte of code in a private mapping. Its file stays as it is. */
+  patch(at: number, byte: number): void {
+    const [{ scratch }, wordAt] = [this.#supervisor, at - (at % 8)];
+    this.#ptrace(request.readCode, wordAt, scratch.at);
+    scratch.bytes[at - wordAt] = byte;
+    this.#ptrace(request.writeCode, wordAt, scratch.bytes.readBigInt64LE());
+  }
+
+  /** Lets the instructions at the first four of these addresses raise SIGTRAP. The same list again costs nothing. */
+  breakAt(addresses: readonly number[]): void {
+    if (addresses === this.#breakpoints) return;
+    this.#breakpoints = addresses;
+    let switches = 0;
+    for (const [position, at] of addresses.slice(0, debugRegisters.count).entries()) {
+      this.#ptrace(request.writeUser, debugRegisters.first + 8 * position, at);
+      switches |= 1 << (2 * position);
+    }
+    this.#ptrace(request.writeUser, debugRegisters.control, switches);
+  }
+
   /** Reads a text that ends with a zero. @throws Refusal */
   text(at: number): string {
     const parts: Buffer[] = [];
@@ -212,7 +257,7 @@ export class Tracee {
     this.call("setitimer", virtualTimer, this.#supervisor.share(longs(0, alarmUs, 0, alarmUs)));
   }
 
-  #ptrace(what: number, address: number, data: number): void {
+  #ptrace(what: number, address: number, data: number | bigint): void {
     if (this.#endStatus !== undefined) throw ended;
     this.#check(this.#supervisor.call(ptrace, what, this.realId, address, data), "ptrace");
   }

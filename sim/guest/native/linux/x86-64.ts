@@ -3,6 +3,7 @@
  * differs between processors, and the machine code that each guest gets. No compiler is needed.
  * Source: the System V ABI for AMD64, and arch/x86 of Linux.
  */
+import { assert } from "../../../../core/index.ts";
 import { cText, get64, ints, joinHalves, longs, padded, pageBytes, roundUp, set64 } from "./bytes.ts";
 
 /** As Node, uname(2) and ELF call this processor. */
@@ -100,6 +101,14 @@ const dwarfRegisters = [
   ...[reg.rax, reg.rdx, reg.rcx, reg.rbx, reg.rsi, reg.rdi, reg.rbp, reg.rsp],
   ...[reg.r8, reg.r9, reg.r10, reg.r11, reg.r12, reg.r13, reg.r14, reg.r15, reg.rip],
 ];
+/** The order in which machine code numbers them. */
+const codeRegisters = [reg.rax, reg.rcx, reg.rdx, reg.rbx, reg.rsp, reg.rbp, reg.rsi, reg.rdi].concat(
+  dwarfRegisters.slice(8, 16),
+);
+/** The processor sets it at a fault or a breakpoint. It hides a breakpoint at the next instruction. */
+const resumeFlag = 0x1_0000;
+/** The registers for breakpoints: their number, and the offsets in `struct user` of the first and of their switches. */
+export const debugRegisters = { count: 4, first: 848, control: 904 } as const;
 /** The size of `user_regs_struct`. */
 export const registerBytes = 216;
 /** NT_X86_XSTATE: the registers of floating point and vectors. */
@@ -156,6 +165,14 @@ export class Registers {
     this.#set(reg.fs, at);
   }
 
+  get flags(): number {
+    return this.#get(reg.flags);
+  }
+
+  set flags(flags: number) {
+    this.#set(reg.flags, flags);
+  }
+
   /** A copy of the values, by the numbers that DWARF gives the registers. */
   get numbered(): readonly number[] {
     return dwarfRegisters.map((register) => this.#get(register));
@@ -169,6 +186,19 @@ export class Registers {
   /** The position counts from 0. An argument of 32 bits may have any upper half, so its reader needs `| 0`. */
   argument(position: number): number {
     return this.#get(argumentRegisters[position] ?? reg.rdi);
+  }
+
+  /** A view of a register, by its number in machine code. */
+  general(number: number): Buffer {
+    const register = codeRegisters[number];
+    assert(register !== undefined, "the processor has 16 general registers", number);
+    return this.bytes.subarray(8 * register, 8 * register + 8);
+  }
+
+  /** Goes on after an instruction that the supervisor has carried out. */
+  skipInstruction(lengthBytes: number): void {
+    this.#set(reg.rip, this.instructionAt + lengthBytes);
+    this.flags &= ~resumeFlag;
   }
 
   setResult(value: number): void {
@@ -241,7 +271,7 @@ export class Registers {
     this.#set(reg.rax, ticks % 2 ** 32);
     this.#set(reg.rdx, Math.floor(ticks / 2 ** 32));
     if (length === 3) this.#set(reg.rcx, 0);
-    this.#set(reg.rip, this.instructionAt + length);
+    this.skipInstruction(length);
     return true;
   }
 
@@ -310,6 +340,8 @@ const code = { clocks: 0x400, gate: 0x500, path: 0x520, launcher: 0x600, filter:
 
 /** The virtual time that a reading of a clock takes. `clockCode` has the same number. */
 export const clockReadingNs = 100;
+/** After this many readings without a call, `clockCode` yields. */
+export const clockReadingsMax = 500;
 const clockCode = hex(`
   49b8 0010000000500000              ; 00 now: r8 = the shared page. rcx selects the clock
   418b4010 3df4010000 720b           ;    after 500 readings:

@@ -37,6 +37,24 @@ export function handledCrashOf(thread: Thread, process: Process): number | undef
   return crash;
 }
 
+/** Names the innermost functions of a thread, such as "poll_flag, called by main". */
+export function placeTextOf(thread: Thread, process: Process): string {
+  const frames = stackOf(thread, process);
+  const firstOwn = Math.max(
+    0,
+    frames.findIndex(({ isOwn }) => isOwn),
+  );
+  return frames
+    .slice(firstOwn)
+    .filter(({ isOwn }, position) => isOwn || position === 0)
+    .slice(0, 4)
+    .map(
+      (frame) =>
+        frame.function ?? (frame.module === "?" ? "generated code" : `${frame.module}+0x${frame.offset.toString(16)}`),
+    )
+    .join(", called by ");
+}
+
 function frameOf({ nextAt, currentAt }: Activation, modules: Modules): StackFrame {
   const module = modules.at(currentAt);
   if (module === undefined) return { module: "?", offset: 0, isOwn: false };

@@ -1,0 +1,101 @@
+/*
+ * Decides from one round whether a loop waits: it changes nothing but counters, and no counter can make it leave.
+ *
+ * A real timer has interrupted such a loop, so its counters differ from run to run. But the state of each later round can
+ * be computed. All runs skip to the same one: the round in which the widest counter reaches a round number.
+ */
+import { DataFlow, type Executed, trendsOfCounter } from "./data-flow.ts";
+import { bytesIn, integerOf, isInteger, type Place, type Snapshot } from "./places.ts";
+
+/** One round of a loop, with all places that it uses, and their values around it. */
+export interface Round {
+  readonly executed: readonly Executed[];
+  readonly places: readonly Place[];
+  readonly before: Snapshot;
+  readonly after: Snapshot;
+}
+
+/** An integer that grows by the same step in each round. */
+export interface Counter extends Place {
+  readonly value: bigint;
+  readonly step: bigint;
+}
+
+/** No processor makes half as many rounds before the timer finds the loop. */
+const skippedRounds = 2n ** 40n;
+
+/**
+ * Returns the counters with the values at which all runs go on, or undefined if the loop may end by itself.
+ * All that the loop derives from them is right again after one further round.
+ */
+export function settledCounters(round: Round): readonly Counter[] | undefined {
+  const { before, after, places } = round;
+  const changed = [...after.keys()].filter((at) => before.get(at) !== after.get(at));
+  const widestFirst = places.filter(isInteger).sort((a, b) => b.sizeBytes - a.sizeBytes || a.at - b.at);
+  // The first pass takes each changed integer for a counter, and shows which of them are.
+  const guesses = apart(widestFirst.flatMap((place) => counterAt(place, round)));
+  const trial = flowThrough(round, guesses, changed);
+  const counters = guesses.flatMap(({ at, sizeBytes: widest }) =>
+    [8, 4, 2, 1]
+      .flatMap((sizeBytes) => (sizeBytes <= widest ? counterAt({ at, sizeBytes }, round) : []))
+      .filter((counter) => trial.stepOf(counter) === counter.step)
+      .slice(0, 1),
+  );
+  // The second pass is the induction: what it assumes before a round must be true after it.
+  const varying = new Set([...changed, ...trial.trends.keys()]);
+  const flow = flowThrough(round, counters, varying);
+  const repeats =
+    flow.keepsPath &&
+    counters.every((counter) => flow.stepOf(counter) === counter.step) &&
+    [...flow.trends].every(([at, trend]) => trend !== "unknown" && varying.has(at));
+  if (!repeats) return undefined;
+  const rounds = roundsToSkip(counters);
+  if (flow.passedLimits.some(({ bits, value, step, limit }) => BigInt.asIntN(bits, value + rounds * step) <= limit))
+    return undefined;
+  return counters.map((counter) => ({ ...counter, value: counter.value + rounds * counter.step }));
+}
+
+/** Returns none if the place has not changed. */
+function counterAt(place: Place, { before, after }: Round): Counter[] {
+  const valueIn = (snapshot: Snapshot): bigint => integerOf(bytesIn(place).flatMap((at) => snapshot.get(at) ?? []));
+  const step = BigInt.asUintN(8 * place.sizeBytes, valueIn(after) - valueIn(before));
+  return step === 0n ? [] : [{ ...place, value: valueIn(after), step }];
+}
+
+/** Drops each counter that overlaps an earlier one. */
+const apart = (counters: readonly Counter[]): Counter[] =>
+  counters.filter(
+    (it) => it === counters.find(({ at, sizeBytes }) => at < it.at + it.sizeBytes && it.at < at + sizeBytes),
+  );
+
+function flowThrough({ executed }: Round, counters: readonly Counter[], varying: Iterable<number>): DataFlow {
+  const flow = new DataFlow();
+  for (const at of varying) flow.trends.set(at, "unknown");
+  for (const counter of counters) flow.set(counter, trendsOfCounter(counter.step, counter.sizeBytes));
+  for (const each of executed) flow.follow(each);
+  return flow;
+}
+
+/** The rounds after which a counter has the same value again. */
+const periodOf = ({ sizeBytes, step }: Counter): bigint => 2n ** BigInt(8 * sizeBytes) / (step & -step);
+
+function roundsToSkip(counters: readonly Counter[]): bigint {
+  for (const { sizeBytes, value, step } of counters) {
+    const signedStep = BigInt.asIntN(64, step);
+    if (sizeBytes < 8 || signedStep !== BigInt.asIntN(18, step)) continue;
+    // This one never wraps around, so it must move forward.
+    const made = BigInt.asUintN(64, signedStep < 0n ? -value : value) / (signedStep < 0n ? -signedStep : signedStep);
+    return ((made + skippedRounds / 2n) / skippedRounds + 1n) * skippedRounds - made;
+  }
+  // All periods are powers of two, so the counter with the longest one decides the values of the others.
+  const [slowest] = counters.toSorted((a, b) => Number(periodOf(b) - periodOf(a)));
+  if (slowest === undefined) return 0n;
+  const { sizeBytes, value, step } = slowest;
+  const wanted = 2n ** BigInt(8 * sizeBytes - 2);
+  let rounds = 0n;
+  // Each bit of the number of rounds sets one bit of the counter, and leaves the lower ones alone.
+  for (let bit = 1n; bit < periodOf(slowest); bit *= 2n) {
+    if (((value + rounds * step) ^ wanted) & (bit * (step & -step))) rounds += bit;
+  }
+  return rounds;
+}

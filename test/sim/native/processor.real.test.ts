@@ -1,0 +1,52 @@
+/*
+ * What a native guest does without the kernel: loops that wait, and the processor's random numbers.
+ */
+import { describe, expect, test } from "vitest";
+import { builds, runGuest } from "./builds.ts";
+
+const build = builds();
+
+describe.for(["-O0", "-O2"])("a loop that is compiled with %s", (level) => {
+  test.for([
+    "counter",
+    "narrow",
+    "atomic",
+    "mutex",
+    "trylock",
+    "spinlock",
+    "ticket",
+    "backoff",
+    "threshold",
+    "queues",
+    "allocation",
+  ])("lets the other thread run, and counts the same rounds in each run: %s", (shape) => {
+    const words = [build("loops", level), shape, "5"];
+    const first = runGuest(words);
+    expect(first).toMatchObject({ obstacle: undefined, exitCode: 0 });
+    expect(runGuest(words)).toEqual(first);
+  });
+
+  test.for(["bounded", "countdown"])("keeps its result if it ends by itself: %s", (shape) => {
+    expect(runGuest([build("loops", level), shape, "5"]).lines).toEqual(["450000000"]);
+  });
+});
+
+test.for(["yield", "clock", "poll"])("a second of polling takes few calls, and ends in time: %s", (shape) => {
+  const { exitCode, calls, endMs } = runGuest([build("loops", "-O2"), shape, "1000"]);
+  expect(exitCode).toBe(0);
+  expect(calls).toBeLessThan(1_500);
+  expect(endMs).toBeLessThan(1_010);
+});
+
+test.for([
+  ["a program", () => [build("random", "-O1")]],
+  ["a static and stripped program", () => [build("random", "-O1", "-static", "-s")]],
+  ["a library that is loaded later", () => [build("random", "-O1"), build("random", "-shared", "-fPIC", "-s")]],
+] as const)("the seed decides rdrand and rdseed in %s, and similar bytes stay as they are", ([, words]) => {
+  const linesOf = (seed: number) => runGuest(words(), seed).lines;
+  const first = linesOf(1);
+  expect(linesOf(1)).toEqual(first);
+  expect(linesOf(2).filter((line) => first.includes(line))).toEqual([
+    "1 0 ffffffffffff f0c70f48f0c70f48 90c3fa73f0c70f48 90c3fa73f8c70f48",
+  ]);
+});
