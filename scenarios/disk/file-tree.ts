@@ -1,16 +1,19 @@
 /*
  * The files and directories of one member's disk, in memory. The tree knows which data and which names a sync has made
  * durable, so a power loss needs no help from the member.
- *
- * Unsynced changes of one file, and unsynced changes of names, reach the disk in the order in which they were made.
- * Different files are independent. Reordered writes within a file are not simulated.
+ * README.md has the rules.
  */
-import type { Random } from "../../core/index.ts";
+import { assert } from "../../core/index.ts";
 import type { FileSystemKind } from "../plan/hazards.ts";
-import { FileContent, type PageRange } from "./file-content.ts";
-
-/** The size of a block of ext4. */
-export const usualBlockBytes = 4_096;
+import { type MachineVersion, newestMachine } from "../plan/machine-version.ts";
+import type { Allocation } from "./allocation.ts";
+import { allocate, isPossible } from "./allocation.ts";
+import type { Range } from "./extents.ts";
+import { FileContent } from "./file-content.ts";
+import { OrderedWriteBack } from "./ordered-write-back.ts";
+import { type FileLoss, type LossKind, type LossRandom, type PowerLoss, someCut, someLossKind } from "./power-loss.ts";
+import { type SpaceRules, spaceByBlocks, spaceBySize } from "./space.ts";
+import { type EndSync, type Journal, PageWriteBack } from "./write-back.ts";
 
 interface Attributes {
   readonly inode: number;
@@ -28,7 +31,11 @@ interface Attributes {
 }
 export interface FileNode extends Attributes {
   readonly type: "file";
-  readonly content: FileContent;
+  content: FileContent;
+  /** The number of its open handles. */
+  handles: number;
+  /** How many of the content's failures a sync has reported. */
+  reportedFailures: number;
   /** The empty file stands for a Unix socket. */
   isSocket?: true;
 }
@@ -51,6 +58,7 @@ export interface Place {
 
 /** Names that change in one atomic step. */
 interface NameChange {
+  readonly time: number;
   /** Without a node, the name is removed. */
   readonly names: readonly (Place & { readonly node?: TreeNode })[];
   /** Makes the content durable that must reach the disk before these names. */
@@ -58,31 +66,38 @@ interface NameChange {
 }
 
 /** The errno with which the tree refuses a change. */
-export type TreeError = "ENOENT" | "EEXIST" | "EISDIR" | "ENOTDIR" | "ENOTEMPTY" | "EINVAL" | "ENOSPC";
+export type TreeError = "ENOENT" | "EEXIST" | "EISDIR" | "ENOTDIR" | "ENOTEMPTY" | "EINVAL" | "ENOSPC" | "EIO";
+
+/** One open(2) of a file, which all copies of its descriptor share. */
+export interface FileHandle {
+  /** Call it at the end of each sync. Returns EIO once for all failed syncs of the file since the last call. */
+  takeError(): "EIO" | undefined;
+  /** @param isSilent the machine has lost its power, so no write-back begins */
+  close(isSilent?: boolean): void;
+}
 
 export interface TreeOptions {
   readonly kind: FileSystemKind;
-  /** A file takes its space in such units. Absent: 1. */
+  /** Absent: the newest. */
+  readonly version?: MachineVersion | undefined;
+  /** Before version 3, a file takes the space for its size in such units. Absent: 1. */
   readonly blockBytes?: number | undefined;
   /** The wall clock, for the times of files. */
   readonly nowMs: () => number;
   /** Returns numbers that are unique among all trees of a mount. */
   readonly nextInode: () => number;
+  /** Called before the file system writes a file back by itself. */
+  readonly beforeWriteBack?: (file: FileNode) => void;
+  /** Called when a file has neither a name nor a handle any more. */
+  readonly onUnused?: (file: FileNode) => void;
 }
 
 /** What a sync of a file leaves out. */
 export interface SyncScope {
   /** As fdatasync(2). */
-  readonly isDataOnly: boolean;
-  /** As msync(2). Absent: the whole file. */
-  readonly range?: PageRange | undefined;
-}
-
-export interface PowerLoss {
-  /** By the path of each file that has lost some. */
-  readonly lostBytes: ReadonlyMap<string, number>;
-  /** The paths whose creation, renaming or removal was undone. */
-  readonly lostNames: readonly string[];
+  readonly isDataOnly?: boolean;
+  /** As msync(2), or a write with O_DSYNC. Absent: the whole file. */
+  readonly range?: Range | undefined;
 }
 
 export class FileTree {
@@ -90,22 +105,40 @@ export class FileTree {
   readonly #options: TreeOptions;
   /** Oldest first. */
   #unsyncedNames: NameChange[] = [];
-  /** The entry of the journal in which each node has last got a name, another size or a new block. */
+  readonly #journal: Journal = { now: 0, committed: 0 };
+  /** The time at which each node has last got a name, another size or a new block. */
   readonly #journaled = new WeakMap<TreeNode, number>();
-  #journalEntries = 0;
-  /** The journal is durable up to this entry. */
-  #committed = 0;
+  /** The files that were truncated to nothing, and not closed since. */
+  readonly #emptied = new WeakSet<FileNode>();
+  readonly #discarded: FileNode[] = [];
+  /** The machine has version 1 or 2. */
+  readonly #isOrdered: boolean;
+  readonly #space: SpaceRules;
   /** Infinite unless the disk was filled. */
   freeBytes = Number.POSITIVE_INFINITY;
 
   constructor(options: TreeOptions) {
     this.#options = options;
+    this.#isOrdered = (options.version ?? newestMachine) < 3;
+    this.#space = this.#isOrdered ? spaceBySize(options.blockBytes ?? 1) : spaceByBlocks;
     this.root = this.newDirectory(0o700);
   }
 
   /** The file has no name until it is added. */
   newFile(permissions: number): FileNode {
-    return { type: "file", ...this.#attributes(permissions), content: new FileContent() };
+    return {
+      type: "file",
+      ...this.#attributes(permissions),
+      content: this.#newContent(),
+      handles: 0,
+      reportedFailures: 0,
+    };
+  }
+
+  #newContent(): FileContent {
+    return new FileContent(
+      this.#isOrdered ? new OrderedWriteBack() : new PageWriteBack(this.#options.kind, this.#journal),
+    );
   }
 
   newDirectory(permissions: number): DirectoryNode {
@@ -129,6 +162,10 @@ export class FileTree {
   /** Gives a name to a new node, or a further name to a file. */
   add(place: Place, node: TreeNode): TreeError | undefined {
     if (nodeAt(place) !== undefined) return "EEXIST";
+    if (node.type === "directory") {
+      if (this.#space.directoryBytes > this.freeBytes) return "ENOSPC";
+      this.freeBytes -= this.#space.directoryBytes;
+    }
     this.#changeNames({ names: [{ ...place, node }] });
     return undefined;
   }
@@ -151,21 +188,23 @@ export class FileTree {
     if (replaced !== undefined && replaced.type !== "directory" && node.type === "directory") return "ENOTDIR";
     if (replaced?.type === "directory" && replaced.entries.size > 0) return "ENOTEMPTY";
     const takesContent = this.#options.kind === "ext4" && node.type === "file" && replaced !== undefined;
-    const syncContent = takesContent ? node.content.beginSync() : undefined;
+    const syncContent = takesContent ? this.#beginWriteBack(node) : undefined;
     this.#changeNames({ names: [from, { ...to, node }], syncContent });
     return undefined;
   }
 
-  /** A file that loses its last name frees its space. */
-  #changeNames(change: NameChange): void {
+  #changeNames(made: Omit<NameChange, "time">): void {
+    const change = { ...made, time: ++this.#journal.now };
     for (const { node } of change.names) if (node !== undefined) node.links += 1;
     for (const { directory, name, node } of change.names) {
       const old = directory.entries.get(name);
-      if (old !== undefined) old.links -= 1;
-      if (old?.type === "file" && old.links === 0) this.freeBytes += this.#spaceOf(old.content.size);
+      if (old !== undefined) {
+        old.links -= 1;
+        this.#freeIfUnused(old);
+      }
       if (node !== undefined) {
         node.place = { directory, name };
-        this.#journal(node);
+        this.#journaled.set(node, change.time);
       }
       this.#touch(directory);
     }
@@ -173,60 +212,139 @@ export class FileTree {
     this.#unsyncedNames.push(change);
   }
 
+  /** A file keeps its space while it is open. Source for the errors: fsync(2), since Linux 4.13. */
+  open(file: FileNode): FileHandle {
+    if (this.#isOrdered) return { takeError: () => undefined, close: () => undefined };
+    let [knownFailures, isOpen] = [file.reportedFailures, true];
+    file.handles += 1;
+    return {
+      takeError: () => {
+        if (knownFailures >= file.content.failures) return undefined;
+        knownFailures = file.content.failures;
+        file.reportedFailures = file.content.failures;
+        return "EIO";
+      },
+      close: (isSilent) => {
+        assert(isOpen, "a handle is closed once", file.inode);
+        isOpen = false;
+        file.handles -= 1;
+        this.#freeIfUnused(file);
+        // This is the second case of `auto_da_alloc`.
+        const isReplaced = this.#emptied.delete(file) && file.links > 0 && !isSilent;
+        if (isReplaced) this.#changeNames({ names: [], syncContent: this.#beginWriteBack(file) });
+      },
+    };
+  }
+
+  #beginWriteBack(file: FileNode): EndSync {
+    this.#options.beforeWriteBack?.(file);
+    return file.content.beginSync();
+  }
+
+  #freeIfUnused(node: TreeNode): void {
+    if (node.links > 0 || (node.type === "file" && node.handles > 0)) return;
+    this.freeBytes += this.spaceOf(node);
+    if (node.type === "file") this.#options.onUnused?.(node);
+  }
+
+  /** Frees the memory of an unused file to which references remain, as soon as no power loss can bring it back. */
+  discard(file: FileNode): void {
+    assert(file.links === 0 && file.handles === 0, "only an unused file is discarded", file.inode);
+    this.#discarded.push(file);
+  }
+
+  /** The bytes that a node takes on the disk. */
+  spaceOf(node: TreeNode): number {
+    if (node.type === "file") return this.#space.takenBy(node.content);
+    return node.type === "directory" ? this.#space.directoryBytes : 0;
+  }
+
   write(file: FileNode, offset: number, bytes: Uint8Array): TreeError | undefined {
-    if (!this.#allocate(file, Math.max(file.content.size, offset + bytes.length))) return "ENOSPC";
-    if (!file.content.isStored(offset, bytes.length)) this.#journal(file);
-    file.content.write(offset, bytes);
+    if (!this.#fits(file, { start: offset, end: offset + bytes.length })) return "ENOSPC";
+    this.store(file, offset, bytes);
     return undefined;
+  }
+
+  /** A write that a full disk cannot refuse. */
+  store(file: FileNode, offset: number, bytes: Uint8Array): void {
+    if (!file.content.isStored(offset, bytes.length)) this.#journaled.set(file, ++this.#journal.now);
+    this.#change(file, () => file.content.write(offset, bytes));
   }
 
   /** How many of these bytes a write takes. A full disk takes the part that fits, and refuses only the next write. */
   fittingBytes(file: FileNode, offset: number, length: number): number {
-    const room = this.#spaceOf(file.content.size) + this.freeBytes - offset;
-    return room > 0 ? Math.min(length, room) : length;
+    const room = this.#fittingEnd(file, { start: offset, end: offset + length }) - offset;
+    return room > 0 ? room : length;
   }
 
   resize(file: FileNode, size: number): TreeError | undefined {
-    if (!this.#allocate(file, size)) return "ENOSPC";
-    file.content.resize(size);
+    if (!this.#space.hasHoles && !this.#fits(file, { start: 0, end: size })) return "ENOSPC";
+    if (size === 0 && this.#options.kind === "ext4") this.#emptied.add(file);
+    this.#change(file, () => file.content.resize(size));
     return undefined;
   }
 
-  /** Takes or frees the space for a new size of the file. Returns false if the disk is too full. */
-  #allocate(file: FileNode, size: number): boolean {
-    const neededBytes = this.#spaceOf(size) - this.#spaceOf(file.content.size);
-    if (neededBytes > this.freeBytes) return false;
-    this.freeBytes -= neededBytes;
-    if (size !== file.content.size) this.#journal(file);
+  /** As fallocate(2). It changes nothing if the space does not suffice. */
+  allocate(file: FileNode, allocation: Allocation): TreeError | undefined {
+    const { content } = file;
+    const { type, end, keepsSize } = allocation;
+    if (!this.#space.hasHoles) {
+      assert(type === "reserve" && keepsSize, "a disk without holes only checks for space", type);
+      return end - content.size > this.freeBytes ? "ENOSPC" : undefined;
+    }
+    if (!isPossible(content, allocation)) return "EINVAL";
+    if ((type === "reserve" || type === "zero") && !this.#fits(file, allocation)) return "ENOSPC";
+    this.#change(file, () => allocate(content, allocation));
+    return undefined;
+  }
+
+  #fits(file: FileNode, range: Range): boolean {
+    return this.#fittingEnd(file, range) === range.end;
+  }
+
+  #fittingEnd({ content }: FileNode, range: Range): number {
+    if (this.freeBytes === Number.POSITIVE_INFINITY) return range.end;
+    return Math.min(range.end, this.#space.fittingEnd(content, range, this.freeBytes));
+  }
+
+  /** Takes or frees the space for a change of the content. */
+  #change(file: FileNode, change: () => void): void {
+    const [{ size }, takenBytes] = [file.content, this.spaceOf(file)];
+    change();
+    this.freeBytes = Math.max(0, this.freeBytes + takenBytes - this.spaceOf(file));
+    if (size !== file.content.size) this.#journaled.set(file, ++this.#journal.now);
     this.#touch(file);
-    return true;
-  }
-
-  #spaceOf(sizeBytes: number): number {
-    const { blockBytes = 1 } = this.#options;
-    return Math.ceil(sizeBytes / blockBytes) * blockBytes;
-  }
-
-  #journal(node: TreeNode): void {
-    this.#journaled.set(node, ++this.#journalEntries);
   }
 
   /**
    * Returns the function that ends the sync. It covers only the changes before its beginning. A failed sync drops the
    * file's unsynced writes, and leaves the names unsynced.
    */
-  beginSync(node: TreeNode, how?: SyncScope): (outcome?: "failed") => void {
+  beginSync(node: TreeNode, how?: SyncScope): EndSync {
+    const [journal, { now }] = [this.#journal, this.#journal];
     const endData = node.type === "file" ? node.content.beginSync(how?.range) : undefined;
-    const isOverwritten = node.type === "file" && (this.#journaled.get(node) ?? 0) <= this.#committed;
-    const commits = this.#options.kind === "ext4" && !(how?.isDataOnly && isOverwritten);
-    const [covered, entries] = [new Set(commits ? this.#unsyncedNames : this.#changesOf(node)), this.#journalEntries];
+    const isOverwritten = node.type === "file" && (this.#journaled.get(node) ?? 0) <= journal.committed;
+    const covered = this.#options.kind === "ext4" ? undefined : new Set(this.#changesOf(node));
     return (outcome) => {
       endData?.(outcome);
       if (outcome === "failed") return;
-      if (commits) this.#committed = Math.max(this.#committed, entries);
-      for (const change of this.#unsyncedNames) if (covered.has(change)) makeDurable(change);
-      this.#unsyncedNames = this.#unsyncedNames.filter((change) => !covered.has(change));
+      if (covered !== undefined) this.#storeNames((change) => covered.has(change));
+      else this.#commit(how?.isDataOnly && isOverwritten ? journal.committed : now);
     };
+  }
+
+  /** The journal becomes durable up to that time. */
+  #commit(time: number): void {
+    const committed = Math.max(this.#journal.committed, time);
+    this.#journal.committed = committed;
+    this.#storeNames((change) => change.time <= committed);
+  }
+
+  #storeNames(isCovered: (change: NameChange) => boolean): void {
+    for (const change of this.#unsyncedNames) if (isCovered(change)) makeDurable(change);
+    this.#unsyncedNames = this.#unsyncedNames.filter((change) => !isCovered(change));
+    if (this.#unsyncedNames.length === 0)
+      for (const file of this.#discarded.splice(0)) file.content = this.#newContent();
   }
 
   /** The unsynced changes of a directory. A rename between two directories brings the earlier changes of the other. */
@@ -242,44 +360,59 @@ export class FileTree {
 
   /** Makes everything durable, as sync(2) does. */
   syncAll(): void {
-    this.#committed = this.#journalEntries;
-    for (const change of this.#unsyncedNames.splice(0)) makeDurable(change);
+    this.#commit(this.#journal.now);
     for (const node of nodesBelow(this.root)) if (node.type === "file") node.content.beginSync()();
   }
 
-  /** Half of all power losses undo everything that was not synced. The others keep a random part. */
-  losePower(random: Pick<Random, "below">): PowerLoss {
-    const losesAll = random.below(2) === 0;
-    this.#committed = this.#journalEntries;
-    const unsynced = this.#unsyncedNames.splice(0);
-    const kept = unsynced.slice(0, losesAll ? 0 : random.below(unsynced.length + 1));
-    for (const change of kept) makeDurable(change);
-    const undone = unsynced.slice(kept.length).flatMap(({ names }) => names.map((place) => pathOf({ place })));
-    const lostBytes = new Map<string, number>();
+  /** Undoes unsynced changes, as far as the file system allows it. @param kind absent: a random one */
+  losePower(random: LossRandom, kind = this.#someLossKind(random)): PowerLoss {
+    const hasJournal = this.#options.kind === "ext4";
+    this.#discarded.length = 0;
+    const before = new Set(nodesBelow(this.root));
+    if (hasJournal) this.#commit(this.#journal.committed);
+    const times = [...this.#unsyncedNames.map(({ time }) => time), ...(hasJournal ? this.#layoutTimes(before) : [])];
+    const cut =
+      hasJournal && kind === "all"
+        ? this.#journal.committed
+        : someCut(
+            kind,
+            random,
+            times.sort((a, b) => a - b),
+          );
+    this.#storeNames(({ time }) => time <= cut);
+    const undone = this.#unsyncedNames.splice(0).flatMap(({ names }) => names.map((place) => pathOf({ place })));
+    const capacityBytes = this.freeBytes + this.#spaceOfAll(before);
+    const files = new Map<string, FileLoss>();
     const found = new Set<TreeNode>();
     for (const node of nodesBelow(this.root)) {
       node.links = found.has(node) ? node.links + 1 : 1;
       found.add(node);
       if (node.type === "directory") restoreNames(node);
-      const bytes = node.type === "file" && node.links === 1 ? node.content.losePower(random, { losesAll }) : 0;
-      if (bytes > 0) lostBytes.set(pathOf(node), bytes);
+      if (node.type !== "file" || node.links > 1) continue;
+      node.reportedFailures = node.content.failures;
+      this.#emptied.delete(node);
+      const loss = node.content.losePower({ kind, random, cut: hasJournal ? cut : undefined });
+      if (loss.lostBytes > 0 || loss.losesLayout) files.set(pathOf(node), loss);
     }
-    return { lostBytes, lostNames: [...new Set(undone)] };
+    this.#journal.committed = this.#journal.now;
+    if (!this.#isOrdered) this.freeBytes = Math.max(0, capacityBytes - this.#spaceOfAll(found));
+    return { kind, files, lostNames: [...new Set(undone)] };
   }
-}
 
-const pathsShownMax = 3;
+  #someLossKind(random: LossRandom): LossKind {
+    if (this.#isOrdered) return random.below(2) === 0 ? "all" : "tail";
+    return someLossKind(random);
+  }
 
-/** For example "120 unsynced bytes of /data/log are lost". */
-export function describeLoss({ lostBytes, lostNames }: PowerLoss): string {
-  const listOf = (texts: readonly string[]): string =>
-    [
-      ...texts.slice(0, pathsShownMax),
-      ...(texts.length > pathsShownMax ? [`${texts.length - pathsShownMax} more`] : []),
-    ].join(", ");
-  const bytes = listOf([...lostBytes].map(([path, count]) => `${count} unsynced bytes of ${path}`));
-  const names = lostNames.length === 0 ? "" : `the unsynced changes of the names ${listOf(lostNames)}`;
-  return bytes === "" && names === "" ? "no file changes" : `${[bytes, names].filter(Boolean).join(" and ")} are lost`;
+  /** The times of the changes of these files' layouts that the journal has not committed. */
+  #layoutTimes(nodes: Iterable<TreeNode>): readonly number[] {
+    const times = [...nodes].flatMap((node) => (node.type === "file" ? node.content.layoutTimes : []));
+    return times.filter((time) => time > this.#journal.committed);
+  }
+
+  #spaceOfAll(nodes: Iterable<TreeNode>): number {
+    return [...nodes].reduce((sum, node) => sum + this.spaceOf(node), 0);
+  }
 }
 
 /** The path of a node below the root of its tree, for example /member/wal/0.tmp. */

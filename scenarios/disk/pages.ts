@@ -2,17 +2,42 @@
  * A sparse sequence of bytes. A page never changes once it is stored, so copies share their pages. Pages that were
  * never written take no memory: a preallocated log of 64 MB costs nothing.
  */
+import { unreachable } from "../../core/index.ts";
+import { Extents, type Range, wholeFile } from "./extents.ts";
 
-/** The unit in which Linux caches a file and writes it back. */
+/** The unit in which Linux caches a file and writes it back. A block of the file system has the same size. */
 export const pageBytes = 4096;
+/** A disk writes a sector completely or not at all. */
+export const sectorBytes = 512;
+/** What a hole shows. */
+export const emptyPage: Uint8Array = new Uint8Array(pageBytes);
+
+/** The offset of the page that contains this offset. */
+export const pageStartOf = (offset: number): number => Math.floor(offset / pageBytes) * pageBytes;
+const nextBorderOf = (offset: number): number => Math.ceil(offset / pageBytes) * pageBytes;
+/** The pages that have a byte of the range. */
+export const pagesAround = ({ start, end }: Range): Range => ({ start: pageStartOf(start), end: nextBorderOf(end) });
+/** The pages that have only bytes of the range. If there is none, `end` is not after `start`. */
+export const pagesWithin = ({ start, end }: Range): Range => ({ start: nextBorderOf(start), end: pageStartOf(end) });
+
+/** A change of the size or the blocks of a file that writes no data. All offsets but `size` are borders of pages. */
+export type LayoutChange =
+  | { readonly type: "resize"; readonly size: number }
+  | ({ readonly type: "reserve" } & Range)
+  | ({ readonly type: "punch" } & Range)
+  /** The rest of the file moves. */
+  | { readonly type: "shift"; readonly from: number; readonly to: number };
 
 export class Pages {
+  /** The pages that were written or reserved. */
+  readonly blocks: Extents;
   /** By their position in the file. The bytes after `size` are zeros. */
   readonly #pages: Map<number, Uint8Array>;
   #size: number;
 
   constructor(original?: Pages) {
     this.#pages = new Map(original === undefined ? [] : original.#pages);
+    this.blocks = new Extents(original?.blocks);
     this.#size = original?.size ?? 0;
   }
 
@@ -56,11 +81,54 @@ export class Pages {
   /** Stores the result of a `write` from `offset` to `end`. */
   store(offset: number, end: number, pages: readonly Uint8Array[]): void {
     const first = Math.floor(offset / pageBytes);
+    const countBefore = this.#pages.size;
     for (const [position, page] of pages.entries()) this.#pages.set(first + position, page);
-    this.#size = Math.max(this.#size, end);
+    if (this.#pages.size > countBefore)
+      this.blocks.add({ start: first * pageBytes, end: (first + pages.length) * pageBytes });
+    this.growTo(end);
   }
 
-  resize(size: number): void {
+  /** A smaller size changes nothing. */
+  growTo(size: number): void {
+    this.#size = Math.max(this.#size, size);
+  }
+
+  change(change: LayoutChange): void {
+    switch (change.type) {
+      case "resize":
+        this.#resize(change.size);
+        break;
+      case "reserve":
+        this.blocks.add(change);
+        break;
+      case "punch":
+        this.blocks.remove(change);
+        this.#take(change);
+        break;
+      case "shift": {
+        const { from, to } = change;
+        this.blocks.shift(change);
+        for (const [start, page] of this.#take({ ...wholeFile, start: Math.min(from, to) })) {
+          if (start >= from) this.#pages.set((start + to - from) / pageBytes, page);
+        }
+        this.#size += to - from;
+        break;
+      }
+      default:
+        unreachable(change);
+    }
+  }
+
+  /** Removes the pages in that range, and returns them. */
+  #take({ start, end }: Range): readonly (readonly [number, Uint8Array])[] {
+    const taken = [...this.stored()].filter(([offset]) => offset >= start && offset < end);
+    for (const [offset] of taken) this.#pages.delete(offset / pageBytes);
+    return taken;
+  }
+
+  /** Unless the file grows, it also loses the blocks that were reserved after its end. */
+  #resize(size: number): void {
+    if (size <= this.#size) this.blocks.remove({ ...wholeFile, start: nextBorderOf(size) });
     if (size < this.#size) {
       for (const [index, page] of this.#pages) {
         if (index * pageBytes >= size) this.#pages.delete(index);

@@ -3,12 +3,14 @@
  * rename of an unmodified program. So it can delay or fail each of them, stop the member at one, and lose in a power
  * loss exactly what was not synced.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync } from "node:fs";
 import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
+import type { LossKind } from "../../../scenarios/disk/power-loss.ts";
 import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
 import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
@@ -102,7 +104,8 @@ export class ServedDisks implements Disks {
     await Promise.all([this.free(member), this.#ask("repair", member)]);
   }
 
-  losePower = (member: string, random: Random): Promise<string> => this.#ask("losePower", member, random.nextUint32());
+  losePower = (member: string, random: Random, kind?: LossKind): Promise<string> =>
+    this.#ask("losePower", member, { seed: random.nextUint32(), kind });
 
   useOf = (member: string): Promise<DiskUse> => this.#ask("useOf", member);
   failedAtMs = (member: string): number | undefined => this.#failedAtMs.get(member);

@@ -1,12 +1,14 @@
 /*
  * The open files and sockets of one process.
  */
-import type { TreeNode } from "../../../scenarios/disk/file-tree.ts";
+import type { FileHandle, TreeNode } from "../../../scenarios/disk/file-tree.ts";
 import type { Channel, Listener } from "./net/socket.ts";
 
 export interface OpenFile {
   readonly type: "file";
   readonly node: TreeNode;
+  /** Only a regular file has one. */
+  readonly handle?: FileHandle | undefined;
   readonly isReadable?: boolean;
   readonly isWritable?: boolean;
   readonly isAppending: boolean;
@@ -63,7 +65,10 @@ export class Descriptors {
   close(number: number, isSilent = false): void {
     const descriptor = this.#open.get(number);
     this.#open.delete(number);
-    if (descriptor?.type === "file") descriptor.onClose?.();
+    if (descriptor?.type === "file") {
+      descriptor.onClose?.();
+      descriptor.handle?.close(isSilent);
+    }
     if (descriptor?.type === "socket" || descriptor?.type === "listener") descriptor.close(isSilent);
   }
 

@@ -3,20 +3,23 @@
  */
 
 import type { Random } from "../../../core/index.ts";
+import type { Allocation } from "../../../scenarios/disk/allocation.ts";
 import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../../../scenarios/disk/call-faults.ts";
-import type { PageRange } from "../../../scenarios/disk/file-content.ts";
+import { type Range, wholeFile } from "../../../scenarios/disk/extents.ts";
 import {
   type DirectoryNode,
+  type FileHandle,
   type FileNode,
   FileTree,
   type Place,
   pathOf,
+  type SyncScope,
   type TreeError,
   type TreeNode,
-  usualBlockBytes,
 } from "../../../scenarios/disk/file-tree.ts";
+import { pageBytes, pagesAround } from "../../../scenarios/disk/pages.ts";
 import type { FileSystemKind, Hazard } from "../../../scenarios/plan/hazards.ts";
-import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
+import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
@@ -52,6 +55,13 @@ export interface DiskCall {
   result: number | undefined;
   /** A trap or a repair may change this time. */
   expectedEndNs: number;
+  readonly onEnd: ((result: number) => void) | undefined;
+}
+
+/** One call that syncs. */
+export interface SyncRequest extends SyncScope {
+  /** The call also reports the failed syncs of which this open file has not learned. */
+  readonly handle?: FileHandle | undefined;
 }
 
 /** Adds files to the tree when a process first looks for them. */
@@ -67,10 +77,18 @@ export interface MappedFiles {
   beforeSync(file: FileNode): void;
   afterWrite(file: FileNode, offset: number, bytes: Uint8Array): void;
   afterResize(file: FileNode): void;
+  /** These pages have become holes, or have moved. Absent if the guests have no such calls. */
+  afterPunch?(file: FileNode, pages: Range): void;
+  /** The file has neither a name nor a handle any more. */
+  afterLastUse?(file: FileNode): void;
 }
 
 export class Disk {
   readonly tree: FileTree;
+  /** On the versions 1 and 2 of the machine, files have no holes, O_DIRECT means nothing, and O_SYNC covers the whole file. */
+  readonly isSimplified: boolean;
+  /** The number of syncs of files that a fault has made fail. */
+  failedSyncs = 0;
   readonly locks = new Locks();
   /** The kind of guest that runs on the machine sets this. */
   mappings: MappedFiles | undefined;
@@ -87,8 +105,15 @@ export class Disk {
     this.#options = options;
     this.#syncRandom = options.random.fork("sync");
     const nowMs = (): number => Math.floor(options.clock.wallUs / 1_000);
-    const blockBytes = options.hazards?.includes("tornAppends") ? usualBlockBytes : undefined;
+    const blockBytes = options.hazards?.includes("tornAppends") ? pageBytes : undefined;
+    this.isSimplified = (options.version ?? newestMachine) < 3;
+    const hooks = {
+      beforeWriteBack: (file: FileNode) => this.mappings?.beforeSync(file),
+      onUnused: (file: FileNode) => this.mappings?.afterLastUse?.(file),
+    };
     this.tree = new FileTree({
+      ...(!this.isSimplified && hooks),
+      version: options.version,
       kind: options.fileSystem ?? "ext4",
       blockBytes,
       nowMs,
@@ -110,9 +135,9 @@ export class Disk {
   }
 
   /** Returns the number of bytes. Like `write` and `resize`, it keeps the file and its mappings equal. */
-  read(file: FileNode, offset: number, target: Uint8Array): number {
+  read(file: FileNode, offset: number, target: Uint8Array, isDirect = false): number {
     this.mappings?.beforeUse(file, offset, offset + target.length);
-    return file.content.readInto(target, offset);
+    return isDirect ? file.content.readDirectlyInto(target, offset) : file.content.readInto(target, offset);
   }
 
   /** In the order of their creation. With the hazard `hashedListings`, in that of a hash, as on ext4. */
@@ -142,32 +167,55 @@ export class Disk {
     return error;
   }
 
-  /** A store into a mapping is no call, so no fault delays or refuses it. It needs no space either. */
+  /** As fallocate(2). */
+  allocate(file: FileNode, allocation: Allocation): TreeError | undefined {
+    const { type, start, end, keepsSize } = allocation;
+    if (this.isSimplified && !keepsSize) return this.resize(file, Math.max(end, file.content.size));
+    const moves = type === "collapse" || type === "insert";
+    const changed = type === "reserve" ? undefined : moves ? wholeFile : pagesAround({ start, end });
+    if (changed) this.mappings?.beforeUse(file, changed.start, changed.end);
+    const error = this.tree.allocate(file, allocation);
+    if (changed) this.mappings?.afterPunch?.(file, changed);
+    if (!keepsSize) this.mappings?.afterResize(file);
+    return error;
+  }
+
+  /** A store into a mapping is no call, so neither a fault nor a full disk delays or refuses it. */
   store(file: FileNode, offset: number, bytes: Uint8Array): void {
     const { timeline, faults, name } = this.#options;
     timeline.note(`store ${name} ${pathOf(file)} at ${offset}`, bytes);
     faults.noteChange(name);
-    this.tree.write(file, offset, bytes);
+    this.tree.store(file, offset, bytes);
   }
 
-  /**
-   * The change that makes durable what the node has now, also from its mappings.
-   *
-   * @param isDataOnly as fdatasync(2)
-   * @param range as msync(2)
-   */
-  syncOf(node: TreeNode, isDataOnly = false, range?: PageRange): Change {
+  /** The change that makes durable what the node has now, also from its mappings. */
+  syncOf(node: TreeNode, { isDataOnly = false, range, handle }: SyncRequest = {}): Change {
     if (node.type === "file") this.mappings?.beforeSync(node);
     const end = this.tree.beginSync(node, {
       isDataOnly: isDataOnly && this.#options.hazards?.includes("narrowSyncs") === true,
       range,
     });
     const call = node.type === "file" ? "sync" : "directorySync";
-    return { call, path: pathOf(node), apply: () => void end(), fail: () => end("failed") };
+    const apply = () => {
+      end();
+      return handle?.takeError();
+    };
+    const fail = (): void => {
+      end("failed");
+      handle?.takeError();
+      if (call === "sync") this.failedSyncs += 1;
+    };
+    return { call, path: pathOf(node), apply, fail };
   }
 
-  begin(change: Change): DiskCall {
-    const pending: DiskCall = { result: undefined, expectedEndNs: 0 };
+  /** For a write with O_SYNC, and for other syncs that a simplified disk extends to the whole file. */
+  syncOfRange(file: FileNode, request: SyncRequest & { readonly range: Range }): Change {
+    return this.syncOf(file, this.isSimplified ? {} : request);
+  }
+
+  /** @param onEnd gets the result, possibly before this returns */
+  begin(change: Change, onEnd?: DiskCall["onEnd"]): DiskCall {
+    const pending: DiskCall = { result: undefined, expectedEndNs: 0, onEnd };
     this.onChange?.(change);
     this.#carryOut(change, pending);
     return pending;
@@ -190,8 +238,10 @@ export class Disk {
         },
         fail: () => fail?.(),
         end: (error) => {
-          if (error !== undefined || next === undefined) pending.result = this.#resultOf(error);
-          else if (generation === this.#generation) this.#carryOut(next(), pending);
+          if (error !== undefined || next === undefined) {
+            pending.result = this.#resultOf(error);
+            pending.onEnd?.(pending.result);
+          } else if (generation === this.#generation) this.#carryOut(next(), pending);
         },
       });
     };

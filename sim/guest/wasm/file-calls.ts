@@ -66,11 +66,15 @@ export class FileCalls {
           open.position = position;
           return memory.set64(at, position);
         }),
-      fd_sync: (fd: number) => this.#withFile(fd, ({ node }) => this.#calls.begin(this.#disk.syncOf(node))),
-      fd_datasync: (fd: number) => this.#withFile(fd, ({ node }) => this.#calls.begin(this.#disk.syncOf(node, true))),
+      fd_sync: (fd: number) =>
+        this.#withFile(fd, ({ node, handle }) => this.#calls.begin(this.#disk.syncOf(node, { handle }))),
+      fd_datasync: (fd: number) =>
+        this.#withFile(fd, ({ node, handle }) =>
+          this.#calls.begin(this.#disk.syncOf(node, { handle, isDataOnly: true })),
+        ),
       fd_filestat_set_size: (fd: number, size: bigint) =>
         this.#withFile(fd, ({ node, isWritable }) =>
-          node.type === "file" && isWritable ? this.#resize(node, Number(size), () => Number(size)) : errno.EINVAL,
+          node.type === "file" && isWritable ? this.#resize(node, Number(size)) : errno.EINVAL,
         ),
       fd_readdir: (fd: number, at: number, length: number, cookie: bigint, countAt: number) =>
         this.#withFile(fd, (open) => {
@@ -130,7 +134,7 @@ export class FileCalls {
     if (open.type === "socket") this.#guest.beforeEffect();
     if (open.type === "listener") return errno.EINVAL;
     if (open.type !== "file") return memory.setCount(countAt, open.write(view));
-    const { node } = open;
+    const { node, handle } = open;
     if (node.type !== "file" || !open.isWritable) return errno.EBADF;
     if (open.position < 0) return errno.EINVAL;
     const startOf = (): number => (open.isAppending ? node.content.size : open.position);
@@ -138,8 +142,9 @@ export class FileCalls {
     if (refusal !== 0) return refusal;
     let bytes = view.subarray(0, this.#disk.fittingBytes(node, startOf(), view.length));
     this.#guest.onFileWrite(fd, pathOf(node), bytes);
+    let offset = 0;
     const apply = () => {
-      const offset = startOf();
+      offset = startOf();
       machine.timeline.note(`at ${offset}`, bytes);
       const error = this.#disk.write(node, offset, bytes);
       if (error === undefined) open.position = offset + bytes.length;
@@ -153,26 +158,28 @@ export class FileCalls {
         this.#disk.changeAtOnce({ call: "write", path: pathOf(node), apply }) || memory.set32(countAt, bytes.length)
       );
     }
-    const next = open.isSynchronous ? () => this.#disk.syncOf(node) : undefined;
+    const sync = () => this.#disk.syncOfRange(node, { handle, range: { start: offset, end: offset + bytes.length } });
+    const next = open.isSynchronous ? sync : undefined;
     const result = this.#calls.begin({ call: "write", path: pathOf(node), apply, next });
     // The guest goes on while the call waits, and may move the bytes.
     if (result >= firstTicket) bytes = Uint8Array.from(view);
     return result || memory.set32(countAt, view.length);
   }
 
-  /** Space after the end of a file is only checked. The disk does not reserve it. */
+  /** The guest names only the end of the range, so all holes before it get blocks. */
   #allocate({ node, isWritable }: OpenFile, end: number, keepsSize: boolean): number {
     if (node.type !== "file" || !isWritable) return errno.EBADF;
-    if (end <= node.content.size) return 0;
-    if (!keepsSize) return this.#resize(node, end, () => Math.max(end, node.content.size));
-    const apply = () => (end - node.content.size > this.#disk.tree.freeBytes ? "ENOSPC" : undefined);
-    return this.#calls.begin({ call: "resize", path: pathOf(node), apply });
+    if (this.#disk.isSimplified && end <= node.content.size) return 0;
+    const apply = () => this.#disk.allocate(node, { type: "reserve", start: 0, end, keepsSize });
+    return (
+      (keepsSize ? 0 : this.#refusalOfEnd(node, end)) ||
+      this.#calls.begin({ call: "resize", path: pathOf(node), apply })
+    );
   }
 
-  /** @param sizeThen the size when the call takes effect */
-  #resize(file: FileNode, sizeBytes: number, sizeThen: () => number): number {
+  #resize(file: FileNode, sizeBytes: number): number {
     if (sizeBytes < 0) return errno.EINVAL;
-    const apply = () => this.#disk.resize(file, sizeThen());
+    const apply = () => this.#disk.resize(file, sizeBytes);
     return this.#refusalOfEnd(file, sizeBytes) || this.#calls.begin({ call: "resize", path: pathOf(file), apply });
   }
 

@@ -42,12 +42,16 @@ export function mappingCalls(guest: Guest, calls: DiskCalls): HostCalls {
       const old = mappings.find(memory, numberAt(slice[0]));
       return old === undefined ? errno.EINVAL : answer(remap(guest, old, numberAt(slice[1]), mayMove !== 0), slice);
     },
-    // It syncs the whole file, which is more than Linux promises.
+    // The guest names no length, so this syncs up to the end of the mapping.
     msync: (at: number, waits: number) => {
       const mapping = mappings.find(memory, at);
       if (at % pageBytes !== 0) return errno.EINVAL;
       if (mapping === undefined) return errno.ENOMEM;
-      return waits && mapping.kind !== "private" ? calls.begin(guest.machine.disk.syncOf(mapping.file)) : 0;
+      const { file, handle, offset, length, kind } = mapping;
+      const range = { start: offset + at - mapping.at, end: offset + length };
+      return waits && kind !== "private"
+        ? calls.begin(guest.machine.disk.syncOfRange(file, { handle, isDataOnly: true, range }))
+        : 0;
     },
   };
 }
@@ -70,7 +74,9 @@ function requestOf(guest: Guest, { fd, offset, length, protection, flags }: MapC
   if (open === undefined) return errno.EBADF;
   const kind = !(protection & protections.write) ? "readOnly" : flags & mapFlags.shared ? "shared" : "private";
   if (!open.isReadable || (kind === "shared" && !open.isWritable)) return errno.EACCES;
-  return open.node.type === "file" ? { memory, file: open.node, offset, length, kind } : errno.ENODEV;
+  return open.node.type === "file"
+    ? { memory, file: open.node, handle: open.handle, offset, length, kind }
+    : errno.ENODEV;
 }
 
 function add(guest: Guest, request: MappingRequest, preferredAt?: number): Mapping | number {
@@ -85,13 +91,13 @@ function add(guest: Guest, request: MappingRequest, preferredAt?: number): Mappi
 
 /** A mapping keeps its address if there is room. Its caller cannot learn that it was cut off, so it must fit. */
 function remap(guest: Guest, old: Mapping, length: number, mayMove: boolean): Mapping | number {
-  const { memory, file, offset, kind, at } = old;
+  const { memory, file, handle, offset, kind, at } = old;
   if (length <= 0) return errno.EINVAL;
   if (length > mappingBytes) return guest.lack(largeMapping);
   if (length > old.sizeBytes && !mayMove) return errno.ENOMEM;
   const kept = kind === "private" ? Uint8Array.from(memory.bytes(at, Math.min(length, old.sizeBytes))) : [];
   mappingsOf(guest.machine.disk).remove(memory, at);
-  const mapping = add(guest, { memory, file, offset, kind, length }, at);
+  const mapping = add(guest, { memory, file, handle, offset, kind, length }, at);
   if (typeof mapping !== "number") memory.all.set(kept, mapping.at);
   return mapping;
 }

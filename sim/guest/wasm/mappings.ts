@@ -7,7 +7,7 @@
  * A store beyond that part is found later, and reaches the disk at once then. Linux may write a page back at any time,
  * so this can hide a loss, but never invents one.
  */
-import type { FileNode } from "../../../scenarios/disk/file-tree.ts";
+import type { FileHandle, FileNode } from "../../../scenarios/disk/file-tree.ts";
 import { pageBytes } from "../../../scenarios/disk/pages.ts";
 import type { Disk, MappedFiles } from "../machine/disk.ts";
 import { heapBytesMax, mappedBytesMax, mappingBytes } from "./instance.ts";
@@ -16,6 +16,8 @@ import type { Memory } from "./memory.ts";
 export interface MappingRequest {
   readonly memory: Memory;
   readonly file: FileNode;
+  /** Of the open file that was mapped. */
+  readonly handle?: FileHandle | undefined;
   /** In the file. A multiple of the page size. */
   readonly offset: number;
   readonly length: number;

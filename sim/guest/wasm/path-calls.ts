@@ -150,7 +150,8 @@ export class PathCalls {
   #addDescriptor(node: TreeNode, access: Access): number {
     const { descriptors } = this.#guest;
     const onClose = (): void => this.#disk.locks.releaseAll(node, [open, descriptors]);
-    const open: OpenFile = { type: "file", node, ...access, position: 0, onClose };
+    const handle = node.type === "file" ? this.#disk.tree.open(node) : undefined;
+    const open: OpenFile = { type: "file", node, handle, ...access, position: 0, onClose };
     return descriptors.add(open);
   }
 

@@ -2,7 +2,7 @@
  * One node: a machine, and the Go process on it. A server adds how that process starts, and what its log means.
  */
 
-import { describeLoss } from "../../../scenarios/disk/file-tree.ts";
+import { describeLoss, type LossKind } from "../../../scenarios/disk/power-loss.ts";
 import type { Activity } from "../../../scenarios/drive/checks/audited.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { keepLine } from "../../../scenarios/drive/line-streams.ts";
@@ -189,7 +189,7 @@ export abstract class GuestNode {
   }
 
   /** @returns what a power loss has destroyed */
-  kill({ powerLoss }: { readonly powerLoss: boolean }): string | undefined {
+  kill({ powerLoss, kind }: { readonly powerLoss: boolean; readonly kind?: LossKind }): string | undefined {
     if (this.process !== undefined) {
       this.process.kill(powerLoss);
       this.#ended(killedBy(powerLoss ? "powerLoss" : "SIGKILL"));
@@ -197,7 +197,7 @@ export abstract class GuestNode {
     if (!powerLoss) return undefined;
     this.stage.network.setPower(this.machine.ip, false);
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
-    return describeLoss(this.machine.disk.tree.losePower(random));
+    return describeLoss(this.machine.disk.tree.losePower(random, kind));
   }
 
   /** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */

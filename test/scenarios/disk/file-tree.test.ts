@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { FileContent } from "../../../scenarios/disk/file-content.ts";
+import type { FileContent } from "../../../scenarios/disk/file-content.ts";
 import { type FileNode, FileTree } from "../../../scenarios/disk/file-tree.ts";
 import type { FileSystemKind } from "../../../scenarios/plan/hazards.ts";
 import { SimRandom } from "../../../sim/random.ts";
@@ -10,6 +10,8 @@ import { logDiskSuite } from "../../contract/log-disk.suite.ts";
 const worstCase = { below: () => 0 };
 const textOf = (content: FileContent): string => Buffer.from(content.read(0, content.size)).toString();
 const newTree = (kind: FileSystemKind): FileTree => new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
+const newContent = (): FileContent => newTree("posix").newFile(0o600).content;
+const losesAll = { kind: "all", random: worstCase } as const;
 
 function addFile(tree: FileTree, name: string, text: string): FileNode {
   const file = tree.newFile(0o600);
@@ -30,14 +32,14 @@ const rename = (tree: FileTree, from: string, to: string) =>
 test("a nearly full disk takes the part of a write that fits, and refuses the next write", () => {
   const tree = newTree("ext4");
   const file = addFile(tree, "log", "12345");
-  tree.freeBytes = 2;
-  expect(tree.fittingBytes(file, 4, 10)).toBe(3);
-  expect(tree.write(file, 4, new Uint8Array(3))).toBeUndefined();
-  expect(tree.write(file, 7, new Uint8Array(tree.fittingBytes(file, 7, 7)))).toBe("ENOSPC");
+  tree.freeBytes = 4_096;
+  expect(tree.fittingBytes(file, 4, 10_000)).toBe(8_188);
+  expect(tree.write(file, 4, new Uint8Array(8_188))).toBeUndefined();
+  expect(tree.write(file, 8_192, new Uint8Array(tree.fittingBytes(file, 8_192, 7)))).toBe("ENOSPC");
 });
 
 test("a full disk tears an append at the end of the file's last block, and frees whole blocks", () => {
-  const tree = new FileTree({ kind: "ext4", blockBytes: 4_096, nowMs: () => 0, nextInode: () => 1 });
+  const tree = new FileTree({ kind: "ext4", nowMs: () => 0, nextInode: () => 1 });
   const file = addFile(tree, "log", "x".repeat(4_000));
   tree.freeBytes = 0;
   expect(tree.fittingBytes(file, 4_000, 1_000)).toBe(96);
@@ -83,7 +85,7 @@ test("a file reads like a plain buffer, and a power loss returns it to its last 
   const resized = (bytes: Buffer, size: number): Buffer => Buffer.concat([bytes, Buffer.alloc(size)], size);
   fc.assert(
     fc.property(fc.array(change), (changes) => {
-      const content = new FileContent();
+      const content = newContent();
       let [current, synced]: [Buffer, Buffer] = [Buffer.alloc(0), Buffer.alloc(0)];
       for (const each of changes) {
         if (each === "sync") {
@@ -99,27 +101,27 @@ test("a file reads like a plain buffer, and a power loss returns it to its last 
         }
       }
       expect(current.equals(content.read(0, 1e6))).toBe(true);
-      content.losePower(worstCase, { losesAll: true });
+      content.losePower(losesAll);
       expect(synced.equals(content.read(0, 1e6))).toBe(true);
     }),
   );
 });
 
 test("a sync does not cover a write that began after it", () => {
-  const content = new FileContent();
+  const content = newContent();
   content.write(0, Buffer.from("early"));
   const endSync = content.beginSync();
   content.write(5, Buffer.from("late"));
   endSync();
-  expect(content.losePower(worstCase, { losesAll: true })).toBe(4);
+  expect(content.losePower(losesAll).lostBytes).toBe(4);
   expect(textOf(content)).toBe("early");
 });
 
 test("a torn write keeps whole sectors", () => {
-  const content = new FileContent();
+  const content = newContent();
   content.write(0, Buffer.alloc(2_000, 1));
-  const values = [0, 1_100];
-  content.losePower({ below: () => values.shift() ?? 0 }, { losesAll: false });
+  const values = [0, 1, 2, 0];
+  content.losePower({ kind: "tail", random: { below: () => values.shift() ?? 0 } });
   expect(content.read(0, 2_000)).toEqual(new Uint8Array(1_024).fill(1));
 });
 
@@ -140,36 +142,36 @@ test.each<[FileSystemKind, "file" | "directory" | "nothing", string]>([
 });
 
 test("the bytes of a failed sync stay readable, and a second sync does not save them", () => {
-  const content = new FileContent();
+  const content = newContent();
   content.write(0, Buffer.from("old"));
   content.beginSync()();
   content.write(0, Buffer.from("newer"));
   content.beginSync()("failed");
   content.beginSync()();
   expect(textOf(content)).toBe("newer");
-  expect(content.losePower({ below: (bound) => bound - 1 }, { losesAll: false })).toBe(5);
+  expect(content.losePower({ kind: "tail", random: { below: (bound) => bound - 1 } }).lostBytes).toBe(5);
   expect(textOf(content)).toBe("old\0\0");
 });
 
 test("after a failed sync, only the pages that are written again become durable", () => {
-  const content = new FileContent();
+  const content = newContent();
   content.write(0, Buffer.alloc(8_192, "a"));
   content.beginSync()("failed");
   content.write(8_191, Buffer.from("b"));
   content.beginSync()();
-  expect(content.losePower(worstCase, { losesAll: true })).toBe(4_096);
+  expect(content.losePower(losesAll).lostBytes).toBe(4_096);
   expect(textOf(content)).toBe(`${"\0".repeat(4_096)}${"a".repeat(4_095)}b`);
 });
 
 test("a file that is never synced writes its oldest changes back", () => {
-  const content = new FileContent();
+  const content = newContent();
   for (let offset = 0; offset < 20_000; offset++) content.write(offset, Uint8Array.of(1));
-  content.losePower(worstCase, { losesAll: true });
+  content.losePower(losesAll);
   expect(content.size).toBe(8_192);
 });
 
 test("a preallocated file takes no memory", () => {
-  const content = new FileContent();
+  const content = newContent();
   content.resize(2 ** 50);
   content.write(2 ** 49, Uint8Array.of(7));
   expect(content.read(2 ** 49 - 1, 3)).toEqual(Uint8Array.of(0, 7, 0));
@@ -256,7 +258,7 @@ test("a sync of one page saves that page, and leaves the order of all other chan
   const steps = fc.array(fc.tuple(fc.constantFrom("write", "write", "resize", "sync"), offset, fc.nat(5_000)));
   fc.assert(
     fc.property(steps, fc.nat(3), fc.boolean(), fc.nat(), (made, page, syncsAll, luck) => {
-      const content = new FileContent();
+      const content = newContent();
       const rangeAt = (at: number) => ({ start: at - (at % 4_096), end: at - (at % 4_096) + 4_096 });
       for (const [position, [step, at, length]] of made.entries()) {
         if (step === "write") content.write(at, new Uint8Array(length).fill(position + 1));
@@ -271,7 +273,7 @@ test("a sync of one page saves that page, and leaves the order of all other chan
       };
       const before = saved();
       content.beginSync(range)();
-      content.losePower({ below: (count) => luck % count }, { losesAll: false });
+      content.losePower({ kind: "tail", random: { below: (count) => luck % count } });
       return saved().equals(before);
     }),
   );

@@ -2,18 +2,22 @@
  * Answers the kernel's requests from the file trees. The root of the mount has one directory for each member. Writes,
  * syncs and changes of names pass through `CallFaults`, which may delay them or make them fail.
  */
+
 import { constants } from "node:os";
+import { allocationOf } from "../../../../scenarios/disk/allocation.ts";
 import { type CallFaults, type FileCall, fileKindOf } from "../../../../scenarios/disk/call-faults.ts";
+import type { Range } from "../../../../scenarios/disk/extents.ts";
 import {
   type DirectoryNode,
+  type FileHandle,
   type FileNode,
   FileTree,
   type Place,
   pathOf,
   type TreeError,
   type TreeNode,
-  usualBlockBytes,
 } from "../../../../scenarios/disk/file-tree.ts";
+import { pagesAround } from "../../../../scenarios/disk/pages.ts";
 import type { FileSystemKind } from "../../../../scenarios/plan/hazards.ts";
 import * as protocol from "./protocol.ts";
 
@@ -28,6 +32,19 @@ interface Known {
   /** The kernel counts the replies that named the id, and forgets it with that count. */
   lookups: number;
 }
+
+/** One open(2) of a regular file. */
+interface Opened {
+  readonly member: string;
+  readonly handle: FileHandle;
+  /**
+   * What each thread has just written with O_SYNC or O_DSYNC. The kernel ends such a call with an ordinary request for a
+   * sync, which has no range.
+   */
+  readonly written: Map<number, Range>;
+}
+
+type OperationOf<Type> = Extract<protocol.Operation, { type: Type }>;
 
 /** Ends a request with an errno. */
 class Refusal extends Error {
@@ -55,14 +72,14 @@ export class FileSystem {
   readonly #ids = new Map<TreeNode, number>();
   /** The entries of each open directory as they were when it was opened, so that removals do not shift them. */
   readonly #listings = new Map<number, readonly (readonly [string, TreeNode])[]>();
+  readonly #opened = new Map<number, Opened>();
   #lastNumber = protocol.rootId;
 
   /** @param onUnsupported called before the refusal of a link, a socket or a pipe */
   constructor(members: readonly string[], kind: FileSystemKind, faults: CallFaults, onUnsupported: OnUnsupported) {
     this.#onUnsupported = onUnsupported;
     this.#faults = faults;
-    const newTree = (): FileTree =>
-      new FileTree({ kind, blockBytes: usualBlockBytes, nowMs: Date.now, nextInode: () => ++this.#lastNumber });
+    const newTree = (): FileTree => new FileTree({ kind, nowMs: Date.now, nextInode: () => ++this.#lastNumber });
     this.#trees = new Map(members.map((member) => [member, newTree()]));
     const tree = newTree();
     for (const [member, { root }] of this.#trees) tree.root.entries.set(member, root);
@@ -76,16 +93,17 @@ export class FileSystem {
   /** Makes the kernel drop its cached names and pages of the member's disk: all its files get new ids. */
   dropCaches(member: string): void {
     for (const [id, known] of this.#known) if (known.member === member) this.#drop(id, known);
+    for (const [number, opened] of this.#opened) if (opened.member === member) this.#close(number, true);
   }
 
   /** Returns the parts of the reply; none if the request needs no reply. */
-  async answer({ unique, id, operation }: protocol.Request): Promise<readonly Uint8Array[]> {
+  async answer({ unique, id, thread, operation }: protocol.Request): Promise<readonly Uint8Array[]> {
     if (operation?.type === "forget") {
       for (const each of operation.counts) this.#forget(each);
       return [];
     }
     try {
-      const body = await this.#carryOut(operation ?? refuse("ENOSYS"), id);
+      const body = await this.#carryOut(operation ?? refuse("ENOSYS"), { id, thread });
       return [protocol.encodeHeader(unique, 0, body.length), body];
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
@@ -93,7 +111,10 @@ export class FileSystem {
     }
   }
 
-  async #carryOut(operation: Exclude<protocol.Operation, { type: "forget" }>, id: number): Promise<Uint8Array> {
+  async #carryOut(
+    operation: Exclude<protocol.Operation, { type: "forget" }>,
+    { id, thread }: Pick<protocol.Request, "id" | "thread">,
+  ): Promise<Uint8Array> {
     if (operation.type === "init") return protocol.encodeInit();
     const known = this.#knownAs(id);
     const { tree, node } = known;
@@ -112,33 +133,41 @@ export class FileSystem {
         if (operation.size !== undefined) await this.#resize(known, operation.size);
         if (operation.mode !== undefined) node.permissions = operation.mode & permissionBits;
         return protocol.encodeAttributes(node);
-      case "allocate":
-        if (operation.flags !== 0) refuse("EOPNOTSUPP");
-        if (operation.end > fileOf(node).content.size) await this.#resize(known, operation.end);
+      case "allocate": {
+        const [file, allocation] = [fileOf(node), allocationOf(operation.mode, operation) ?? refuse("EOPNOTSUPP")];
+        await this.#call(known, "resize", file, () => tree.allocate(file, allocation));
         return nothing;
+      }
+      case "seek":
+        return protocol.encodeOffset(fileOf(node).content.seek(operation.what, operation.offset) ?? refuse("ENXIO"));
       case "statistics":
         return protocol.encodeStatistics({ totalBytes, freeBytes: Math.min(totalBytes, tree.freeBytes) });
       case "open":
-        if (node.type !== "directory") return protocol.encodeOpened(0);
+        if (node.type !== "directory") return this.#open(known, fileOf(node));
         this.#listings.set(++this.#lastNumber, [...node.entries]);
         return protocol.encodeOpened(this.#lastNumber);
       case "list":
         return protocol.encodeListing(this.#listings.get(operation.handle) ?? [], operation);
       case "release":
         this.#listings.delete(operation.handle);
+        this.#close(operation.handle, false);
         return nothing;
-      case "read":
-        return fileOf(node).content.read(operation.offset, operation.length);
+      case "read": {
+        const [{ content }, { offset, length, isDirect }] = [fileOf(node), operation];
+        const bytes = new Uint8Array(length);
+        return bytes.subarray(0, isDirect ? content.readDirectlyInto(bytes, offset) : content.readInto(bytes, offset));
+      }
       case "write":
-        return protocol.encodeWritten(await this.#write(known, operation));
+        return protocol.encodeWritten(await this.#write(known, operation, thread));
       case "sync":
-        await this.#sync(known, operation);
+        await this.#sync(known, operation, thread);
         return nothing;
       case "makeDirectory":
         return this.#add(known, operation.name, tree.newDirectory(operation.mode & permissionBits));
       case "create": {
-        const entry = await this.#add(known, operation.name, tree.newFile(operation.mode & permissionBits));
-        return Buffer.concat([entry, protocol.encodeOpened(0)]);
+        const file = tree.newFile(operation.mode & permissionBits);
+        const entry = await this.#add(known, operation.name, file);
+        return Buffer.concat([entry, this.#open(known, file)]);
       }
       case "link":
         return this.#add(known, operation.name, this.#onSameDisk(known, operation.fileId));
@@ -167,15 +196,34 @@ export class FileSystem {
     return protocol.encodeEntry(this.#idOf(node, known), node);
   }
 
+  #open({ member, tree }: Known, file: FileNode): Buffer {
+    this.#opened.set(++this.#lastNumber, { member, handle: tree.open(file), written: new Map() });
+    return protocol.encodeOpened(this.#lastNumber);
+  }
+
+  #close(number: number, isSilent: boolean): void {
+    this.#opened.get(number)?.handle.close(isSilent);
+    this.#opened.delete(number);
+  }
+
   /** @returns the number of bytes written */
-  async #write(known: Known, { offset, bytes }: { readonly offset: number; readonly bytes: Buffer }): Promise<number> {
+  async #write(
+    known: Known,
+    { handle, offset, bytes, isDirect, syncs }: OperationOf<"write">,
+    thread: number,
+  ): Promise<number> {
     const file = fileOf(known.node);
     let length = 0;
     await this.#call(known, "write", file, () => {
       length = known.tree.fittingBytes(file, offset, bytes.length);
       if (length < bytes.length) this.#faults.noteShortWrite(known.member);
+      if (isDirect) file.content.evict(pagesAround({ start: offset, end: offset + length }));
       return known.tree.write(file, offset, bytes.subarray(0, length));
     });
+    const written = syncs && thread !== 0 ? this.#opened.get(handle)?.written : undefined;
+    // A large write arrives in several requests.
+    const { start, end } = written?.get(thread) ?? { start: offset, end: offset };
+    written?.set(thread, { start: Math.min(start, offset), end: Math.max(end, offset + length) });
     return length;
   }
 
@@ -184,16 +232,16 @@ export class FileSystem {
     return this.#call(known, "resize", file, () => known.tree.resize(file, size));
   }
 
-  #sync(known: Known, how: { readonly isDataOnly: boolean }): Promise<void> {
-    const endSync = known.tree.beginSync(known.node, how);
-    const call = known.node.type === "file" ? "sync" : "directorySync";
-    return this.#call(
-      known,
-      call,
-      known.node,
-      () => void endSync(),
-      () => endSync("failed"),
-    );
+  #sync(known: Known, { handle, isDataOnly }: OperationOf<"sync">, thread: number): Promise<void> {
+    const { tree, node } = known;
+    const opened = this.#opened.get(handle);
+    const endSync = tree.beginSync(node, { isDataOnly, range: opened?.written.get(thread) });
+    opened?.written.delete(thread);
+    const end = (outcome?: "failed") => {
+      endSync(outcome);
+      return opened?.handle.takeError();
+    };
+    return this.#call(known, node.type === "file" ? "sync" : "directorySync", node, end, () => end("failed"));
   }
 
   /** Makes a change, unless a fault makes the call fail. */

@@ -38,17 +38,18 @@ const decoders = {
     }) as const,
   13: (body: Buffer) => ({ type: "link", fileId: numberAt(body, 0), name: nameAt(body, 8) }) as const,
   14: () => ({ type: "open" }) as const,
-  15: (body: Buffer) => ({ type: "read", offset: numberAt(body, 8), length: body.readUInt32LE(16) }) as const,
-  16: (body: Buffer) => ({ type: "write", offset: numberAt(body, 8), bytes: Buffer.from(body.subarray(40)) }) as const,
+  15: (body: Buffer) => ({ type: "read", ...transferOf(body), length: body.readUInt32LE(16) }) as const,
+  16: (body: Buffer) => ({ type: "write", ...transferOf(body), bytes: Buffer.from(body.subarray(40)) }) as const,
   17: () => ({ type: "statistics" }) as const,
   18: (body: Buffer) => ({ type: "release", handle: numberAt(body, 0) }) as const,
-  20: (body: Buffer) => ({ type: "sync", isDataOnly: (body.readUInt32LE(8) & 1) !== 0 }) as const,
+  20: (body: Buffer) =>
+    ({ type: "sync", handle: numberAt(body, 0), isDataOnly: (body.readUInt32LE(8) & 1) !== 0 }) as const,
   26: () => ({ type: "init" }) as const,
   27: () => ({ type: "open" }) as const,
   28: (body: Buffer) =>
     ({ type: "list", handle: numberAt(body, 0), offset: numberAt(body, 8), length: body.readUInt32LE(16) }) as const,
   29: (body: Buffer) => ({ type: "release", handle: numberAt(body, 0) }) as const,
-  30: () => ({ type: "sync", isDataOnly: false }) as const,
+  30: (body: Buffer) => ({ type: "sync", handle: numberAt(body, 0), isDataOnly: false }) as const,
   35: (body: Buffer) => ({ type: "create", mode: body.readUInt32LE(4), name: nameAt(body, 16) }) as const,
   42: (body: Buffer) =>
     ({
@@ -59,7 +60,14 @@ const decoders = {
       })),
     }) as const,
   43: (body: Buffer) =>
-    ({ type: "allocate", end: numberAt(body, 8) + numberAt(body, 16), flags: body.readUInt32LE(24) }) as const,
+    ({
+      type: "allocate",
+      start: numberAt(body, 8),
+      end: numberAt(body, 8) + numberAt(body, 16),
+      mode: body.readUInt32LE(24),
+    }) as const,
+  46: (body: Buffer) =>
+    ({ type: "seek", offset: numberAt(body, 8), what: body.readUInt32LE(16) === 3 ? "data" : "hole" }) as const,
   52: () => ({ type: "getBirth" }) as const,
 };
 export type Operation = ReturnType<(typeof decoders)[keyof typeof decoders]>;
@@ -69,6 +77,8 @@ export interface Request {
   readonly unique: bigint;
   /** The file or directory. */
   readonly id: number;
+  /** The thread that has made the call. 0 if it lies in a namespace that the mount does not see. */
+  readonly thread: number;
   /** Undefined: not implemented. After the reply ENOSYS the kernel does without it. */
   readonly operation: Operation | undefined;
 }
@@ -77,7 +87,23 @@ export interface Request {
 export function decodeRequest(bytes: Buffer): Request {
   const byOpcode: { readonly [opcode: number]: (body: Buffer, id: number) => Operation } = decoders;
   const id = numberAt(bytes, 16);
-  return { unique: bytes.readBigUInt64LE(8), id, operation: byOpcode[bytes.readUInt32LE(4)]?.(bytes.subarray(40), id) };
+  return {
+    unique: bytes.readBigUInt64LE(8),
+    id,
+    thread: bytes.readUInt32LE(32),
+    operation: byOpcode[bytes.readUInt32LE(4)]?.(bytes.subarray(40), id),
+  };
+}
+
+/** What a read and a write have in common. */
+function transferOf(body: Buffer) {
+  const has = (flag: number): boolean => (body.readUInt32LE(32) & flag) !== 0;
+  return {
+    handle: numberAt(body, 0),
+    offset: numberAt(body, 8),
+    isDirect: has(constants.O_DIRECT),
+    syncs: has(constants.O_DSYNC),
+  };
 }
 
 const numberAt = (bytes: Buffer, offset: number): number => Number(bytes.readBigUInt64LE(offset));
@@ -122,6 +148,7 @@ const cachedSeconds = 3_600;
 const blockBytes = 4096;
 const owner = [process.getuid?.() ?? 0, process.getgid?.() ?? 0];
 const sizeOf = (node: TreeNode): number => (node.type === "file" ? node.content.size : blockBytes);
+const sectorsOf = (node: TreeNode): number => (node.type === "file" ? node.content.blocks.sizeBytes : blockBytes) / 512;
 const modeOf = (node: TreeNode): number =>
   (node.type === "file" ? constants.S_IFREG : constants.S_IFDIR) | node.permissions;
 const linksOf = (node: TreeNode): number => (node.type === "file" ? node.links : 1);
@@ -131,7 +158,7 @@ const nanosOf = (ms: number): number => (ms % 1_000) * 1_000_000;
 function attributesOf(node: TreeNode): Field[] {
   const [seconds, nanos] = [secondsOf(node.modifiedMs), nanosOf(node.modifiedMs)];
   return [
-    ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), seconds, seconds, seconds),
+    ...all(8, node.inode, sizeOf(node), sectorsOf(node), seconds, seconds, seconds),
     ...all(4, nanos, nanos, nanos, modeOf(node), linksOf(node), ...owner, 0, blockBytes),
   ];
 }
@@ -150,16 +177,15 @@ export function encodeBirth(node: TreeNode): Buffer {
   return structure(
     288,
     [...all(8, cachedSeconds, 0, 0, 0), ...all(4, basicAndBirth, blockBytes), ...all(8, 0)],
-    [
-      ...all(4, linksOf(node), ...owner, modeOf(node)),
-      ...all(8, node.inode, sizeOf(node), Math.ceil(sizeOf(node) / 512), 0),
-    ],
+    [...all(4, linksOf(node), ...owner, modeOf(node)), ...all(8, node.inode, sizeOf(node), sectorsOf(node), 0)],
     ...[node.modifiedMs, node.bornMs, node.modifiedMs, node.modifiedMs].map(time),
   );
 }
 
 const keepCache = 2;
 export const encodeOpened = (handle: number): Buffer => structure(16, all(8, handle), all(4, keepCache));
+/** The result of lseek(2). */
+export const encodeOffset = (offset: number): Buffer => structure(8, all(8, offset));
 export const encodeWritten = (length: number): Buffer => structure(8, all(4, length));
 
 export function encodeStatistics({ totalBytes, freeBytes }: { totalBytes: number; freeBytes: number }): Buffer {

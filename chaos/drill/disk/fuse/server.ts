@@ -8,7 +8,7 @@
 import { read, writevSync } from "node:fs";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../../scenarios/disk/disk-use.ts";
-import { describeLoss } from "../../../../scenarios/disk/file-tree.ts";
+import { describeLoss, type LossKind } from "../../../../scenarios/disk/power-loss.ts";
 import { seededRandom } from "../../../member/random.ts";
 import { FileSystem } from "./file-system.ts";
 import { decodeRequest, requestBytesMax } from "./protocol.ts";
@@ -21,7 +21,7 @@ export type DiskMessage =
   | { readonly type: "trapped"; readonly id: number; readonly member: string };
 
 const device = 3;
-const [kind, ...members] = process.argv.slice(2);
+const [fileSystemKind, ...members] = process.argv.slice(2);
 const send = (message: DiskMessage): void => void process.send?.(message);
 const uses = new DiskUses();
 const faults = new CallFaults(
@@ -34,7 +34,7 @@ const faults = new CallFaults(
     if (what === "failedAtMs") send({ type: "failed", member, atMs });
   },
 );
-const fileSystem = new FileSystem(members, kind === "ext4" ? kind : "posix", faults, (member, what) =>
+const fileSystem = new FileSystem(members, fileSystemKind === "ext4" ? "ext4" : "posix", faults, (member, what) =>
   send({ type: "unsupported", member, what }),
 );
 
@@ -57,9 +57,9 @@ const commands = {
     fileSystem.treeOf(member).syncAll();
     uses.note(member, "changedAtMs", undefined);
   },
-  losePower(member: string, seed: number): string {
+  losePower(member: string, { seed, kind }: { readonly seed: number; readonly kind: LossKind | undefined }): string {
     fileSystem.dropCaches(member);
-    return describeLoss(fileSystem.treeOf(member).losePower(seededRandom(String(seed))));
+    return describeLoss(fileSystem.treeOf(member).losePower(seededRandom(String(seed)), kind));
   },
 };
 export type DiskCommands = typeof commands;

@@ -43,9 +43,10 @@ function extendedStatusBytes({
   mode,
   owner,
   size,
+  space,
   times: [accessed, modified, changed],
 }: FileStatus): Buffer {
-  const sizes = longs(inode, size, roundUp(size) / 512, 0);
+  const sizes = longs(inode, size, roundUp(space ?? size) / 512, 0);
   const times = [accessed, longs(0, 0), changed, modified];
   return padded(256, ints(0x7ff, pageBytes, 0, 0, links, owner, owner, mode), sizes, ...times, ints(0, 0, 0, device));
 }

@@ -2,48 +2,81 @@
  * The calls for the size, the position and the durability of an open file, and for listing a directory.
  * Source: lseek(2), truncate(2), fallocate(2), fsync(2) and getdents(2).
  */
-import type { PageRange } from "../../../../scenarios/disk/file-content.ts";
+
+import { allocationOf } from "../../../../scenarios/disk/allocation.ts";
+import type { Range } from "../../../../scenarios/disk/extents.ts";
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry, DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { Device, NamedFile, rights } from "../files/entry.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
-import { type Caller, type Calls, each, here, type Waiting } from "../kernel/caller.ts";
+import { type Caller, here, type Waiting } from "../kernel/caller.ts";
 import { cText, longs, padded, roundUp, shorts } from "../linux/bytes.ts";
-import { E, lack } from "../linux/errors.ts";
-import { fileBytesMax } from "./transfers.ts";
+import { E } from "../linux/errors.ts";
+import { fileBytesMax } from "./disk-transfers.ts";
+import { withOldAnswers } from "./old-disk-answers.ts";
 
 const [seekData, seekHole] = [3, 4];
-const keepsSize = 1;
+const advice = { dontNeed: 4, last: 5 } as const;
+const rangeFlags = { waits: 1 | 4, all: 7 } as const;
+/** All flags of memfd_create(2) but those for huge pages, of which the machine has none. */
+const memoryFileFlags = 0x1b;
 
-/** @param sizeThen the size when the call takes effect */
-function resize(caller: Caller, { node, volume: { disk } }: DiskFile, sizeThen: () => number): number | Waiting {
-  if (sizeThen() > fileBytesMax) return E.FBIG;
-  return caller.change(disk, { call: "resize", path: pathOf(node), apply: () => disk.resize(node, sizeThen()) });
+function truncate(caller: Caller, entry: DiskEntry | undefined, size: number): number | Waiting {
+  if (entry?.node.type !== "file" || size < 0) return E.INVAL;
+  if (size > fileBytesMax) return E.FBIG;
+  const [node, { disk }] = [entry.node, entry.volume];
+  return caller.change(disk, { call: "resize", path: pathOf(node), apply: () => disk.resize(node, size) });
 }
 
-const truncate = (caller: Caller, file: OpenFile | number, size: number): number | Waiting =>
-  file instanceof DiskFile && file.isWritable && size >= 0 ? resize(caller, file, () => size) : E.INVAL;
-
-/** Space after the end of a file is only checked. The disk does not reserve it. */
 function allocate(caller: Caller, descriptor: number, mode: number, offset: number, length: number): number | Waiting {
   const [file, end] = [caller.file(descriptor), offset + length];
   if (offset < 0 || length <= 0) return E.INVAL;
   if (!file.isWritable) return E.BADF;
   if (!(file instanceof DiskFile)) return file instanceof NamedFile ? E.NODEV : E.SPIPE;
-  // Some file systems of Linux cannot punch holes either.
-  if (mode & ~keepsSize) return E.OPNOTSUPP;
-  const { content } = file.node;
-  if (end <= content.size) return 0;
-  if (mode & keepsSize) return end - content.size > file.volume.disk.tree.freeBytes ? E.NOSPC : 0;
-  return resize(caller, file, () => Math.max(end, content.size));
+  const [{ node }, { disk }] = [file, file.volume];
+  const allocation = allocationOf(mode | 0, { start: offset, end });
+  if (allocation === undefined) return E.OPNOTSUPP;
+  if (end > fileBytesMax) return E.FBIG;
+  return caller.change(disk, { call: "resize", path: pathOf(node), apply: () => disk.allocate(node, allocation) });
 }
 
 /** Makes the file or directory durable. */
-export function sync(caller: Caller, file: OpenFile, isDataOnly = false, range?: PageRange): number | Waiting {
+export function sync(caller: Caller, file: OpenFile, isDataOnly = false, range?: Range): number | Waiting {
   const entry = diskEntryOf(file);
-  if (entry !== undefined)
-    return caller.change(entry.volume.disk, entry.volume.disk.syncOf(entry.node, isDataOnly, range));
-  return file instanceof NamedFile && !(file instanceof Device) ? 0 : E.INVAL;
+  if (entry === undefined) return file instanceof NamedFile && !(file instanceof Device) ? 0 : E.INVAL;
+  const [{ disk }, handle] = [entry.volume, file instanceof DiskFile ? file.handle : undefined];
+  if (file.flags & O.path && !disk.isSimplified) return E.BADF;
+  return caller.change(disk, disk.syncOf(entry.node, { handle, isDataOnly, range }));
+}
+
+/** It makes nothing durable. A call that waits reports a failed sync, which the next fsync(2) then does not. */
+function syncRange(caller: Caller, descriptor: number, offset: number, length: number, flags: number): number {
+  const file = caller.file(descriptor);
+  if (offset < 0 || length < 0 || flags & ~rangeFlags.all) return E.INVAL;
+  if (!(file instanceof NamedFile) || file instanceof Device) return E.SPIPE;
+  return file instanceof DiskFile && flags & rangeFlags.waits && file.handle.takeError() ? E.IO : 0;
+}
+
+function advise(caller: Caller, descriptor: number, offset: number, length: number, given: number): number {
+  const file = caller.file(descriptor);
+  if (!(file instanceof NamedFile)) return E.SPIPE;
+  if (length < 0 || given >>> 0 > advice.last) return E.INVAL;
+  if (file instanceof DiskFile && given >>> 0 === advice.dontNeed) {
+    const reachesEnd = length === 0 || offset + length === file.node.content.size;
+    file.evict({ start: offset, end: reachesEnd ? fileBytesMax : offset + length });
+  }
+  return 0;
+}
+
+function* syncFileSystem(caller: Caller, descriptor: number): Waiting {
+  const { disk } = caller.machine;
+  if (disk.isSimplified) return yield* syncAll(caller);
+  const file = caller.file(descriptor);
+  const volume = diskEntryOf(file)?.volume;
+  if (volume?.disk !== disk) return 0;
+  const error = yield* syncAll(caller);
+  const earlierError = volume.takeError(file);
+  return error || earlierError;
 }
 
 /** Syncs each file in turn, so each can meet a fault. */
@@ -62,6 +95,12 @@ function seek(caller: Caller, descriptor: number, offset: number, whence: number
   const file = caller.file(descriptor);
   if (!(file instanceof NamedFile)) return E.SPIPE;
   if (file instanceof Device) return 0;
+  if ((whence === seekData || whence === seekHole) && file instanceof DiskFile && !file.volume.disk.isSimplified) {
+    file.volume.copies.beforeUse(file.node, Math.max(0, offset), fileBytesMax);
+    const found = file.node.content.seek(whence === seekData ? "data" : "hole", offset);
+    file.position = found ?? file.position;
+    return found ?? E.NXIO;
+  }
   const { size } = file.status();
   if ((whence === seekData || whence === seekHole) && (offset < 0 || offset >= size)) return E.NXIO;
   const position = [offset, file.position + offset, size + offset, offset, size][whence];
@@ -95,31 +134,39 @@ function list(caller: Caller, descriptor: number, at: number, room: number): num
 }
 
 /** The handlers, by the names of their calls. */
-export const contentCalls: Calls = {
+export const contentCalls = withOldAnswers({
   lseek: (caller, descriptor, offset, whence) => seek(caller, descriptor, offset, whence | 0),
   getdents64: list,
-  ftruncate: (caller, descriptor, size) => truncate(caller, caller.file(descriptor), size),
+  ftruncate(caller, descriptor, size) {
+    const file = caller.file(descriptor);
+    return file.isWritable ? truncate(caller, diskEntryOf(file), size) : E.INVAL;
+  },
   truncate(caller, pathAt, size) {
     const entry = caller.entry(here, caller.path(pathAt));
     if (entry.type !== fileType.file) return entry.type === fileType.directory ? E.ISDIR : E.INVAL;
-    return entry.allows(rights.write) ? truncate(caller, entry.open(O.writeOnly), size) : E.ACCES;
+    return entry.allows(rights.write)
+      ? truncate(caller, entry instanceof DiskEntry ? entry : undefined, size)
+      : E.ACCES;
   },
   fallocate: allocate,
   fsync: (caller, descriptor) => sync(caller, caller.file(descriptor)),
   fdatasync: (caller, descriptor) => sync(caller, caller.file(descriptor), true),
-  syncfs: syncAll,
+  syncfs: syncFileSystem,
   *sync(caller) {
     yield* syncAll(caller);
     return 0;
   },
-  // These promise nothing about a power loss.
-  ...each("fadvise64 readahead sync_file_range", (caller, descriptor) =>
-    caller.file(descriptor) instanceof NamedFile ? 0 : E.SPIPE,
-  ),
+  sync_file_range: syncRange,
+  fadvise64: advise,
+  readahead(caller, descriptor) {
+    const file = caller.file(descriptor);
+    if (!file.isReadable) return E.BADF;
+    return (file.status().mode & fileType.mask) === fileType.file ? 0 : E.INVAL;
+  },
   memfd_create({ kernel, process }, _nameAt, flags) {
     const { memory } = kernel.files;
-    if (flags & ~3) lack("memfd_create with huge pages");
+    if (flags & ~memoryFileFlags) return E.INVAL;
     const node = memory.disk.tree.newFile(0o777);
     return process.add(new DiskFile(new DiskEntry(memory, node), node, O.readWrite), flags & 1 ? O.closeOnExec : 0);
   },
-};
+});

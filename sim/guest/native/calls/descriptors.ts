@@ -1,7 +1,7 @@
 /*
  * The calls that create, copy, control and close descriptors. Source: dup(2), fcntl(2), ioctl(2) and pipe(2).
  */
-
+import { DiskFile } from "../files/disk-files.ts";
 import { O } from "../files/open-file.ts";
 import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Call, Caller, Calls } from "../kernel/caller.ts";
@@ -70,6 +70,7 @@ function fcntl(caller: Caller, descriptor: number, given: number, value: number)
     case commands.setFlags:
       if (value & signalsIo) lack("SIGIO");
       file.flags = (file.flags & ~changeableFlags) | (value & changeableFlags);
+      if (file instanceof DiskFile) file.setDirect((value & O.direct) !== 0);
       return 0;
     case commands.setPipeSize:
     case commands.getPipeSize:

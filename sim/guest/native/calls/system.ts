@@ -110,6 +110,6 @@ export const systemCalls: Calls = {
   ...each("setgroups capset chroot mount umount2 unshare setns sethostname ptrace perf_event_open bpf", () => E.PERM),
 
   // Older kernels and Docker lack these, so programs do without them. rseq would show the real core.
-  ...each("clone3 rseq openat2 pidfd_open pidfd_send_signal io_uring_setup io_setup futex_waitv", () => E.NOSYS),
+  ...each("clone3 rseq openat2 pidfd_open pidfd_send_signal io_uring_setup futex_waitv", () => E.NOSYS),
   ...each("seccomp landlock_create_ruleset name_to_handle_at userfaultfd", () => E.NOSYS),
 };

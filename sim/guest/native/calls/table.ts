@@ -1,11 +1,14 @@
 /*
  * The system calls that a native guest can make. Any other one ends its run without a verdict.
  */
+
 import type { Call, Caller, Waiting } from "../kernel/caller.ts";
 import { after } from "../kernel/time.ts";
 import { callNumber, layout } from "../linux/x86-64.ts";
+import { asyncCalls } from "./async-io.ts";
 import { attributeCalls } from "./attributes.ts";
 import { contentCalls } from "./contents.ts";
+import { copyCalls } from "./copies.ts";
 import { descriptorCalls } from "./descriptors.ts";
 import { futexCalls } from "./futex.ts";
 import { lockCalls } from "./locks.ts";
@@ -29,7 +32,9 @@ export function callTable(): readonly (Call | undefined)[] {
   const calls = {
     ...{
       ...attributeCalls,
+      ...asyncCalls,
       ...contentCalls,
+      ...copyCalls,
       ...descriptorCalls,
       ...futexCalls,
       ...lockCalls,

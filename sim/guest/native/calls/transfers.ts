@@ -1,20 +1,19 @@
 /*
  * The calls that move bytes through any descriptor. Source: read(2), write(2), send(2) and recv(2).
  */
-import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
+
 import { loopbackNs } from "../../machine/net/flow.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { O, type OpenFile } from "../files/open-file.ts";
-import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
+import type { Caller, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
 import { after } from "../kernel/time.ts";
-import { get64, longs, noBytes } from "../linux/bytes.ts";
+import { get64, noBytes } from "../linux/bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
-
-/** The places of a guest's memory that one call reads or fills. */
-type Vectors = readonly (readonly [at: number, length: number])[];
+import { diskWriteOf, isMisaligned, refusalOf, type Transfer, transferFlags, type Vectors } from "./disk-transfers.ts";
+import { withOldAnswers } from "./old-disk-answers.ts";
 
 /** The flags of send(2) and recv(2). */
 export const messageFlags = {
@@ -23,9 +22,7 @@ export const messageFlags = {
 };
 const vectorsMax = 1_024;
 /** A device gives at most this much in one read. */
-const readBytesMax = 2 ** 25;
-/** The largest file of ext4. */
-export const fileBytesMax = 2 ** 44;
+export const readBytesMax = 2 ** 25;
 
 /** Reads an array of `struct iovec`. */
 export function vectorsAt(caller: Caller, at: number, count: number): Vectors {
@@ -114,91 +111,86 @@ export function* send(caller: Caller, file: OpenFile, message: Message, flags: n
   return yield* settled(caller, file, done);
 }
 
-/** @param offset undefined: the file's own position */
-function* read(caller: Caller, descriptor: number, vectors: Vectors, offset?: number): Waiting {
+const messageFlagsOf = ({ flags = 0 }: Transfer): number => (flags & transferFlags.noWait ? messageFlags.dontWait : 0);
+
+/** Reads from any descriptor into the guest's memory. */
+export function* read(caller: Caller, descriptor: number, vectors: Vectors, transfer: Transfer = {}): Waiting {
   const file = caller.file(descriptor);
   const length = Math.min(lengthOf(vectors), file instanceof Device ? readBytesMax : 2 ** 31);
   if (!file.isReadable) return E.BADF;
-  if (length < 0 || (offset ?? 0) < 0) return E.INVAL;
-  let bytes: Uint8Array | number;
-  if (offset !== undefined) bytes = file instanceof NamedFile ? file.readAt(offset, length) : E.SPIPE;
-  else if (length === 0 && !(file instanceof NamedFile)) bytes = noBytes;
-  else if (file instanceof SocketFile) {
-    const message = yield* receive(caller, file, length, 0);
-    if (typeof message === "number") return message;
-    for (const passed of message.files ?? []) passed.release();
-    bytes = message.bytes;
-  } else bytes = yield* caller.until(() => file.read(length), waitFor(caller, file, ""));
+  const hasBytes = file instanceof DiskFile && (transfer.offset ?? file.position) < file.node.content.size;
+  if (length < 0 || (hasBytes && isMisaligned(file, vectors))) return E.INVAL;
+  const bytes = yield* readBytes(caller, file, length, transfer);
   return typeof bytes === "number" ? bytes : scatter(caller, vectors, bytes);
 }
 
-function* write(caller: Caller, descriptor: number, bytes: Buffer, offset?: number): Waiting {
+/** Waits for at most so many bytes of a readable file. */
+export function* readBytes(
+  caller: Caller,
+  file: OpenFile,
+  length: number,
+  transfer: Transfer,
+): Waiting<Uint8Array | number> {
+  const refusal = refusalOf(transfer);
+  if (refusal !== 0) return refusal;
+  if (transfer.offset !== undefined) return file instanceof NamedFile ? file.readAt(transfer.offset, length) : E.SPIPE;
+  if (length === 0 && !(file instanceof NamedFile)) return noBytes;
+  const flags = messageFlagsOf(transfer);
+  if (!(file instanceof SocketFile))
+    return yield* caller.until(() => file.read(length), waitFor(caller, file, "", flags));
+  const message = yield* receive(caller, file, length, flags);
+  if (typeof message === "number") return message;
+  for (const passed of message.files ?? []) passed.release();
+  return message.bytes;
+}
+
+/** Writes from the guest's memory to any descriptor. */
+function write(caller: Caller, descriptor: number, vectors: Vectors, transfer: Transfer = {}): number | Waiting {
+  const only = vectors.length === 1 ? vectors[0] : undefined;
+  const bytes = only === undefined ? gather(caller, vectors) : caller.read(only[0], only[1]);
+  return isMisaligned(caller.file(descriptor), vectors) ? E.INVAL : writeBytes(caller, descriptor, bytes, transfer);
+}
+
+/** Returns the number of bytes that the file has taken. */
+export function* writeBytes(caller: Caller, descriptor: number, bytes: Buffer, transfer: Transfer): Waiting {
   const file = caller.file(descriptor);
-  if (!file.isWritable) return E.BADF;
-  if ((offset ?? 0) < 0) return E.INVAL;
-  if (offset !== undefined && !(file instanceof NamedFile)) return E.SPIPE;
+  const refusal = file.isWritable ? refusalOf(transfer) : E.BADF;
+  if (refusal !== 0) return refusal;
+  if (transfer.offset !== undefined && !(file instanceof NamedFile)) return E.SPIPE;
   const isOnDisk = file instanceof DiskFile;
-  const result = yield* isOnDisk ? writeToDisk(caller, file, bytes, offset) : send(caller, file, { bytes }, 0);
+  const result = yield* isOnDisk
+    ? writeToDisk(caller, file, bytes, transfer)
+    : send(caller, file, { bytes }, messageFlagsOf(transfer));
   const written = { descriptor: descriptor | 0, file, bytes: result < 0 ? bytes : bytes.subarray(0, result) };
   if (result > 0 || isOnDisk) caller.kernel.observer.onWrite(caller.process, written);
   return result;
 }
 
-function* writeToDisk(caller: Caller, file: DiskFile, bytes: Buffer, offset: number | undefined): Waiting {
-  const { node, volume } = file;
-  const { disk } = volume;
-  const startOf = (): number => (file.flags & O.append ? node.content.size : (offset ?? file.position));
-  if (bytes.length === 0) return 0;
-  if (startOf() + bytes.length > fileBytesMax) return E.FBIG;
-  let written = bytes;
-  const apply = () => {
-    const start = startOf();
-    written = bytes.subarray(0, disk.fittingBytes(node, start, bytes.length));
-    if (written.length < bytes.length) disk.noteShortWrite();
-    caller.machine.timeline.note(`at ${start}`, written);
-    const error = disk.write(node, start, written);
-    if (error === undefined && offset === undefined) file.position = start + written.length;
-    return error;
-  };
-  const next = file.flags & O.dataSync ? () => disk.syncOf(node) : undefined;
-  return (yield* caller.change(disk, { call: "write", path: pathOf(node), apply, next })) || written.length;
+function* writeToDisk(caller: Caller, file: DiskFile, bytes: Buffer, transfer: Transfer): Waiting {
+  const change = diskWriteOf(caller, file, bytes, transfer);
+  return typeof change === "number" ? change : (yield* caller.change(file.volume.disk, change)) || change.count();
 }
 
-function* sendFile(caller: Caller, to: number, from: number, offsetAt: number, count: number): Waiting {
-  const [target, source] = [caller.file(to), caller.file(from)];
-  if (!source.isReadable) return E.BADF;
-  const offset = offsetAt === 0 ? undefined : get64(caller.read(offsetAt, 8));
-  if (!(source instanceof NamedFile) || target.flags & O.append || (offset ?? 0) < 0) return E.INVAL;
-  const bytes = source.readAt(offset ?? source.position, Math.min(count, readBytesMax));
-  if (typeof bytes === "number") return E.INVAL;
-  const written = bytes.length === 0 ? 0 : yield* write(caller, to, Buffer.from(bytes));
-  if (written < 0) return written;
-  if (offset === undefined) source.position += written;
-  else caller.write(offsetAt, longs(offset + written));
-  return written;
-}
-
-const writeVectors = (caller: Caller, descriptor: number, at: number, count: number, offset?: number): Waiting =>
-  write(caller, descriptor, gather(caller, vectorsAt(caller, at, count | 0)), offset);
 /** preadv2(2) takes -1 for the file's own position. */
-const givenOffset = (offset: number): number | undefined => (offset === -1 ? undefined : offset);
+const flagged = (offset: number, flags: number): Transfer => ({
+  offset: offset === -1 ? undefined : offset,
+  flags: flags | 0,
+});
 
 /** The handlers, by the names of their calls. */
-export const transferCalls: Calls = {
+export const transferCalls = withOldAnswers({
   read: (caller, descriptor, at, length) => read(caller, descriptor, [[at, length]]),
-  pread64: (caller, descriptor, at, length, offset) => read(caller, descriptor, [[at, length]], offset),
+  pread64: (caller, descriptor, at, length, offset) => read(caller, descriptor, [[at, length]], { offset }),
   readv: (caller, descriptor, at, count) => read(caller, descriptor, vectorsAt(caller, at, count | 0)),
-  preadv: (caller, descriptor, at, count, offset) => read(caller, descriptor, vectorsAt(caller, at, count | 0), offset),
+  preadv: (caller, descriptor, at, count, offset) =>
+    read(caller, descriptor, vectorsAt(caller, at, count | 0), { offset }),
   preadv2: (caller, descriptor, at, count, offset, _high, flags) =>
-    flags | 0 ? E.OPNOTSUPP : read(caller, descriptor, vectorsAt(caller, at, count | 0), givenOffset(offset)),
-  write: (caller, descriptor, at, length) => write(caller, descriptor, caller.read(at, length)),
-  pwrite64: (caller, descriptor, at, length, offset) => write(caller, descriptor, caller.read(at, length), offset),
-  writev: (caller, descriptor, at, count) => writeVectors(caller, descriptor, at, count),
-  pwritev: (caller, descriptor, at, count, offset) => writeVectors(caller, descriptor, at, count, offset),
+    read(caller, descriptor, vectorsAt(caller, at, count | 0), flagged(offset, flags)),
+  write: (caller, descriptor, at, length) => write(caller, descriptor, [[at, length]]),
+  pwrite64: (caller, descriptor, at, length, offset) => write(caller, descriptor, [[at, length]], { offset }),
+  writev: (caller, descriptor, at, count) => write(caller, descriptor, vectorsAt(caller, at, count | 0)),
+  pwritev: (caller, descriptor, at, count, offset) =>
+    write(caller, descriptor, vectorsAt(caller, at, count | 0), { offset }),
   pwritev2: (caller, descriptor, at, count, offset, _high, flags) =>
-    flags | 0 ? E.OPNOTSUPP : writeVectors(caller, descriptor, at, count, givenOffset(offset)),
-  sendfile: sendFile,
-  // Linux gives these errors for files that do not support the calls, and programs then copy the bytes themselves.
-  splice: () => E.INVAL,
-  copy_file_range: () => E.XDEV,
-};
+    write(caller, descriptor, vectorsAt(caller, at, count | 0), flagged(offset, flags)),
+});

@@ -1,7 +1,10 @@
 /*
  * The files of a simulated disk, as a native guest sees them. A guest owns them all, so the owner's permissions apply.
  */
-import { type FileNode, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+
+import type { Range } from "../../../../scenarios/disk/extents.ts";
+import { type FileHandle, type FileNode, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+import { sectorBytes } from "../../../../scenarios/disk/pages.ts";
 import { sizeOf } from "../../machine/descriptors.ts";
 import type { Disk } from "../../machine/disk.ts";
 import type { Lock } from "../../machine/locks.ts";
@@ -14,6 +17,9 @@ import { MappedCopies } from "./mapped-copies.ts";
 import { fileType, guestUser, O, type OpenFile, Watched } from "./open-file.ts";
 import { Pipe, PipeEnd } from "./pipes.ts";
 
+/** The number of the machine's own disk. Other volumes lie in memory. */
+const diskDevice = 1;
+
 /** A disk, and what the processes of one start keep for its files. */
 export class Volume {
   readonly disk: Disk;
@@ -24,11 +30,30 @@ export class Volume {
   /** For each lock that a call waits for, a function that returns the lock in its way. */
   readonly awaitedLocks = new Map<Lock, () => Lock | undefined>();
   readonly #pipes = new Map<TreeNode, Pipe>();
+  /** How many of the disk's failed syncs syncfs(2) has reported: to each open file, and to any. */
+  readonly #knownFailures = new WeakMap<OpenFile, number>();
+  #reportedFailures: number;
 
   constructor(disk: Disk, device: number) {
     this.disk = disk;
     this.device = device;
     this.copies = new MappedCopies(disk);
+    this.#reportedFailures = disk.failedSyncs;
+  }
+
+  /** Notes which failures came before this open file, and returns it. */
+  opened(file: OpenFile): OpenFile {
+    if (this.#reportedFailures > 0) this.#knownFailures.set(file, this.#reportedFailures);
+    return file;
+  }
+
+  /** Returns EIO if a sync of any file has failed, and syncfs(2) has not told this open file yet. Otherwise 0. */
+  takeError(file: OpenFile): number {
+    const { failedSyncs } = this.disk;
+    if ((this.#knownFailures.get(file) ?? 0) === failedSyncs) return 0;
+    this.#knownFailures.set(file, failedSyncs);
+    this.#reportedFailures = failedSyncs;
+    return E.IO;
   }
 
   /** The pipe behind a FIFO. */
@@ -75,6 +100,7 @@ export class DiskEntry implements Entry {
     return {
       ...{ device: this.volume.device, inode: node.inode, mode: this.type | node.permissions, owner: guestUser },
       ...{ links: node.links, size: isDirectory ? pageBytes : sizeOf(node) },
+      space: this.volume.disk.isSimplified ? undefined : this.volume.disk.tree.spaceOf(node),
       times: [
         timeOf(node.bornMs, node.givenAccessNs),
         timeOf(node.modifiedMs, node.givenModifiedNs),
@@ -89,8 +115,8 @@ export class DiskEntry implements Entry {
 
   open(flags: number): OpenFile | number {
     const { node, volume, type } = this;
-    if (node.type !== "file" || flags & O.path) return new NamedFile(this, flags);
-    if (type === fileType.file) return new DiskFile(this, node, flags);
+    if (node.type !== "file" || flags & O.path) return volume.opened(new NamedFile(this, flags));
+    if (type === fileType.file) return volume.opened(new DiskFile(this, node, flags));
     if (type !== fileType.pipe) return E.NXIO;
     const pipe = volume.pipeOf(node);
     const lacksReader = (flags & O.access) === O.writeOnly && flags & O.nonBlocking && !pipe.hasReader;
@@ -115,16 +141,39 @@ export class DiskEntry implements Entry {
 export class DiskFile extends NamedFile {
   readonly volume: Volume;
   readonly node: FileNode;
+  readonly handle: FileHandle;
 
   constructor(entry: DiskEntry, node: FileNode, flags: number) {
     super(entry, flags);
     this.volume = entry.volume;
     this.node = node;
+    this.handle = entry.volume.disk.tree.open(node);
   }
 
-  override readAt(offset: number, length: number): Uint8Array {
+  /** Whether O_DIRECT has an effect. It has none for a file in memory. */
+  get isDirect(): boolean {
+    return (this.flags & O.direct) !== 0 && this.volume.device === diskDevice && !this.volume.disk.isSimplified;
+  }
+
+  /** As F_SETFL. */
+  setDirect(isDirect: boolean): void {
+    if (!this.volume.disk.isSimplified) this.flags = isDirect ? this.flags | O.direct : this.flags & ~O.direct;
+  }
+
+  /** Drops the clean pages within that range from the cache. Linux keeps those that are mapped. */
+  evict(range: Range): void {
+    if (!this.volume.copies.has(this.node)) this.node.content.evict(range);
+  }
+
+  protected override close(isSilent: boolean): void {
+    this.handle.close(isSilent);
+  }
+
+  override readAt(offset: number, length: number): Uint8Array | number {
+    const { isDirect } = this;
+    if (isDirect && length > 0 && offset < this.node.content.size && offset % sectorBytes !== 0) return E.INVAL;
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.node.content.size - offset)));
-    return bytes.subarray(0, this.volume.disk.read(this.node, offset, bytes));
+    return bytes.subarray(0, this.volume.disk.read(this.node, offset, bytes, isDirect));
   }
 
   override mapped(takesStores: boolean): MappedSource {

@@ -3,11 +3,13 @@
  * share. Each write to the file is copied into it. Stores into it are found by comparison: before a call uses the file,
  * and when the processes end. They then are unsynced writes, which a kill keeps and a power loss may not.
  */
+
 import { ftruncateSync, readSync, writeSync } from "node:fs";
+import type { Range } from "../../../../scenarios/disk/extents.ts";
 import type { FileNode } from "../../../../scenarios/disk/file-tree.ts";
 import type { Disk, MappedFiles } from "../../machine/disk.ts";
 import { pageBytes, roundUp } from "../linux/bytes.ts";
-import { type MemoryFile, supervisor } from "../linux/supervisor.ts";
+import { type MemoryFile, must, supervisor } from "../linux/supervisor.ts";
 import { callNumber } from "../linux/x86-64.ts";
 
 interface Copy extends MemoryFile {
@@ -15,6 +17,7 @@ interface Copy extends MemoryFile {
 }
 
 const [seekData, seekHole] = [3, 4];
+const punchHole = 3;
 const zeros = Buffer.alloc(pageBytes);
 const window = Buffer.alloc(64 * pageBytes);
 
@@ -33,6 +36,10 @@ export class MappedCopies implements MappedFiles {
     const copy = this.#copies.get(file) ?? this.#add(file);
     copy.takesStores ||= takesStores;
     return copy.path;
+  }
+
+  has(file: FileNode): boolean {
+    return this.#copies.has(file);
   }
 
   beforeUse(file: FileNode, start: number, end: number): void {
@@ -62,14 +69,36 @@ export class MappedCopies implements MappedFiles {
     if (copy !== undefined) ftruncateSync(copy.descriptor, file.content.size);
   }
 
+  afterPunch(file: FileNode, { start, end }: Range): void {
+    const [copy, { content }] = [this.#copies.get(file), file];
+    const length = Math.min(end, roundUp(content.size)) - start;
+    if (copy === undefined || length <= 0) return;
+    must(supervisor().call(callNumber("fallocate"), copy.descriptor, punchHole, start, length), "fallocate");
+    for (const [offset, page] of content.storedPages()) {
+      if (offset >= start && offset < end) this.afterWrite(file, offset, page.subarray(0, content.size - offset));
+    }
+  }
+
+  /** No call can read the file again. Linux keeps the copy's memory until its last mapping ends. */
+  afterLastUse(file: FileNode): void {
+    const copy = this.#copies.get(file);
+    if (copy === undefined) return;
+    this.#remove(file, copy);
+    this.#disk.tree.discard(file);
+  }
+
   /** Call it when no process is left. */
   close(): void {
-    for (const [file, { descriptor }] of this.#copies) {
+    for (const [file, copy] of this.#copies) {
       if (file.links > 0) this.beforeSync(file);
-      // Node warns if a worker closes a descriptor that Node has not opened.
-      supervisor().call(callNumber("close"), descriptor);
+      this.#remove(file, copy);
     }
-    this.#copies.clear();
+  }
+
+  #remove(file: FileNode, { descriptor }: Copy): void {
+    this.#copies.delete(file);
+    // Node warns if a worker closes a descriptor that Node has not opened.
+    supervisor().call(callNumber("close"), descriptor);
   }
 
   #add(file: FileNode): Copy {

@@ -88,8 +88,7 @@ export class AddressSpace {
   map(tracee: Tracee, request: MapRequest): number {
     const { at: hint, sizeBytes, flags, source, file, offset = 0 } = request;
     const isShared = (flags & mapFlags.shared) !== 0;
-    const descriptor =
-      source === undefined ? -1 : this.#open(tracee, source.path, isShared && file?.isWritable === true);
+    const descriptor = source === undefined ? -1 : this.#open(tracee, source, isShared && file?.isWritable === true);
     const mapAt = (at: number, placement: number): number =>
       tracee.call(
         "mmap",
@@ -166,8 +165,8 @@ export class AddressSpace {
     }
   }
 
-  #open(tracee: Tracee, path: string, isWritable: boolean): number {
-    const key = `${isWritable} ${path}`;
+  #open(tracee: Tracee, { path, identity }: MappedSource, isWritable: boolean): number {
+    const key = `${isWritable} ${path} ${identity}`;
     if (this.#opened?.key === key) return this.#opened.descriptor;
     if (this.#opened !== undefined) tracee.call("close", this.#opened.descriptor);
     const descriptor = must(

@@ -289,7 +289,7 @@ export class Registers {
 export const threadPointerCodes = { set: 0x1002, get: 0x1003 } as const;
 
 /** The flags of open(2) whose values differ between processors. */
-export const ownOpenFlags = { directory: 0o200000, noFollow: 0o400000, largeFile: 0o100000 } as const;
+export const ownOpenFlags = { direct: 0o40000, directory: 0o200000, noFollow: 0o400000, largeFile: 0o100000 } as const;
 
 /** `struct epoll_event` has no padding between its events and its data. */
 export const epollEventBytes = 12;
@@ -302,13 +302,15 @@ export interface FileStatus {
   readonly mode: number;
   readonly owner: number;
   readonly size: number;
+  /** The bytes of its blocks. Absent: its size, in whole pages. */
+  readonly space?: number | undefined;
   /** Access, modification and change, each as a `timespec`. */
   readonly times: readonly [Buffer, Buffer, Buffer];
 }
 
 /** `struct stat`. */
-export function statusBytes({ device, inode, links, mode, owner, size, times }: FileStatus): Buffer {
-  const sizes = longs(0, size, pageBytes, roundUp(size) / 512);
+export function statusBytes({ device, inode, links, mode, owner, size, space, times }: FileStatus): Buffer {
+  const sizes = longs(0, size, pageBytes, roundUp(space ?? size) / 512);
   return padded(144, longs(device, inode, links), ints(mode, owner, owner, 0), sizes, ...times);
 }
 

@@ -1,0 +1,144 @@
+/*
+ * The kinds of power loss, which writes each kind tries to keep, and the report of what was lost. The rules of the file
+ * system have the last word; README.md lists them.
+ */
+import { assert, type Random, unreachable } from "../../core/index.ts";
+import { pageBytes, sectorBytes } from "./pages.ts";
+
+/**
+ * What a power loss takes of the unsynced changes. Only the last two kinds use random numbers.
+ *
+ * - "all": everything.
+ * - "data": all writes. The changes of names, and the sizes that a call has set, stay.
+ * - "allButLast": the same, but the last write of each file stays. It shows a missing sync before a commit record.
+ * - "tail": the changes of names after a random point, and the writes of each file after another.
+ * - "pages": the changes of names after a random point, and any pages or sectors.
+ */
+export const lossKinds = ["all", "data", "allButLast", "tail", "pages"] as const;
+export type LossKind = (typeof lossKinds)[number];
+
+/** The random numbers of a power loss. */
+export type LossRandom = Pick<Random, "below">;
+
+const weights: { readonly [Kind in LossKind]: number } = { all: 3, data: 1, allButLast: 2, tail: 2, pages: 2 };
+
+/** The kind of a power loss whose caller has chosen none. */
+export function someLossKind(random: LossRandom): LossKind {
+  const weighted = lossKinds.flatMap((kind) => Array<LossKind>(weights[kind]).fill(kind));
+  const kind = weighted[random.below(weighted.length)];
+  assert(kind !== undefined, "a random number lies below its bound");
+  return kind;
+}
+
+/**
+ * Chooses the time up to which changes stay that reach the disk in order.
+ *
+ * @param times of the changes that may be lost, ascending
+ */
+export function someCut(kind: LossKind, random: LossRandom, times: readonly number[]): number {
+  const keepsAll = kind === "data" || kind === "allButLast";
+  const keptCount = kind === "all" ? 0 : keepsAll ? times.length : random.below(times.length + 1);
+  return (times[keptCount] ?? Number.POSITIVE_INFINITY) - 1;
+}
+
+const sectorsPerPage = pageBytes / sectorBytes;
+/** A set of the sectors of a page has one bit for each. The lowest bit is the first sector. */
+export const allSectors = 2 ** sectorsPerPage - 1;
+
+interface WrittenPage {
+  readonly start: number;
+  readonly time: number;
+}
+
+/** Chooses the sectors that reach the disk, for the unsynced versions of a file's pages in the order of their writes. */
+export function someSectors<Page extends WrittenPage>(
+  kind: LossKind,
+  random: LossRandom,
+  pages: readonly Page[],
+): ReadonlyMap<Page, number> {
+  const kept = new Map<Page, number>();
+  const keep = (whole: readonly Page[]): void => {
+    for (const page of whole) kept.set(page, allSectors);
+  };
+  const keepSomePrefix = (versions: readonly Page[], tornSectors: number): void => {
+    const count = random.below(versions.length + 1);
+    const torn = versions[count];
+    keep(versions.slice(0, count));
+    if (torn !== undefined && tornSectors !== 0) kept.set(torn, tornSectors);
+  };
+  switch (kind) {
+    case "all":
+    case "data":
+      return kept;
+    case "allButLast":
+      keep(pages.filter(({ time }) => time === pages.at(-1)?.time));
+      return kept;
+    case "tail":
+      keepSomePrefix(pages, random.below(2) === 0 ? 0 : 2 ** random.below(sectorsPerPage) - 1);
+      return kept;
+    case "pages":
+      for (const versions of versionsByPage(pages)) {
+        // A page with many versions would otherwise almost never keep its oldest or its newest.
+        const fate = random.below(3);
+        if (fate === 1) keep(versions);
+        if (fate === 2) keepSomePrefix(versions, random.below(allSectors));
+      }
+      return kept;
+    default:
+      return unreachable(kind);
+  }
+}
+
+function versionsByPage<Page extends WrittenPage>(pages: readonly Page[]): Iterable<readonly Page[]> {
+  const groups = new Map<number, Page[]>();
+  for (const page of pages) {
+    const group = groups.get(page.start) ?? [];
+    group.push(page);
+    groups.set(page.start, group);
+  }
+  return groups.values();
+}
+
+/** What one file has lost. */
+export interface FileLoss {
+  /** The bytes of written pages that are gone, or have an older value again. */
+  readonly lostBytes: number;
+  /** A page has survived that was written after a lost one. */
+  readonly isReordered: boolean;
+  /** A call of truncate(2) or fallocate(2) is undone. */
+  readonly losesLayout: boolean;
+}
+
+/** What a disk has lost. */
+export interface PowerLoss {
+  readonly kind: LossKind;
+  /** By the path of each file that has lost something. */
+  readonly files: ReadonlyMap<string, FileLoss>;
+  /** The paths whose creation, renaming or removal was undone. */
+  readonly lostNames: readonly string[];
+}
+
+const pathsShownMax = 3;
+
+/** For example "120 unsynced bytes of /data/log are lost". */
+export function describeLoss({ files, lostNames }: PowerLoss): string {
+  const pathsWith = (flag: "isReordered" | "losesLayout"): readonly string[] =>
+    [...files].flatMap(([path, loss]) => (loss[flag] ? [path] : []));
+  const bytes = [...files].flatMap(([path, { lostBytes }]) =>
+    lostBytes > 0 ? [`${lostBytes} unsynced bytes of ${path}`] : [],
+  );
+  const lost = [
+    ...listed("", bytes),
+    ...listed("the unsynced changes of the size or the blocks of ", pathsWith("losesLayout")),
+    ...listed("the unsynced changes of the names ", lostNames),
+  ];
+  if (lost.length === 0) return "no file changes";
+  const kept = listed("but the disk has bytes that were written later to ", pathsWith("isReordered"));
+  return [`${lost.join(" and ")} are lost`, ...kept].join(", ");
+}
+
+/** One phrase, or none for an empty list. */
+function listed(introduction: string, items: readonly string[]): readonly string[] {
+  const rest = items.length > pathsShownMax ? [`${items.length - pathsShownMax} more`] : [];
+  return items.length === 0 ? [] : [introduction + [...items.slice(0, pathsShownMax), ...rest].join(", ")];
+}

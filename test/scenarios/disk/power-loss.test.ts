@@ -1,0 +1,303 @@
+/*
+ * Checks the rules of scenarios/disk/README.md. The oracle keeps a plain copy of all files and names after each call,
+ * and asks which of these copies can explain what a power loss has left.
+ */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { assert } from "../../../core/index.ts";
+import { Extents } from "../../../scenarios/disk/extents.ts";
+import { type FileNode, FileTree, pathOf } from "../../../scenarios/disk/file-tree.ts";
+import { describeLoss, type LossKind, lossKinds } from "../../../scenarios/disk/power-loss.ts";
+import { type FileSystemKind, fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { forAll } from "../../kit/for-all.ts";
+
+const [sector, page, pagesMax] = [512, 4_096, 6];
+const upTo = (count: number): number[] => [...Array(count).keys()];
+const sized = (bytes: Buffer, size: number): Buffer => Buffer.concat([bytes], size);
+const bytesOf = ({ content }: FileNode): Buffer => Buffer.from(content.read(0, content.size));
+
+const names = ["a", "b", "c"];
+const offsets = fc.oneof(fc.nat(3 * page), fc.constantFrom(0, page, 2 * page));
+const calls = fc.record({
+  type: fc.constantFrom(
+    ...(["write", "write", "write", "write", "write", "truncate", "punch", "rewrite"] as const),
+    ...(["fsync", "fdatasync", "msync", "syncDirectory", "rename", "remove"] as const),
+  ),
+  name: fc.constantFrom("a", "a", ...names),
+  other: fc.constantFrom(...names),
+  start: offsets,
+  length: offsets.map((length) => length || 1),
+});
+type Call = typeof calls extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** The state after one call. */
+interface Moment {
+  readonly names: Map<string, FileNode>;
+  readonly bytes: Map<FileNode, Buffer>;
+  /** What the call has done to which file. */
+  readonly did: "write" | "truncate" | "replace" | "other";
+  readonly file?: FileNode;
+  /** The pages of that file which it has synced. */
+  readonly synced?: readonly number[];
+}
+
+/** Makes each call on a tree and on plain buffers. */
+class Recording {
+  readonly tree: FileTree;
+  readonly moments: Moment[] = [];
+  /** The last moment at which a sync has covered the names. */
+  namesSyncedAt = 0;
+  readonly #names = new Map<string, FileNode>();
+  readonly #bytes = new Map<FileNode, Buffer>();
+  readonly #kind: FileSystemKind;
+
+  constructor(kind: FileSystemKind) {
+    this.#kind = kind;
+    this.tree = new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
+    this.#note({ did: "other" });
+  }
+
+  bytesAt(time: number, file: FileNode): Buffer {
+    return this.moments.at(time)?.bytes.get(file) ?? Buffer.alloc(0);
+  }
+
+  make(call: Call): void {
+    const [{ tree }, { type, name, other, start, length }] = [this, call];
+    const [directory, end, file] = [tree.root, start + length, this.#fileNamed(name)];
+    const old = this.bytesAt(-1, file);
+    if (type === "write") {
+      const value = this.moments.length;
+      tree.write(file, start, Buffer.alloc(length, value));
+      this.#bytes.set(file, sized(old, Math.max(old.length, end)).fill(value, start, end));
+      this.#note({ did: "write", file });
+    } else if (type === "truncate") {
+      tree.resize(file, start);
+      this.#bytes.set(file, sized(old, start));
+      this.#note({ did: "truncate", file });
+    } else if (type === "punch") {
+      tree.allocate(file, { type, start, end, keepsSize: true });
+      this.#bytes.set(file, sized(sized(old, pagesMax * page).fill(0, start, end), old.length));
+      this.#note({ did: "write", file });
+    } else if (type === "rewrite") {
+      this.make({ ...call, type: "truncate", start: 0 });
+      this.make({ ...call, type: "write" });
+      tree.open(file).close();
+      this.#note({ did: "replace", file });
+    } else if (type === "rename" || type === "remove") {
+      this.#names.delete(name);
+      const did = type === "rename" && this.#names.has(other) ? "replace" : "other";
+      if (type === "remove") tree.remove({ directory, name });
+      else {
+        tree.rename({ from: { directory, name }, to: { directory, name: other } });
+        this.#names.set(other, file);
+      }
+      this.#note({ did, file });
+    } else this.#sync(call, file);
+    expect(bytesOf(file).equals(this.bytesAt(-1, file))).toBe(true);
+  }
+
+  #sync({ type, start, length }: Call, file: FileNode): void {
+    const isOfFile = type !== "syncDirectory";
+    const range = type === "msync" ? { start, end: start + length } : undefined;
+    this.tree.beginSync(isOfFile ? file : this.tree.root, { isDataOnly: isOfFile && type !== "fsync", range })();
+    if (!isOfFile || (type === "fsync" && this.#kind === "ext4")) this.namesSyncedAt = this.moments.length;
+    const synced = upTo(pagesMax).filter((index) => !range || (index * page < range.end && (index + 1) * page > start));
+    if (isOfFile) this.#note({ did: "other", file, synced });
+    else this.#note({ did: "other" });
+  }
+
+  #fileNamed(name: string): FileNode {
+    const file = this.#names.get(name) ?? this.tree.newFile(0o600);
+    if (file.links > 0) return file;
+    this.tree.add({ directory: this.tree.root, name }, file);
+    this.#names.set(name, file);
+    this.#note({ did: "other" });
+    return file;
+  }
+
+  #note(call: Omit<Moment, "names" | "bytes">): void {
+    this.moments.push({ ...call, names: new Map(this.#names), bytes: new Map(this.#bytes) });
+  }
+}
+
+/** Whether the rules allow the present content of a file. @param journalEnd only ext4 has a journal */
+function isAllowed(recording: Recording, file: FileNode, journalEnd: number | undefined): boolean {
+  const { moments } = recording;
+  const [found, times] = [bytesOf(file), upTo(moments.length)];
+  const sizeAt = (time: number): number => recording.bytesAt(time, file).length;
+  const lastTime = (holds: (moment: Moment, time: number) => unknown): number =>
+    Math.max(
+      0,
+      moments.findLastIndex((moment, time) => moment.file === file && holds(moment, time)),
+    );
+  const lastInJournal = (what: Moment["did"]): number =>
+    lastTime(({ did }, time) => did === what && time <= (journalEnd ?? 0));
+  const syncedAt = (at: number): number =>
+    Math.max(
+      lastInJournal("replace"),
+      lastTime(({ synced }) => synced?.includes(Math.floor(at / page))),
+    );
+
+  const sizedAt = Math.max(
+    Math.min(...upTo(pagesMax).map((index) => syncedAt(index * page))),
+    lastInJournal("truncate"),
+  );
+  const sizes = times.slice(sizedAt, Math.max(sizedAt, journalEnd ?? times.length) + 1).map(sizeAt);
+  const isTorn = found.length % (journalEnd === undefined ? sector : page) === 0;
+  if (
+    !sizes.includes(found.length) &&
+    !(isTorn && found.length > Math.min(...sizes) && found.length < Math.max(...sizes))
+  )
+    return false;
+
+  /** Under ext4, a size that only writes have produced proves that their data has arrived. */
+  const appendedAt = (at: number): number => {
+    const isPlain =
+      lastTime(({ did, synced }) => did === "truncate" || (synced && synced.length < pagesMax)) <= sizedAt;
+    if (journalEnd === undefined || !isPlain || at < sizeAt(sizedAt) || at >= found.length) return 0;
+    return times.findIndex((time) => time >= sizedAt && sizeAt(time) >= Math.min(found.length, at + sector));
+  };
+  return upTo((pagesMax * page) / sector).every((index) => {
+    const at = index * sector;
+    const part = found.subarray(at, at + sector);
+    const versionAt = (time: number): Buffer => recording.bytesAt(time, file).subarray(at, at + sector);
+    const candidates = times.slice(Math.max(syncedAt(at), appendedAt(at)));
+    // A sync of a hole does not store the size.
+    const isComplete = candidates.some((time) =>
+      versionAt(time)
+        .subarray(part.length)
+        .every((byte) => byte === 0),
+    );
+    // A later truncation may have cleared the end of the sector.
+    const isVersion = (time: number): boolean =>
+      times
+        .slice(time)
+        .some((later) => sized(versionAt(time).subarray(0, versionAt(later).length), part.length).equals(part));
+    return isComplete && candidates.some(isVersion);
+  });
+}
+
+forAll(
+  [
+    fc.constantFrom(...fileSystemKinds),
+    fc.array(calls, { maxLength: 20, size: "max" }),
+    fc.constantFrom(...lossKinds),
+    fc.nat(),
+  ],
+  { numRuns: 1_000 },
+)(
+  "a power loss leaves a state that the file system allows, and reports each changed file",
+  (system, made, kind, seed) => {
+    const recording = new Recording(system);
+    for (const call of made) recording.make(call);
+    const { tree, moments, namesSyncedAt } = recording;
+    const loss = tree.losePower(new SimRandom(seed), kind);
+    const files = [...tree.root.entries.values()].filter((node) => node.type === "file");
+    const earliest = kind === "data" || kind === "allButLast" ? moments.length - 1 : namesSyncedAt;
+    const explains = (moment: Moment, time: number): boolean =>
+      time >= earliest &&
+      names.every((name) => moment.names.get(name) === tree.root.entries.get(name)) &&
+      files.every((file) => isAllowed(recording, file, system === "ext4" ? time : undefined));
+    expect(moments.some(explains)).toBe(true);
+    for (const file of files) {
+      const [isChanged, reported] = [!bytesOf(file).equals(recording.bytesAt(-1, file)), loss.files.get(pathOf(file))];
+      if (!reported?.losesLayout) expect(reported !== undefined).toBe(isChanged);
+    }
+    for (const name of names) {
+      if (moments.at(-1)?.names.get(name) !== tree.root.entries.get(name)) expect(loss.lostNames).toContain(`/${name}`);
+    }
+  },
+);
+
+/** A synced file with these pages, each of which is full of one letter. */
+function syncedFile(kind: FileSystemKind, letters: string) {
+  const tree = new FileTree({ kind, nowMs: () => 0, nextInode: () => 1 });
+  const file = tree.newFile(0o600);
+  const put = (index: number, letter: string) => tree.write(file, index * page, Buffer.alloc(page, letter));
+  tree.add({ directory: tree.root, name: "db" }, file);
+  for (const [index, letter] of [...letters].entries()) put(index, letter);
+  tree.syncAll();
+  const text = (): string => String(bytesOf(file).filter((_, at) => at % page === 0)).replaceAll("\0", "0");
+  return { tree, file, put, text };
+}
+
+test.each<[FileSystemKind, LossKind, string, string]>([
+  ["ext4", "all", "ab", "ab"],
+  ["ext4", "data", "ab", "ab"],
+  ["ext4", "allButLast", "ab", "aY"],
+  ["ext4", "tail", "ab", "XY Xb ab"],
+  ["ext4", "pages", "ab", "XY Xb aY ab"],
+  ["ext4", "pages", "", " X XY"],
+  ["posix", "pages", "", " 0 00 0Y X X0 XY"],
+])("on %s, the kind %s leaves of X and Y over '%s' exactly '%s'", (system, kind, before, states) => {
+  const found = upTo(150).map((seed) => {
+    const { tree, put, text } = syncedFile(system, before);
+    put(0, "X");
+    put(1, "Y");
+    tree.losePower(new SimRandom(seed), kind);
+    return text();
+  });
+  expect([...new Set(found)].sort().join(" ")).toBe(states);
+});
+
+test("the report says that a commit record has overtaken its data", () => {
+  const { tree, put } = syncedFile("ext4", "r");
+  put(1, "D");
+  put(0, "R");
+  expect(describeLoss(tree.losePower(new SimRandom(1), "allButLast"))).toBe(
+    "4096 unsynced bytes of /db are lost, but the disk has bytes that were written later to /db",
+  );
+});
+
+test("the report names a truncation that is undone", () => {
+  const { tree, file, text } = syncedFile("ext4", "ab");
+  tree.resize(file, 0);
+  const report = describeLoss(tree.losePower(new SimRandom(1), "all"));
+  expect([text(), report]).toEqual(["ab", "the unsynced changes of the size or the blocks of /db are lost"]);
+});
+
+test("each open file learns once of a failed sync, and a later one only if no other has", () => {
+  const { tree, file, put } = syncedFile("ext4", "a");
+  const early = tree.open(file);
+  put(0, "X");
+  tree.beginSync(file)("failed");
+  const late = tree.open(file);
+  expect([early, early, late, late].map((handle) => handle.takeError())).toEqual(["EIO", undefined, "EIO", undefined]);
+  expect(tree.open(file).takeError()).toBeUndefined();
+});
+
+test("a discarded file keeps its bytes while a power loss can bring it back", () => {
+  const { tree, file, text } = syncedFile("ext4", "a");
+  const discard = (): void => {
+    assert(tree.remove({ directory: tree.root, name: "db" }) === undefined, "the file has its name");
+    tree.discard(file);
+  };
+  discard();
+  tree.losePower(new SimRandom(1), "all");
+  tree.syncAll();
+  expect(text()).toBe("a");
+  discard();
+  tree.syncAll();
+  expect(text()).toBe("");
+});
+
+forAll([fc.array(fc.tuple(fc.constantFrom("add", "remove", "shift"), fc.nat(30), fc.nat(30)))])(
+  "extents hold the offsets of a plain set",
+  (steps) => {
+    const extents = new Extents();
+    let plain: number[] = [];
+    for (const [step, start, end] of steps) {
+      const range = upTo(end).slice(start);
+      if (step === "shift") {
+        extents.shift({ from: start, to: end });
+        plain = plain.flatMap((at) => (at >= start ? [at + end - start] : at < end ? [at] : []));
+      } else {
+        extents[step]({ start, end });
+        plain = [...plain.filter((at) => !range.includes(at)), ...(step === "add" ? range : [])];
+      }
+    }
+    const gaps = extents.gapsIn({ start: 5, end: 25 }).flatMap(({ start, end }) => upTo(end).slice(start));
+    expect([extents.sizeBytes, gaps]).toEqual([plain.length, upTo(25).filter((at) => at >= 5 && !plain.includes(at))]);
+  },
+);
