@@ -31,4 +31,5 @@ export const errno = {
   EPERM: 63,
   EPIPE: 64,
   ESPIPE: 70,
+  ETIMEDOUT: 73,
 } as const;

@@ -56,12 +56,12 @@ export function bsdCalls({ descriptors, machine, memory, beforeEffect }: Guest):
       return store(addressAt, socket, taken.from) || taken.bytes.length;
     }),
     set_option: on(GuestSocket, (socket, level, option, value) => {
-      socket.options.set(`${level}/${option}`, value);
+      socket.setOption(`${level}/${option}`, value);
       return 0;
     }),
     get_option: on(GuestSocket, (socket, level, option) => {
       const name = `${level}/${option}`;
-      return name === options.error ? socket.takeError() : Math.max(0, socket.options.get(name) ?? 0);
+      return name === options.error ? socket.takeError() : Math.max(0, socket.getOption(name));
     }),
     unix_number: (at: number, length: number) => machine.network.localNames.numberOf(memory.text(at, length)),
     unix_name: (number: number, at: number, size: number) =>

@@ -12,6 +12,11 @@ export const loopback = 0x7f00_0001;
 export const loopback6 = 0x7fff_ffff;
 
 export const isLoopback = (ip: number): boolean => ip >>> 24 === 127;
+/** Whether it is the address of a group. */
+export const isMulticast = (ip: number): boolean => ip >>> 28 === 14;
+/** Whether it stands for all machines. They share a subnet with a prefix of 16 bits. */
+export const isBroadcast = (ip: number, machine: number): boolean =>
+  ip === 0xffff_ffff || ip === (machine | 0xffff) >>> 0;
 export const ipText = (ip: number): string => [24, 16, 8, 0].map((shift) => (ip >>> shift) & 255).join(".");
 
 const covers = (bound: number, ip: number): boolean => bound === ip || (bound === anyIp && ip !== loopback6);
@@ -25,6 +30,13 @@ export interface Binding {
   readonly isShared?: boolean;
 }
 
+/** Whether two sockets cannot have these bindings at the same time. */
+export const collide = (one: Binding, other: Binding): boolean =>
+  one.port === other.port &&
+  one.machine === other.machine &&
+  !(one.isShared && other.isShared) &&
+  one.ips.some((ip) => other.ips.some((otherIp) => covers(ip, otherIp) || covers(otherIp, ip)));
+
 /** The bound ports of one protocol. */
 export class Ports<Owner> {
   readonly #bound = new Map<number, readonly { readonly binding: Binding; readonly owner: Owner }[]>();
@@ -34,11 +46,8 @@ export class Ports<Owner> {
     return this.#on(port).length > 0;
   }
 
-  isFree({ machine, ips, port, isShared }: Binding): boolean {
-    const overlaps = (other: number): boolean => ips.some((ip) => covers(ip, other) || covers(other, ip));
-    return this.#on(port).every(
-      ({ binding }) => binding.machine !== machine || (isShared && binding.isShared) || !binding.ips.some(overlaps),
-    );
+  isFree(wanted: Binding): boolean {
+    return !this.#on(wanted.port).some(({ binding }) => collide(wanted, binding));
   }
 
   /** Returns the function that frees the port. */
@@ -58,6 +67,13 @@ export class Ports<Owner> {
     return this.#on(port).find(
       ({ binding }) => (machine ?? binding.machine) === binding.machine && binding.ips.some((it) => covers(it, ip)),
     );
+  }
+
+  /** All owners on that machine that get a packet for a group. */
+  findAll(machine: number, { ip, port }: Address): readonly Owner[] {
+    return this.#on(port)
+      .filter(({ binding }) => binding.machine === machine && binding.ips.some((it) => covers(it, ip)))
+      .map(({ owner }) => owner);
   }
 
   #on(port: number) {

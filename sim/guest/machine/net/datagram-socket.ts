@@ -3,8 +3,8 @@
  */
 
 import { errno } from "../errno.ts";
-import { type Address, anyIp, type Binding, loopback } from "./addresses.ts";
-import { families, GuestSocket } from "./guest-socket.ts";
+import { type Address, anyIp, type Binding, isBroadcast, isLoopback, isMulticast, loopback } from "./addresses.ts";
+import { families, GuestSocket, options } from "./guest-socket.ts";
 import type { Datagram } from "./network.ts";
 import { readable } from "./socket.ts";
 
@@ -82,8 +82,41 @@ export class DatagramSocket extends GuestSocket {
     }
     const to = { ip: ip || loopback, port };
     const datagram = { from: this.#sourceFor(to), to, bytes: Uint8Array.from(bytes) };
-    this.machine.network.send(this.machine.ip, datagram, this.peer && this.#refused);
+    const { network, ip: own } = this.machine;
+    if (isMulticast(ip)) {
+      const staysInside = isLoopback(this.getOption(options.multicastInterface) || datagram.from.ip);
+      const loops = staysInside || this.options.get(options.multicastLoop) !== 0;
+      network.sendToAll(own, datagram, (target) => (target === own ? loops : !staysInside));
+    } else if (this.#isBroadcast(ip)) {
+      if (!this.getOption(options.broadcast)) return -errno.EACCES;
+      network.sendToAll(own, datagram, () => true);
+    } else network.send(own, datagram, this.peer && this.#refused);
     return bytes.length;
+  }
+
+  /** A socket joins a group once for each interface, and one membership stands for all of them. */
+  join(group: number): void {
+    const { network, ip: machine } = this.machine;
+    this.leave(group);
+    network.memberships = [...network.memberships, { machine, group, socket: this }];
+  }
+
+  /** @param group absent: all groups */
+  leave(group?: number): void {
+    const { network } = this.machine;
+    network.memberships = network.memberships.filter((it) => it.socket !== this || it.group !== (group ?? it.group));
+  }
+
+  protected override get sharesPort(): boolean {
+    return super.sharesPort || (this.obeysLimits && this.getOption(options.reuseAddress) !== 0);
+  }
+
+  protected override mayBind(ip: number): boolean {
+    return super.mayBind(ip) || (this.obeysLimits && (isMulticast(ip) || this.#isBroadcast(ip)));
+  }
+
+  #isBroadcast(ip: number): boolean {
+    return this.obeysLimits && isBroadcast(ip, this.machine.ip);
   }
 
   read(target: Uint8Array): number {
@@ -104,11 +137,13 @@ export class DatagramSocket extends GuestSocket {
   close(): void {
     this.onReady = () => undefined;
     this.#free?.();
+    this.leave();
   }
 
   #sourceFor(to: Address): Address {
     if (this.address === undefined) this.bind({ ip: anyIp, port: 0 });
-    return this.machine.network.sourceOf(this.machine.ip, to, this.address);
+    const source = this.machine.network.sourceOf(this.machine.ip, to, this.address);
+    return super.mayBind(source.ip) ? source : { ip: this.machine.ip, port: source.port };
   }
 
   readonly #receive = (datagram: Datagram): void => {

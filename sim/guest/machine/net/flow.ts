@@ -5,6 +5,7 @@
 import { nsPerUs, type Timeline } from "../timeline.ts";
 import type { HeldPackets, Link } from "./link.ts";
 import type { Arrival, Carrier } from "./socket.ts";
+import type { Path } from "./tcp-timers.ts";
 
 /** The time of a packet within one machine. */
 export const loopbackNs = 20 * nsPerUs;
@@ -38,6 +39,19 @@ export class Flow implements HeldPackets {
   constructor(options: FlowOptions) {
     this.#options = options;
     this.connection = { name: options.name, openedNs: options.timeline.nowNs };
+  }
+
+  /** The path of a connection with these two directions. */
+  static pathOf(...flows: readonly [Flow, Flow]): Path {
+    return {
+      isBroken: () => flows.some((flow) => flow.#options.link?.stops(flow)),
+      watch(onChange) {
+        for (const flow of flows) flow.#options.link?.watchers.add(onChange);
+        return () => {
+          for (const flow of flows) flow.#options.link?.watchers.delete(onChange);
+        };
+      },
+    };
   }
 
   readonly carry: Carrier = (arrive, bytes, isRest = false) => {

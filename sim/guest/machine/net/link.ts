@@ -50,6 +50,8 @@ export class Link {
   settings: LinkSettings;
   /** How often a cut or a lag has stopped packets. */
   stoppedPackets = 0;
+  /** They run after each change that may stop or release a connection. */
+  readonly watchers = new Set<() => void>();
   readonly #options: LinkOptions;
   readonly #random: Random;
   #state: "open" | Blockage = "open";
@@ -70,6 +72,7 @@ export class Link {
 
   block(how: Blockage): void {
     if (this.#state !== "cut") this.#state = how;
+    this.#notify();
   }
 
   /** Holds back that share of the connections that are open now, until the link heals. */
@@ -77,12 +80,14 @@ export class Link {
     const sinceNs = this.#options.timeline.nowNs;
     const random = this.#random.fork(`lag/${sinceNs}`);
     this.#lags.push(({ name, openedNs }) => openedNs < sinceNs && random.fork(name).below(100) < percent);
+    this.#notify();
   }
 
   /** A receiver without power gets no datagrams. TCP repeats its packets until the power is back. */
   setReceiverPower(isOn: boolean): void {
     this.#isReceiverOff = !isOn;
     if (isOn && this.#state === "open") this.#release();
+    this.#notify();
   }
 
   /** The held packets arrive in later events. So does a long backlog of a limited rate, which could take minutes. */
@@ -94,6 +99,11 @@ export class Link {
     for (const packets of this.#queued) packets.hurry(timeline.nowNs + backlogNsMax);
     this.#queued.clear();
     this.#busyUntilNs = Math.min(this.#busyUntilNs, timeline.nowNs + backlogNsMax);
+    this.#notify();
+  }
+
+  #notify(): void {
+    for (const watcher of this.watchers) watcher();
   }
 
   #release(): void {
@@ -110,12 +120,19 @@ export class Link {
 
   /** Returns true if the packets must wait. The link then delivers or loses them later. */
   holds(packets: HeldPackets): boolean {
-    const { connection } = packets;
-    const lags = connection !== undefined && this.#lags.some((holdsBack) => holdsBack(connection));
-    if (this.#state === "open" && !this.#isReceiverOff && !lags) return false;
-    if (this.#state === "cut" || lags) this.stoppedPackets += 1;
+    if (!this.stops(packets)) return false;
+    if (this.#state === "cut" || this.#isLagging(packets)) this.stoppedPackets += 1;
     if (!this.#held.has(packets)) this.#held.set(packets, this.#options.timeline.nowNs);
     return true;
+  }
+
+  /** Whether such packets would have to wait now. */
+  stops(packets: HeldPackets): boolean {
+    return this.#state !== "open" || this.#isReceiverOff || this.#isLagging(packets);
+  }
+
+  #isLagging({ connection }: HeldPackets): boolean {
+    return connection !== undefined && this.#lags.some((holdsBack) => holdsBack(connection));
   }
 
   noteSent(packets: HeldPackets): void {

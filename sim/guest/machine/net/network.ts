@@ -7,8 +7,19 @@ import type { Hazard } from "../../../../scenarios/plan/hazards.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
-import { type Address, anyIp, type Binding, ipText, isLoopback, loopback, loopback6, Ports } from "./addresses.ts";
+import {
+  type Address,
+  anyIp,
+  type Binding,
+  ipText,
+  isLoopback,
+  isMulticast,
+  loopback,
+  loopback6,
+  Ports,
+} from "./addresses.ts";
 import { Flow, loopbackNs, type Tap } from "./flow.ts";
+import { HeldPorts } from "./held-ports.ts";
 import { Link, type LinkSettings } from "./link.ts";
 import { LocalNames } from "./local-names.ts";
 import { type End, type Listener, readable, Socket } from "./socket.ts";
@@ -23,6 +34,13 @@ export interface Datagram {
   readonly from: Address;
   readonly to: Address;
   readonly bytes: Uint8Array;
+}
+
+/** A socket has joined a group of multicast. */
+interface Membership {
+  readonly machine: number;
+  readonly group: number;
+  readonly socket: object;
 }
 
 export interface NetworkOptions {
@@ -46,6 +64,8 @@ export class Network {
   readonly listeners = new Ports<Listener>();
   readonly datagramPorts = new Ports<(datagram: Datagram) => void>();
   readonly localNames = new LocalNames();
+  readonly heldPorts = new HeldPorts();
+  memberships: readonly Membership[] = [];
   /** In the format of /etc/hosts. No other name exists. */
   hostsFile = "127.0.0.1 localhost\n";
   readonly #options: NetworkOptions;
@@ -78,6 +98,7 @@ export class Network {
 
   /** With the hazard `silentPowerLoss`, a machine without power answers no other machine with a name. */
   setPower(machine: number, isOn: boolean): void {
+    if (!isOn) this.heldPorts.forget(machine);
     if (!this.#has("silentPowerLoss")) return;
     for (const from of this.#hosts) this.#linkOf(from, machine)?.setReceiverPower(isOn);
   }
@@ -111,19 +132,36 @@ export class Network {
     const name = `${client.ip}:${client.port}`;
     const { timeline, random } = this.#options;
     const onLoss = (): void => near.abort();
-    const endOf = (address: Address, name: string, [from, to]: readonly [number, number], tap?: Tap): End => ({
-      ...{ address, later: timeline.later },
-      carry: new Flow({ timeline, name, link: this.#linkOf(from, to), tap, onLoss }).carry,
-      splits: this.#has("shortReads") && this.#hosts.has(to) ? random.fork(`splits/${name}`) : undefined,
+    const request = new Flow({
+      timeline,
+      name: `${name}>`,
+      link: this.#linkOf(machine, target),
+      tap: taps?.request,
+      onLoss,
+    });
+    const response = new Flow({
+      timeline,
+      name: `${name}<`,
+      link: this.#linkOf(target, machine),
+      tap: taps?.response,
+      onLoss,
+    });
+    const path = Flow.pathOf(request, response);
+    const endOf = (address: Address, { carry, connection }: Flow, to: number): End => ({
+      address,
+      carry,
+      path,
+      later: timeline.later,
+      splits: this.#has("shortReads") && this.#hosts.has(to) ? random.fork(`splits/${connection.name}`) : undefined,
       awaitsProbes: this.#has("silentPowerLoss") && this.#hosts.has(to),
     });
     const isClient = !this.#hosts.has(machine);
     const isAdmitted = !isClient || this.#ofClients !== undefined;
-    const near = Socket.connect(
-      endOf(client, `${name}>`, [machine, target], taps?.request),
-      endOf(server, `${name}<`, [target, machine], taps?.response),
-      (socket) => isAdmitted && offer(socket, this.listeners.find(target, server)?.owner),
-    );
+    const listener = () => (isAdmitted ? this.listeners.find(target, server)?.owner : undefined);
+    const near = Socket.connect(endOf(client, request, target), endOf(server, response, machine), {
+      isFull: () => isFull(listener()),
+      accept: (socket) => offer(socket, listener()),
+    });
     if (isClient) this.#ofClients?.push(near);
     return near;
   }
@@ -157,6 +195,20 @@ export class Network {
       if (receive !== undefined) receive(datagram);
       else if (onRefused !== undefined) this.#carryDatagram(this.#linkOf(target, machine), 0, onRefused);
     });
+  }
+
+  /** Multicast and broadcast. Each machine gets its copy over its own link. @param reaches chooses the machines */
+  sendToAll(machine: number, datagram: Datagram, reaches: (target: number) => boolean): void {
+    const { from, to, bytes } = datagram;
+    this.#options.timeline.note(`${from.ip}:${from.port} to ${to.ip}:${to.port}`, bytes);
+    for (const target of [...this.#hosts].filter(reaches)) {
+      this.#carryDatagram(this.#linkOf(machine, target), bytes.length, () => {
+        const receivers = this.datagramPorts.findAll(target, to);
+        // As with IP_MULTICAST_ALL, one member opens the group for the other sockets of its machine.
+        if (isMulticast(to.ip) && !this.memberships.some((it) => it.machine === target && it.group === to.ip)) return;
+        for (const receive of receivers) receive(datagram);
+      });
+    }
   }
 
   /** The address from which a machine sends to that one. */
@@ -211,6 +263,9 @@ function listenOn(ports: Ports<Listener>, binding: Binding, ip: number): Listene
   const free = ports.bind(binding, listener);
   return listener;
 }
+
+const isFull = (listener: Listener | undefined): boolean =>
+  listener?.backlogMax !== undefined && listener.backlog.length > listener.backlogMax;
 
 /** Returns false if there is no listener. */
 function offer(socket: Socket, listener: Listener | undefined): boolean {

@@ -1,15 +1,22 @@
 /*
  * One end of a TCP connection: an ordered stream with a window, a half-close and resets.
  */
-import type { Random } from "../../../../core/index.ts";
+
+import { assert, type Random } from "../../../../core/index.ts";
 import type { Later } from "../../../../scenarios/later.ts";
 import { errno } from "../errno.ts";
+import type { Timeline } from "../timeline.ts";
 import type { Address } from "./addresses.ts";
+import { type Path, type TcpLimits, TcpTimers } from "./tcp-timers.ts";
 
 export const readable = 1;
 export const writable = 2;
 /** The bytes that may be on their way or unread. Linux's buffers have about this size. */
 const windowBytes = 1 << 20;
+/** Linux takes a whole segment, however small a buffer is. The first one on its loopback device has this size. */
+const segmentBytes = 32_741;
+/** Linux doubles this pause between two requests. A longer one would count against the server's time for a recovery. */
+const connectAgainMs = 1_000;
 /** A write of this size is always split. A smaller one is split less often, but at least once in ten times. */
 const alwaysSplitBytes = 1 << 16;
 /** Half of all splits fall into so many bytes at the beginning of a write, where a header is. */
@@ -37,6 +44,8 @@ export interface Listener {
   readonly type: "listener";
   readonly address: Address;
   readonly backlog: Socket[];
+  /** A request that finds more connections in the backlog gets no answer. Absent: no limit. */
+  backlogMax?: number;
   onReady: (mode: number) => void;
   close(isSilent?: boolean): void;
 }
@@ -59,6 +68,21 @@ export interface End {
   readonly splits?: Random | undefined;
   /** After a power loss it only answers packets. Absent: it resets its connection by itself. */
   readonly awaitsProbes?: boolean;
+  /** Absent: it is no end of TCP. */
+  readonly path?: Path;
+}
+
+/** Handles the request for a connection at the server's machine. */
+interface Acceptor {
+  isFull(): boolean;
+  /** Returns false if no process listens. */
+  accept(socket: Socket): boolean;
+}
+
+/** SO_SNDBUF and SO_RCVBUF. Undefined: Linux would let that buffer grow. */
+interface Buffers {
+  readonly sendBytes: number | undefined;
+  readonly receiveBytes: number | undefined;
 }
 
 export class Socket implements Channel {
@@ -72,11 +96,20 @@ export class Socket implements Channel {
   keepsAlive: () => boolean = () => true;
   /** Called when the socket becomes readable or writable. */
   onReady: (mode: number) => void = () => undefined;
+  /** Called before another byte becomes the urgent one. */
+  onUrgent: () => void = () => undefined;
   readonly #carry: Carrier;
   readonly #end: End;
   #peer: Socket = this;
   #inbox: Uint8Array[] = [];
   #unreadBytes = 0;
+  #takenBytes = 0;
+  /** The position of the newest urgent byte in the stream that it receives. */
+  #urgentAt = -1;
+  #bytesInFlight = 0;
+  #sendBufferBytes = Number.POSITIVE_INFINITY;
+  #receiveBufferBytes = Number.POSITIVE_INFINITY;
+  #timers: TcpTimers | undefined;
   #hasEnd = false;
   #isClosed = false;
   #isPair = false;
@@ -89,21 +122,24 @@ export class Socket implements Channel {
     this.#end = end;
   }
 
-  /**
-   * Returns the end of the client.
-   *
-   * @param accept runs when the request arrives. Returns false if no process listens
-   */
-  static connect(client: End, server: End, accept: (socket: Socket) => boolean): Socket {
+  /** Returns the end of the client. */
+  static connect(client: End, server: End, acceptor: Acceptor): Socket {
     const [near, far] = [new Socket(client), new Socket(server)];
     near.#peer = far;
     far.#peer = near;
     near.status = errno.EINPROGRESS;
-    near.#carry(() => {
+    const request = (): void => {
+      if (near.status === errno.ETIMEDOUT) return;
+      if (acceptor.isFull()) {
+        near.#timers?.noteIgnored();
+        client.later(connectAgainMs, () => near.isConnecting && !near.#isClosed && near.#carry(request));
+        return;
+      }
       far.#carry(() => near.#setStatus(isAccepted ? 0 : errno.ECONNREFUSED));
-      const isAccepted = accept(far);
+      const isAccepted = acceptor.accept(far);
       far.#isClosed = !isAccepted;
-    });
+    };
+    near.#carry(request);
     return near;
   }
 
@@ -120,13 +156,42 @@ export class Socket implements Channel {
     return this.#peer.address;
   }
 
+  /** From now on, the connection can time out. Call it again after each change of the limits. */
+  limitTime(timeline: Timeline, limits: () => TcpLimits): void {
+    const { path } = this.#end;
+    if (path === undefined || (this.status !== 0 && !this.isConnecting)) return;
+    this.#timers ??= new TcpTimers(this, timeline, path, limits);
+    this.#timers.update();
+  }
+
+  limitBuffers({ sendBytes, receiveBytes }: Buffers): void {
+    const blocked = [this, this.#peer].filter((end) => !end.hasRoom);
+    if (sendBytes !== undefined) this.#sendBufferBytes = Math.max(sendBytes, segmentBytes);
+    if (receiveBytes !== undefined) this.#receiveBufferBytes = Math.max(receiveBytes, 2 * segmentBytes);
+    for (const end of blocked) if (end.hasRoom) end.onReady(writable);
+  }
+
+  /** Gives up the connection. Its bytes in flight never arrive, and its peer is not told. */
+  timeOut(): void {
+    assert(
+      !this.#isClosed && (this.status === 0 || this.isConnecting),
+      "only an open connection times out",
+      this.status,
+    );
+    this.#rests = "missing";
+    this.#setStatus(errno.ETIMEDOUT);
+    this.#vanish();
+  }
+
   /** Copies the bytes. Returns how many it took, or a negative error number. */
   write(bytes: Uint8Array): number {
     const peer = this.#peer;
     if (this.status !== 0 || (this.#isPair && peer.#isClosed)) return -errno.EPIPE;
-    if (peer.#unreadBytes >= windowBytes) return -errno.EAGAIN;
-    const copy = Buffer.from(bytes.subarray(0, windowBytes - peer.#unreadBytes));
+    if (!this.hasRoom) return -errno.EAGAIN;
+    const copy = Buffer.from(bytes.subarray(0, this.#roomBytes));
     peer.#unreadBytes += copy.length;
+    this.#bytesInFlight += copy.length;
+    this.#timers?.noteSent();
     const splitAt = this.#end.splits && splitPointOf(copy.length, this.#end.splits);
     if (splitAt === undefined) this.#send(copy, false);
     else {
@@ -138,6 +203,9 @@ export class Socket implements Channel {
 
   #send(bytes: Uint8Array, isRest: boolean): void {
     const arrive = (): boolean => {
+      if (this.#bytesInFlight >= this.#sendBufferBytes) this.#peer.#carry(() => this.onReady(writable));
+      this.#bytesInFlight -= bytes.length;
+      assert(this.#bytesInFlight >= 0, "each byte arrives at most once", this.#bytesInFlight);
       if (isRest && this.#rests === "dropped") this.#rests = "missing";
       return this.#rests !== "missing" && this.#peer.#receive(bytes);
     };
@@ -162,7 +230,8 @@ export class Socket implements Channel {
     if (first === undefined) return undefined;
     if (first.length <= bytesMax) this.#inbox.shift();
     else this.#inbox[0] = first.subarray(bytesMax);
-    const wasFull = this.#unreadBytes >= windowBytes;
+    const wasFull = this.#peer.isWindowFull;
+    this.#takenBytes += Math.min(first.length, bytesMax);
     this.#unreadBytes -= Math.min(first.length, bytesMax);
     // The update of the window travels like any packet, so it does not pass a blocked link.
     if (wasFull) this.#carry(() => this.#peer.onReady(writable));
@@ -176,7 +245,47 @@ export class Socket implements Channel {
 
   /** Whether a write would find room in the window. */
   get hasRoom(): boolean {
-    return this.#peer.#unreadBytes < windowBytes;
+    return this.#roomBytes > 0;
+  }
+
+  /** Whether it can send more only after its peer has read. */
+  get isWindowFull(): boolean {
+    return this.#freeWindowBytes <= 0;
+  }
+
+  get hasBytesInFlight(): boolean {
+    return this.#bytesInFlight > 0;
+  }
+
+  get isConnecting(): boolean {
+    return this.status === errno.EINPROGRESS;
+  }
+
+  get #freeWindowBytes(): number {
+    const peer = this.#peer;
+    return Math.min(windowBytes, this.#sendBufferBytes + peer.#receiveBufferBytes) - peer.#unreadBytes;
+  }
+
+  get #roomBytes(): number {
+    return Math.min(this.#freeWindowBytes, this.#sendBufferBytes - this.#bytesInFlight);
+  }
+
+  /** As `write`, but the last byte is urgent. Its receiver learns that just before the byte arrives. */
+  writeUrgent(bytes: Uint8Array): number {
+    const peer = this.#peer;
+    const at = peer.#takenBytes + peer.#unreadBytes + bytes.length - 1;
+    if (bytes.length <= this.#roomBytes) {
+      this.#carry(() => {
+        peer.onUrgent();
+        peer.#urgentAt = at;
+      });
+    }
+    return this.write(bytes);
+  }
+
+  /** The bytes that are to be read before the urgent one. Negative if there is none. */
+  get bytesBeforeUrgent(): number {
+    return this.#urgentAt - this.#takenBytes;
   }
 
   /** Whether no further bytes will arrive. */
@@ -193,6 +302,7 @@ export class Socket implements Channel {
   end(): void {
     const peer = this.#peer;
     this.#carry(() => {
+      if (peer.status === errno.ETIMEDOUT) return peer.#reset();
       peer.#hasEnd = this.#rests !== "missing";
       peer.onReady(readable);
     });
@@ -202,6 +312,7 @@ export class Socket implements Channel {
   close(isSilent = false): void {
     const hasUnreadBytes = this.#inbox.length > 0;
     this.#discard();
+    if (this.status === errno.ETIMEDOUT) return;
     if (isSilent || hasUnreadBytes) this.#rests = "dropped";
     if (this.#isPair) this.#closePair();
     else if (isSilent) this.#vanish();
@@ -212,6 +323,7 @@ export class Socket implements Channel {
   /** As a close after SO_LINGER with no time. */
   closeWithReset(): void {
     this.#discard();
+    if (this.status === errno.ETIMEDOUT) return;
     this.#rests = "dropped";
     this.#reset();
   }
@@ -220,7 +332,7 @@ export class Socket implements Channel {
     const [peer, { later, awaitsProbes }] = [this.#peer, this.#end];
     const probe = (): void => (awaitsProbes ? peer.#carry(() => this.#reset()) : this.#reset());
     // A peer that waits for the window would never send. Its probes of the window meet a reset.
-    if (peer.isProbing || this.#unreadBytes >= windowBytes) probe();
+    if (peer.isProbing || peer.isWindowFull) probe();
     else if (!awaitsProbes || peer.keepsAlive()) later(keepAliveMs, probe);
   }
 
@@ -232,6 +344,7 @@ export class Socket implements Channel {
   #discard(): void {
     this.#isClosed = true;
     this.#inbox = [];
+    this.#timers?.stop();
     this.onReady = () => undefined;
   }
 
@@ -241,11 +354,12 @@ export class Socket implements Channel {
   }
 
   #receive(bytes: Uint8Array): boolean {
-    if (this.#isClosed) {
+    if (this.#isClosed || this.status === errno.ETIMEDOUT) {
       this.#reset();
       return false;
     }
     this.#inbox.push(bytes);
+    this.#timers?.noteReceived();
     this.onReady(readable);
     return true;
   }
@@ -256,6 +370,8 @@ export class Socket implements Channel {
 
   #setStatus(status: number): void {
     if (this.status === 0 || this.status === errno.EINPROGRESS) this.status = status;
+    if (status === 0) this.#timers?.update();
+    else this.#timers?.stop();
     this.onReady(readable | writable);
   }
 }

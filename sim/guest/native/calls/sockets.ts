@@ -2,15 +2,19 @@
  * The calls for sockets. No guest ever gets a real one. Source: socket(2), sendmsg(2), recvmsg(2) and cmsg(3).
  */
 import { DiskEntry } from "../files/disk-files.ts";
-import { fileType, O, type OpenFile } from "../files/open-file.ts";
+import { fileType, O } from "../files/open-file.ts";
 import { Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { get64, ints, longs, noBytes, padded, roundUp } from "../linux/bytes.ts";
-import { E, lack, Refusal } from "../linux/errors.ts";
+import { timeBytes } from "../kernel/time.ts";
+import { get64, ints, longs, noBytes } from "../linux/bytes.ts";
+import { E, Refusal } from "../linux/errors.ts";
 import { RouteSocket } from "../sockets/interfaces.ts";
-import { TcpSocket, UdpSocket } from "../sockets/internet.ts";
 import { type LocalNames, LocalSocket } from "../sockets/local.ts";
+import { refusalOfOption } from "../sockets/option-rules.ts";
 import { family, type Message, option, SocketFile, type SocketKind, socketType } from "../sockets/socket-file.ts";
+import { TcpSocket } from "../sockets/tcp.ts";
+import { UdpSocket } from "../sockets/udp.ts";
+import { filesIn, receivedControl } from "./control-messages.ts";
 import { create } from "./names.ts";
 import { gather, lengthOf, messageFlags, receive, scatter, send, settled, vectorsAt, waitFor } from "./transfers.ts";
 
@@ -28,8 +32,10 @@ const header = {
   size: 56,
 } as const;
 const countedHeaderBytes = 64;
-/** The header of SCM_RIGHTS has a length, this level and this type. */
-const [passedFiles, controlHeaderBytes] = [ints(1, 1), 16];
+/** net.core.somaxconn. */
+const backlogMax = 4_096;
+/** MSG_FASTOPEN, which net.ipv4.tcp_fastopen may forbid. */
+const fastOpen = 0x2000_0000;
 
 /** A socket outlives the call that has made it, so it asks the kernel for the current caller. */
 function localNamesOf(kernel: Kernel, callerOf: () => Caller): LocalNames {
@@ -51,7 +57,12 @@ function localNamesOf(kernel: Kernel, callerOf: () => Caller): LocalNames {
 
 function newSocket(caller: Caller, ownFamily: number, flags: number, protocol: number): SocketFile {
   const { machine, kernel, process } = caller;
-  const kind: SocketKind = { family: ownFamily | 0, type: flags & 15, protocol: protocol | 0 };
+  const kind: SocketKind = {
+    family: ownFamily | 0,
+    type: flags & 15,
+    protocol: protocol | 0,
+    isLenient: machine.version < 3,
+  };
   const isStream = kind.type === socketType.stream;
   if (kind.family === family.local) {
     const names = localNamesOf(kernel, () =>
@@ -106,32 +117,27 @@ function* accept(caller: Caller, descriptor: number, at: number, lengthAt: numbe
 function* connect(caller: Caller, descriptor: number, at: number, length: number): Waiting {
   const [socket, address] = [socketOf(caller, descriptor), addressAt(caller, at, length)];
   const first = yield* settled(caller, socket, socket.connect(address));
-  if ((first !== E.INPROGRESS && first !== E.ALREADY) || socket.flags & O.nonBlocking) return first;
+  if (![E.INPROGRESS, E.ALREADY, E.AGAIN].includes(first) || socket.flags & O.nonBlocking) return first;
   const attempt = (): number => {
     const result = socket.connect(address);
     return result === E.ALREADY ? E.AGAIN : result;
   };
   return yield* caller.until<number>(attempt, {
     ...waitFor(caller, socket, option.sendTimeout),
-    onTimeout: E.INPROGRESS,
+    onTimeout: first === E.AGAIN ? E.AGAIN : E.INPROGRESS,
   });
 }
 
-/** The files of SCM_RIGHTS. Control messages of other levels are only hints. */
-function filesIn(caller: Caller, control: Buffer): readonly OpenFile[] | undefined {
-  const files: OpenFile[] = [];
-  for (let at = 0; at + controlHeaderBytes <= control.length; at += roundUp(get64(control, at), 8)) {
-    const end = at + get64(control, at);
-    if (end < at + controlHeaderBytes || end > control.length) throw new Refusal(E.INVAL);
-    if (control.readInt32LE(at + 8) !== 1) continue;
-    if (!control.subarray(at + 8, at + controlHeaderBytes).equals(passedFiles)) lack("credentials in a message");
-    for (let next = at + controlHeaderBytes; next + 4 <= end; next += 4)
-      files.push(caller.file(control.readInt32LE(next)));
-  }
-  return files.length > 0 ? files : undefined;
+/** Returns the name of that option. @param value undefined for getsockopt(2) @throws Refusal */
+function checkedOption({ kind }: SocketFile, level: number, number: number, value?: Buffer): string {
+  const name = `${level | 0}/${number | 0}`;
+  const refusal = kind.isLenient ? 0 : refusalOfOption(kind, name, value);
+  if (refusal !== 0) throw new Refusal(refusal);
+  return name;
 }
 
 function sendWith(caller: Caller, socket: SocketFile, message: Message, flags: number): Waiting {
+  if (flags & fastOpen && socket instanceof TcpSocket && !socket.kind.isLenient) throw new Refusal(E.OPNOTSUPP);
   if (!(flags & messageFlags.urgent)) return send(caller, socket, message, flags);
   if (!(socket instanceof TcpSocket)) throw new Refusal(E.OPNOTSUPP);
   return send(caller, socket, { ...message, isUrgent: true }, flags);
@@ -143,7 +149,7 @@ function sendMessage(caller: Caller, descriptor: number, at: number, flags: numb
   const message = {
     bytes: gather(caller, vectorsAt(caller, get64(given, header.vectors), get64(given, header.vectorCount))),
     address: nameBytes === 0 ? undefined : addressAt(caller, get64(given, header.name), nameBytes),
-    files: filesIn(caller, caller.read(get64(given, header.control), get64(given, header.controlBytes))),
+    files: filesIn(caller, socket, caller.read(get64(given, header.control), get64(given, header.controlBytes))),
   };
   return sendWith(caller, socket, message, flags);
 }
@@ -153,22 +159,16 @@ function* receiveMessage(caller: Caller, descriptor: number, at: number, flags: 
   const vectors = vectorsAt(caller, get64(given, header.vectors), get64(given, header.vectorCount));
   const message = yield* receive(caller, socketOf(caller, descriptor), lengthOf(vectors), flags);
   if (typeof message === "number") return message;
-  const { bytes, address, files = [] } = message;
+  const { bytes, address } = message;
   const [count, room] = [scatter(caller, vectors, bytes), get64(given, header.controlBytes)];
-  const taken = files.slice(0, Math.max(0, (room - controlHeaderBytes) >> 2));
-  const numbers = taken.map((file) => caller.process.add(file, flags & messageFlags.closeOnExec ? O.closeOnExec : 0));
-  for (const file of files) file.release();
-  const length = controlHeaderBytes + 4 * numbers.length;
-  const control =
-    taken.length === 0
-      ? noBytes
-      : padded(Math.min(room, roundUp(length, 8)), longs(length), passedFiles, ints(...numbers));
-  const cuts =
-    (count < bytes.length ? messageFlags.cut : 0) | (taken.length < files.length ? messageFlags.controlCut : 0);
+  const { bytes: control, isCut } = receivedControl(message, room, (file) =>
+    caller.process.add(file, flags & messageFlags.closeOnExec ? O.closeOnExec : 0),
+  );
+  const cuts = (count < bytes.length ? messageFlags.cut : 0) | (isCut ? messageFlags.controlCut : 0);
   caller.write(get64(given, header.control), control);
   caller.write(
     at + header.controlBytes,
-    Buffer.concat([longs(control.length), ints(cuts | (flags & messageFlags.closeOnExec))]),
+    Buffer.concat([longs(control.length), ints(cuts | (flags & (messageFlags.closeOnExec | messageFlags.urgent)))]),
   );
   giveAddress(caller, get64(given, header.name), at + header.nameBytes, address);
   return flags & messageFlags.cut ? bytes.length : count;
@@ -201,7 +201,7 @@ export const socketCalls: Calls = {
     return caller.write(at, ints(caller.process.add(one, flags), caller.process.add(other, flags)));
   },
   bind: (caller, descriptor, at, length) => socketOf(caller, descriptor).bind(addressAt(caller, at, length)),
-  listen: (caller, descriptor) => socketOf(caller, descriptor).listen(),
+  listen: (caller, descriptor, backlog) => socketOf(caller, descriptor).listen(Math.min(backlog >>> 0, backlogMax)),
   accept: (caller, descriptor, at, lengthAt) => accept(caller, descriptor, at, lengthAt, 0),
   accept4: accept,
   connect,
@@ -215,10 +215,13 @@ export const socketCalls: Calls = {
     const { peerName } = socketOf(caller, descriptor);
     return peerName === undefined ? E.NOTCONN : giveAddress(caller, at, lengthAt, peerName);
   },
-  setsockopt: (caller, descriptor, level, name, at, length) =>
-    socketOf(caller, descriptor).setOption(`${level | 0}/${name | 0}`, caller.read(at, length | 0)),
+  setsockopt(caller, descriptor, level, name, at, length) {
+    const [socket, value] = [socketOf(caller, descriptor), caller.read(at, length | 0)];
+    return socket.setOption(checkedOption(socket, level, name, value), value);
+  },
   getsockopt(caller, descriptor, level, name, at, lengthAt) {
-    const value = socketOf(caller, descriptor).getOption(`${level | 0}/${name | 0}`);
+    const socket = socketOf(caller, descriptor);
+    const value = socket.getOption(checkedOption(socket, level, name));
     return giveAddress(caller, at, lengthAt, value.subarray(0, caller.read(lengthAt, 4).readInt32LE()));
   },
   sendto(caller, descriptor, at, length, flags, toAt, toLength) {
@@ -239,11 +242,15 @@ export const socketCalls: Calls = {
   recvmsg: receiveMessage,
   sendmmsg: (caller, descriptor, at, count, flags) =>
     eachMessage(caller, at, count, (next) => sendMessage(caller, descriptor, next, flags)),
-  recvmmsg(caller, descriptor, at, count, flags, timeAt) {
+  *recvmmsg(caller, descriptor, at, count, flags, timeAt) {
     const later = flags & messageFlags.waitForOne ? messageFlags.dontWait : 0;
-    if (timeAt !== 0) lack("recvmmsg with a time limit");
-    return eachMessage(caller, at, count, (next, position) =>
-      receiveMessage(caller, descriptor, next, flags | (position > 0 ? later : 0)),
-    );
+    const deadline = caller.deadlineIn(timeAt);
+    const result = yield* eachMessage(caller, at, count, function* (next, position) {
+      // Linux looks at the time only between two messages.
+      if (position > 0 && deadline() <= 0) return E.AGAIN;
+      return yield* receiveMessage(caller, descriptor, next, flags | (position > 0 ? later : 0));
+    });
+    if (result > 0 && timeAt !== 0) caller.write(timeAt, timeBytes(Math.max(0, deadline())));
+    return result;
   },
 };

@@ -1,10 +1,10 @@
 /*
  * The network interfaces of a machine, as netlink and ioctl report them. Source: rtnetlink(7) and netdevice(7).
  */
-import { loopback } from "../../machine/net/addresses.ts";
+import { isLoopback, loopback } from "../../machine/net/addresses.ts";
 import { ready } from "../files/open-file.ts";
 import { cText, ints, padded, roundUp, shorts, textIn } from "../linux/bytes.ts";
-import { E, lack } from "../linux/errors.ts";
+import { E } from "../linux/errors.ts";
 import { addressBytes } from "./internet.ts";
 import { family, type Message, SocketFile, type SocketKind } from "./socket-file.ts";
 
@@ -83,11 +83,20 @@ export function describeInterface(ip: number, code: number, request: Buffer): Bu
   return answer === undefined ? E.OPNOTSUPP : requestOf(found, answer(found));
 }
 
-const types = { done: 3, getLinks: 18, getAddresses: 22, getRoutes: 26 } as const;
+const types = { error: 2, done: 3, first: 16, getLinks: 18, getAddresses: 22, getRoutes: 26, last: 123 } as const;
 const headerBytes = 16;
+const messageFlags = { multipart: 2, acknowledge: 4, dump: 0x300 } as const;
 
 const attribute = (type: number, value: Buffer): Buffer =>
   padded(roundUp(4 + value.length, 4), shorts(4 + value.length, type), value);
+
+/** Finds the value of an attribute among those that fill these bytes. */
+function attributeIn(bytes: Buffer, type: number): Buffer | undefined {
+  for (let at = 0; at + 4 <= bytes.length; at += roundUp(Math.max(4, bytes.readUInt16LE(at)), 4)) {
+    if (bytes.readUInt16LE(at + 2) === type) return bytes.subarray(at + 4, at + bytes.readUInt16LE(at));
+  }
+  return undefined;
+}
 
 const linkOf = ({ index, name, flags, mtu, hardware, hardwareAddress }: Interface): Buffer[] => [
   ...[shorts(0, hardware), ints(index, flags, 0)],
@@ -140,32 +149,68 @@ export class RouteSocket extends SocketFile {
   send({ bytes }: Message): number {
     if (bytes.length <= headerBytes) return E.INVAL;
     const request = Buffer.from(bytes);
-    const message = (type: number, parts: readonly Buffer[]): Buffer => {
-      const body = Buffer.concat(parts);
-      const header = [
-        ints(headerBytes + body.length),
-        shorts(type, 2),
-        request.subarray(8, 12),
-        this.name.subarray(4, 8),
-      ];
-      return Buffer.concat([...header, body]);
+    const [type, flags, body] = [request.readUInt16LE(4), request.readUInt16LE(6), request.subarray(headerBytes)];
+    const isList = (flags & messageFlags.dump) !== 0 || this.kind.isLenient;
+    const message = (ownType: number, parts: readonly Buffer[]): Buffer => {
+      const content = Buffer.concat(parts);
+      const ownFlags = isList && ownType !== types.error ? messageFlags.multipart : 0;
+      const header = [ints(headerBytes + content.length), shorts(ownType, ownFlags), request.subarray(8, 12)];
+      return Buffer.concat([...header, this.name.subarray(4, 8), content]);
     };
-    const type = request.readUInt16LE(4);
-    const wanted = request[headerBytes];
-    const isWanted = ([first]: readonly Buffer[]): boolean =>
-      type === types.getLinks || !wanted || first?.[0] === wanted;
-    const records = this.#recordsFor(type).filter(isWanted);
-    // The type of a record is that of its request less two.
-    if (records.length > 0) this.#inbox.push(Buffer.concat(records.map((parts) => message(type - 2, parts))));
-    this.#inbox.push(message(types.done, [ints(0)]));
+    const records = refusalOf(type) ?? (isList ? this.#list(type, body) : this.#find(type, body));
+    if (typeof records === "number") this.#inbox.push(message(types.error, [ints(records), request]));
+    else {
+      // The type of a record is that of its request less two.
+      if (records.length > 0) this.#inbox.push(Buffer.concat(records.map((parts) => message(type - 2, parts))));
+      if (isList) this.#inbox.push(message(types.done, [ints(0)]));
+      else if (flags & messageFlags.acknowledge)
+        this.#inbox.push(message(types.error, [ints(0), request.subarray(0, headerBytes)]));
+    }
     this.notify();
     return bytes.length;
   }
 
-  #recordsFor(type: number): readonly (readonly Buffer[])[] {
+  /** All other tables, such as that of the neighbours, are empty. */
+  #list(type: number, [wantedFamily]: Buffer): Records {
     const interfaces = interfacesOf(this.#ip);
+    const isWanted = ([first]: readonly Buffer[]): boolean => !wantedFamily || first?.[0] === wantedFamily;
     if (type === types.getLinks) return interfaces.map(linkOf);
-    if (type === types.getAddresses) return [...interfaces.map(addressOf), loopbackOfIpv6];
-    return type === types.getRoutes ? [defaultRoute] : lack(`the request ${type} of netlink`);
+    if (type === types.getAddresses) return [...interfaces.map(addressOf), loopbackOfIpv6].filter(isWanted);
+    return type === types.getRoutes ? [defaultRoute].filter(isWanted) : [];
   }
+
+  /** One link by its index or its name, or the route to one address. */
+  #find(type: number, body: Buffer): Records | number {
+    if (type === types.getLinks) {
+      if (body.length < 16) return E.INVAL;
+      const [index, name] = [body.readInt32LE(4), attributeIn(body.subarray(16), 3)];
+      const link = interfacesOf(this.#ip).find((it) =>
+        index > 0 || !name ? it.index === index : it.name === textIn(name),
+      );
+      return link === undefined ? E.NODEV : [linkOf(link)];
+    }
+    if (type !== types.getRoutes) return E.OPNOTSUPP;
+    if (body[0] === family.ipv6) return E.NETUNREACH;
+    const to = padded(4, attributeIn(body.subarray(12), 1) ?? ipBytes(loopback)).readUInt32BE();
+    return [routeOf({ from: isLoopback(to) ? loopback : this.#ip, to })];
+  }
+}
+
+type Records = readonly (readonly Buffer[])[];
+
+/** Of the four types of each table, only the third one changes nothing. The others need a privilege. */
+function refusalOf(type: number): number | undefined {
+  if (type < types.first || type > types.last) return E.OPNOTSUPP;
+  return type % 4 === 2 ? undefined : E.PERM;
+}
+
+function routeOf({ from, to }: { readonly from: number; readonly to: number }): readonly Buffer[] {
+  const isLocal = from === to || isLoopback(to);
+  return [
+    Buffer.of(family.ipv4, 32, 0, 0, 254, 0, 0, isLocal ? 2 : 1),
+    ints(0),
+    attribute(1, ipBytes(to)),
+    attribute(4, ints(isLocal ? 1 : 2)),
+    attribute(7, ipBytes(from)),
+  ];
 }

@@ -1,17 +1,21 @@
 /*
  * The Unix sockets of a native guest, with datagrams, credentials and passed descriptors. Source: unix(7).
  */
+
+import { assert } from "../../../../core/index.ts";
+import { bufferBytes } from "../../machine/net/guest-socket.ts";
 import { guestUser, ready } from "../files/open-file.ts";
 import { ints, noBytes, shorts } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import {
-  bufferBytes,
+  controlTypes,
   family,
   type Message,
   option,
   SocketFile,
   type SocketKind,
   shut,
+  socketLevel,
   socketType,
 } from "./socket-file.ts";
 
@@ -29,6 +33,10 @@ const addressBytesMax = 110;
 /** What a message costs in a buffer beside its bytes. */
 const recordBytes = 768;
 
+interface Queued extends Message {
+  readonly senderId: number;
+}
+
 /** Its bytes take no time. */
 export class LocalSocket extends SocketFile {
   readonly #names: LocalNames;
@@ -36,12 +44,15 @@ export class LocalSocket extends SocketFile {
   #key: object | string | undefined;
   #peer: LocalSocket | undefined;
   #backlog: LocalSocket[] | undefined;
+  #backlogMax = Number.POSITIVE_INFINITY;
+  /** SO_SNDBUF. */
+  #bufferBytes = bufferBytes;
   #processId: number;
-  #inbox: Message[] = [];
+  #inbox: Queued[] = [];
   #usedBytes = 0;
   #isClosed = false;
   #error = 0;
-  /** The sockets that wait for room in the inbox. */
+  /** The sockets that wait for room in the inbox or in the backlog. */
   readonly #senders = new Set<LocalSocket>();
 
   constructor(kind: SocketKind, flags: number, names: LocalNames) {
@@ -88,10 +99,12 @@ export class LocalSocket extends SocketFile {
     return 0;
   }
 
-  override listen(): number {
+  override listen(backlogMax: number): number {
     if (this.#isDatagram) return E.OPNOTSUPP;
     if (this.#key === undefined || this.#peer !== undefined) return E.INVAL;
     this.#backlog ??= [];
+    if (!this.kind.isLenient) this.#backlogMax = backlogMax;
+    this.#wakeSenders();
     this.#processId = this.#names.callerId();
     return 0;
   }
@@ -101,6 +114,8 @@ export class LocalSocket extends SocketFile {
     const socket = this.#backlog.shift();
     if (socket === undefined) return this.shutBits & shut.reading ? E.INVAL : E.AGAIN;
     socket.flags |= flags;
+    if (this.isOn(option.passCredentials)) socket.setOption(option.passCredentials, ints(1));
+    this.#wakeSenders();
     return socket;
   }
 
@@ -113,6 +128,10 @@ export class LocalSocket extends SocketFile {
     }
     if (this.#peer !== undefined) return E.ISCONN;
     if (target.#backlog === undefined || target.shutBits & shut.reading) return E.CONNREFUSED;
+    if (target.#backlog.length > target.#backlogMax) {
+      target.#senders.add(this);
+      return E.AGAIN;
+    }
     const far = new LocalSocket(this.kind, 0, this.#names);
     [far.#name, far.#processId, this.#processId] = [target.#name, target.#processId, this.#names.callerId()];
     this.pairWith(far);
@@ -142,12 +161,23 @@ export class LocalSocket extends SocketFile {
     return this.#peer === undefined ? ints(0, -1, -1) : ints(this.#peer.#processId, guestUser, guestUser);
   }
 
+  override setOption(name: string, value: Buffer): number {
+    const result = super.setOption(name, value);
+    if (name !== option.sendBuffer || this.kind.isLenient) return result;
+    this.#bufferBytes = this.getOption(name).readInt32LE();
+    if (this.#peer !== undefined) {
+      this.#peer.#senders.add(this);
+      this.#peer.#wakeSenders();
+    }
+    return result;
+  }
+
   override poll(): number {
     if (this.#backlog !== undefined) return this.#backlog.length > 0 || this.shutBits ? ready.in : 0;
     const peer = this.#peer;
     const isOver = this.shutBits === shut.both || (peer === undefined && !this.#isDatagram);
     const reading = this.shutBits & shut.reading ? ready.in | ready.peerEnded : this.#inbox.length > 0 ? ready.in : 0;
-    const writing = peer === undefined || peer.#usedBytes < bufferBytes ? ready.out : 0;
+    const writing = peer === undefined || peer.#usedBytes < this.#bufferBytes ? ready.out : 0;
     return reading | writing | (isOver ? ready.hangUp : 0) | (this.#error ? ready.error : 0);
   }
 
@@ -161,12 +191,16 @@ export class LocalSocket extends SocketFile {
     const last = parts.at(-1) ?? first;
     const whole = Buffer.concat(parts.map(({ bytes }) => bytes));
     const bytes = isStream ? whole.subarray(0, length) : whole;
-    if (peeks) return { bytes, address: first.address };
-    const rest = bytes.length < whole.length ? [{ bytes: whole.subarray(length), address: last.address }] : [];
+    const controls = this.#passesCredentials
+      ? [{ level: socketLevel, type: controlTypes.credentials, data: ints(first.senderId, guestUser, guestUser) }]
+      : undefined;
+    if (peeks) return { bytes, address: first.address, controls };
+    const rest = bytes.length < whole.length ? [{ ...last, bytes: whole.subarray(length), files: undefined }] : [];
     this.#inbox.splice(0, parts.length, ...rest);
     this.#usedBytes -= bytes.length + (parts.length - rest.length) * recordBytes;
+    assert((this.#usedBytes === 0) === (this.#inbox.length === 0), "only messages use the buffer", this.#usedBytes);
     this.#wakeSenders();
-    return { bytes, address: first.address, files: last.files };
+    return { bytes, address: first.address, files: last.files, controls };
   }
 
   send({ bytes, address, files }: Message): number {
@@ -176,17 +210,22 @@ export class LocalSocket extends SocketFile {
     if (typeof target === "number") return target;
     if (this.#isDatagram && target.#isClosed) return E.CONNREFUSED;
     if (this.shutBits & shut.writing || target.shutBits & shut.reading) return E.PIPE;
-    if (!isStream && bytes.length > bufferBytes) return E.MSGSIZE;
+    if (!isStream && bytes.length > this.#bufferBytes) return E.MSGSIZE;
     if (isStream && bytes.length === 0) return 0;
-    if (target.#usedBytes >= bufferBytes) {
+    if (target.#usedBytes >= this.#bufferBytes) {
       target.#senders.add(this);
       return E.AGAIN;
     }
-    const taken = isStream ? bytes.subarray(0, bufferBytes - target.#usedBytes) : bytes;
+    const taken = isStream ? bytes.subarray(0, this.#bufferBytes - target.#usedBytes) : bytes;
     for (const file of files ?? []) file.references += 1;
-    target.#inbox.push({ bytes: taken, files, address: this.#name === unnamed ? undefined : this.#name });
+    target.#inbox.push({
+      bytes: taken,
+      files,
+      senderId: this.#names.callerId(),
+      address: this.#name === unnamed ? undefined : this.#name,
+    });
     target.#usedBytes += taken.length + recordBytes;
-    if (target.#usedBytes >= bufferBytes) target.#senders.add(this);
+    if (target.#usedBytes >= this.#bufferBytes) target.#senders.add(this);
     target.notify();
     return taken.length;
   }
@@ -196,6 +235,10 @@ export class LocalSocket extends SocketFile {
     if (this.#key !== undefined) this.#names.bound.delete(this.#key);
     for (const socket of this.#backlog?.splice(0) ?? []) socket.#abandon(true);
     this.#abandon(this.#inbox.length > 0);
+  }
+
+  get #passesCredentials(): boolean {
+    return !this.kind.isLenient && this.isOn(option.passCredentials);
   }
 
   get #isDatagram(): boolean {
@@ -213,17 +256,20 @@ export class LocalSocket extends SocketFile {
   }
 
   #wakeSenders(): void {
-    if (this.#usedBytes >= bufferBytes) return;
-    for (const sender of this.#senders) sender.notify();
-    this.#senders.clear();
+    for (const sender of this.#senders) {
+      if (this.#usedBytes >= sender.#bufferBytes) continue;
+      this.#senders.delete(sender);
+      sender.notify();
+    }
   }
 
-  /** The writes that one read takes. It ends after a write with descriptors. */
-  #streamParts(length: number): readonly Message[] {
+  /** The writes that one read takes. It ends after a write with descriptors, and before other credentials. */
+  #streamParts(length: number): readonly Queued[] {
     let sum = 0;
-    const last = this.#inbox.findIndex(({ bytes, files }) => {
+    const last = this.#inbox.findIndex(({ bytes, files, senderId }, position) => {
       sum += bytes.length;
-      return sum >= length || files !== undefined;
+      const isLastOfSender = this.#passesCredentials && this.#inbox[position + 1]?.senderId !== senderId;
+      return sum >= length || files !== undefined || isLastOfSender;
     });
     return last < 0 ? [...this.#inbox] : this.#inbox.slice(0, last + 1);
   }

@@ -2,8 +2,9 @@
  * What all sockets of a native guest have. Addresses and options keep the form in which calls pass them.
  * Source: socket(7).
  */
+import { bufferBytes } from "../../machine/net/guest-socket.ts";
 import { fileType, O, OpenFile, plainStatus } from "../files/open-file.ts";
-import { get64, ints, longs } from "../linux/bytes.ts";
+import { get64, ints, longs, padded } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 
@@ -12,11 +13,28 @@ export const family = { none: 0, local: 1, ipv4: 2, ipv6: 10, netlink: 16 } as c
 /** The types of socket(2). */
 export const socketType = { stream: 1, datagram: 2, raw: 3, packets: 5 } as const;
 
-/** The arguments of socket(2). */
+/** The arguments of socket(2), and the rules that the socket follows. */
 export interface SocketKind {
   readonly family: number;
   readonly type: number;
   readonly protocol: number;
+  /**
+   * Its machine is that of a released plan. Such a socket accepts each option, ignores backlogs and sizes of buffers, delivers
+   * no control message but SCM_RIGHTS, and answers each request of netlink with a whole list.
+   */
+  readonly isLenient: boolean;
+}
+
+/** SOL_SOCKET. */
+export const socketLevel = 1;
+/** SCM_RIGHTS and SCM_CREDENTIALS. */
+export const controlTypes = { files: 1, credentials: 2 } as const;
+
+/** A control message. */
+export interface Control {
+  readonly level: number;
+  readonly type: number;
+  readonly data: Buffer;
 }
 
 /** The bytes of one read, or one datagram. */
@@ -26,18 +44,30 @@ export interface Message {
   readonly address?: Buffer | undefined;
   /** SCM_RIGHTS. The message holds a reference of each. */
   readonly files?: readonly OpenFile[] | undefined;
+  /** The other control messages, for which the receiver has asked with an option. */
+  readonly controls?: readonly Control[] | undefined;
   /** MSG_OOB: the last byte is urgent. */
   readonly isUrgent?: boolean | undefined;
 }
 
 /** Each has the level and the number of an option. */
 export const option = {
-  ...{ type: "1/3", error: "1/4", sendBuffer: "1/7", receiveBuffer: "1/8", linger: "1/13", reusePort: "1/15" },
-  ...{ credentials: "1/17", receiveTimeout: "1/20", sendTimeout: "1/21", listens: "1/30", protocol: "1/38" },
-  ...{ family: "1/39", keepAlive: "1/9", onlyIpv6: "41/26", tcpInfo: "6/11" },
+  type: "1/3",
+  error: "1/4",
+  sendBuffer: "1/7",
+  receiveBuffer: "1/8",
+  urgentInline: "1/10",
+  linger: "1/13",
+  passCredentials: "1/16",
+  credentials: "1/17",
+  receiveTimeout: "1/20",
+  sendTimeout: "1/21",
+  listens: "1/30",
+  protocol: "1/38",
+  family: "1/39",
+  onlyIpv6: "41/26",
+  tcpInfo: "6/11",
 };
-/** The size of a socket's buffers on Linux. */
-export const bufferBytes = 212_992;
 
 const defaults = new Map([
   [option.sendBuffer, ints(bufferBytes)],
@@ -51,6 +81,23 @@ const defaults = new Map([
   ["6/4", ints(7_200)], // TCP_KEEPIDLE
   ["6/5", ints(75)], // TCP_KEEPINTVL
   ["6/6", ints(9)], // TCP_KEEPCNT
+]);
+
+/** A lenient socket reports 0 for these. */
+const strictDefaults = new Map([
+  ...defaults,
+  ["0/14", ints(1_500)], // IP_MTU
+  ["0/33", ints(1)], // IP_MULTICAST_TTL
+  ["0/34", ints(1)], // IP_MULTICAST_LOOP
+  ["1/18", ints(1)], // SO_RCVLOWAT
+  ["1/19", ints(1)], // SO_SNDLOWAT
+  ["6/7", ints(6)], // TCP_SYNCNT
+  ["6/13", padded(16, Buffer.from("cubic"))], // TCP_CONGESTION
+  ["41/16", ints(64)], // IPV6_UNICAST_HOPS
+]);
+const bufferBytesMin = new Map([
+  [option.sendBuffer, 4_608],
+  [option.receiveBuffer, 2_304],
 ]);
 
 /** The values of shutdown(2), plus one. */
@@ -102,7 +149,7 @@ export abstract class SocketFile extends OpenFile {
     return E.OPNOTSUPP;
   }
 
-  listen(): number {
+  listen(_backlogMax: number): number {
     return E.OPNOTSUPP;
   }
 
@@ -127,14 +174,22 @@ export abstract class SocketFile extends OpenFile {
     const facts = { [option.type]: type, [option.protocol]: protocol, [option.family]: ownFamily };
     const fact =
       name === option.error ? -this.takeError() : name === option.listens ? Number(this.isListening) : facts[name];
-    return fact === undefined ? (this.#options.get(name) ?? defaults.get(name) ?? ints(0)) : ints(fact);
+    const unset = this.kind.isLenient ? defaults : strictDefaults;
+    return fact === undefined ? (this.#options.get(name) ?? unset.get(name) ?? ints(0)) : ints(fact);
   }
 
   setOption(name: string, value: Buffer): number {
-    const isBuffer = name === option.sendBuffer || name === option.receiveBuffer;
+    const bytesMin = bufferBytesMin.get(name);
     if (name.startsWith("1/") && value.length < (defaults.get(name)?.length ?? 4)) return E.INVAL;
-    this.#options.set(name, isBuffer ? ints(2 * Math.min(bufferBytes, value.readInt32LE())) : value);
+    if (bytesMin === undefined) this.#options.set(name, value);
+    else if (this.kind.isLenient) this.#options.set(name, ints(2 * Math.min(bufferBytes, value.readInt32LE())));
+    else this.#options.set(name, ints(Math.max(bytesMin, 2 * Math.min(bufferBytes, value.readUInt32LE()))));
     return 0;
+  }
+
+  /** Whether the guest has switched that option on. */
+  protected isOn(name: string): boolean {
+    return this.#options.get(name)?.some(Boolean) === true;
   }
 
   /** Infinite unless that option is set. */
@@ -149,7 +204,8 @@ export abstract class SocketFile extends OpenFile {
 
   /** An accepted socket has the options of its listener. */
   protected inherit(listener: SocketFile): this {
-    for (const [name, value] of listener.#options) this.setOption(name, value);
+    // On later machines, the socket below has inherited them by itself.
+    if (this.kind.isLenient) for (const [name, value] of listener.#options) this.setOption(name, value);
     for (const [name, value] of listener.#options) this.#options.set(name, value);
     return this;
   }
