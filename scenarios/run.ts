@@ -8,7 +8,7 @@ import type { FaultCounts, Latency } from "./history/figures.ts";
 import type { HistoryEvent } from "./history/history.ts";
 import type { Tested } from "./history/tested.ts";
 import type { TraceEvent } from "./history/trace.ts";
-import type { Baseline, Plan } from "./plan/plan.ts";
+import type { Baseline, HashedFile, Plan } from "./plan/plan.ts";
 import type { SituationCounts } from "./plan/situations.ts";
 import type { SmallScopeName } from "./plan/step-plan.ts";
 
@@ -32,6 +32,10 @@ export interface RunResult<Kind = Plan> {
   readonly untested?: readonly Untested[];
   /** Hash of all events of a simulated run: 16 hex digits, or 8 in a small scope. */
   readonly digest?: string;
+  /** For the plan file. See `RecordedRun`. */
+  readonly projectFiles?: readonly HashedFile[];
+  /** The real paths on which the trial of native guests depends. */
+  readonly sources?: readonly string[];
   readonly events?: number;
   readonly simulatedMs?: number;
   readonly wallMs: number;

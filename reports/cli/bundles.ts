@@ -51,10 +51,22 @@ export async function loadBundled<Module>(name: BundleName, importModule: () => 
 export function isCurrent(name: string): boolean {
   const writtenMs = statSync(compressedPath(name), { throwIfNoEntry: false })?.mtimeMs;
   if (writtenMs === undefined) return false;
-  const builds = join(dist, "../.tsbuild");
-  const files = existsSync(builds) ? readdirSync(builds).filter((file) => file.endsWith(".tsbuildinfo")) : [];
-  return files.every((file) => statSync(join(builds, file)).mtimeMs <= writtenMs);
+  return compilerRecords().every((file) => statSync(file).mtimeMs <= writtenMs);
 }
+
+/** @param root of the checkout */
+function compilerRecords(root = join(dist, "..")): readonly string[] {
+  const builds = join(root, ".tsbuild");
+  const files = existsSync(builds) ? readdirSync(builds).filter((file) => file.endsWith(".tsbuildinfo")) : [];
+  return files.map((file) => join(builds, file));
+}
+
+/** One of these files changes with each build or installation of the simulator. In tests, `dist` is the checkout. */
+export const ownBuildFiles = (): readonly string[] => [
+  compressedPath("sim"),
+  ...compilerRecords(),
+  ...compilerRecords(dist),
+];
 
 /** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
 export const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;

@@ -104,7 +104,7 @@ export class KnownFailures {
       .filter((file) => /^(?:plan|shrunk|found-[0-9a-f]+)\.json$/.test(file))
       .sort()
       .map((file) => join(this.directoryOf(name), file))
-      .map((file) => ({ file, bytes: statSync(file).size }))
+      .map((file) => ({ file, bytes: planBytesOf(file) }))
       .sort((a, b) => a.bytes - b.bytes);
   }
 }
@@ -118,6 +118,15 @@ export function openKnownFailures(flags: {
   if (flags.accepted !== undefined) return new KnownFailures(flags.accepted, "--accepted");
   if (flags.excuse !== undefined) return new KnownFailures(flags.excuse, "--excuse");
   return flags.known === undefined ? undefined : new KnownFailures(flags.known);
+}
+
+/** The record of a run makes no plan larger. A damaged file counts as it is, and `smallest` reports it. */
+function planBytesOf(file: string): number {
+  const text = readTextFile(file);
+  const reading = text.includes('"digest"') ? parseAnyPlan(text) : undefined;
+  if (!reading?.ok || !("digest" in reading.plan)) return statSync(file).size;
+  const { digest: _digest, projectFiles: _files, ...plan } = reading.plan;
+  return Buffer.byteLength(serialisePlan(plan));
 }
 
 function requirePlan(file: string, flag: string): AnyPlan {

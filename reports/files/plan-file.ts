@@ -1,19 +1,28 @@
 /*
  * Reads the plan that a command gets as an argument: a plan file, or the directory of a run.
  */
+
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type AnyPlan, isStepPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RecordedRun } from "../../scenarios/plan/plan.ts";
 import { programScenario } from "../../scenarios/program/program-cluster.ts";
 import { UsageError } from "../exit-code.ts";
 import { foundStoreOf } from "./scenario-file/compile-store.ts";
 import { readTextFile } from "./text-file.ts";
 
+/** The plan lacks the record of its run, which would be wrong for each plan that is derived from it. */
+export interface PlanFile {
+  readonly plan: AnyPlan;
+  readonly file: string;
+  readonly recorded: RecordedRun;
+}
+
 /**
  * @param option precedes the path in errors
  * @throws UsageError when there is no plan, or when it cannot run without a program
  */
-export function readPlanFile(path: string, option = ""): { readonly plan: AnyPlan; readonly file: string } {
+export function readPlanFile(path: string, option = ""): PlanFile {
   if (!existsSync(path))
     throw new UsageError(`${option}${path} does not exist: give a plan file or the directory of a run`);
   const file = statSync(path).isDirectory() ? join(path, "plan.json") : path;
@@ -25,7 +34,8 @@ export function readPlanFile(path: string, option = ""): { readonly plan: AnyPla
       `${option}${file} is a run of simulate() or faultline run, and needs its program; use the command in its report.html`,
     );
   }
-  const { plan } = reading;
-  if (isStepPlan(plan) || plan.store === undefined) return { plan, file };
-  return { plan: { ...plan, store: foundStoreOf(plan.store, file) }, file };
+  if (isStepPlan(reading.plan)) return { plan: reading.plan, file, recorded: {} };
+  const { digest, projectFiles, ...plan } = reading.plan;
+  const recorded = { ...(digest && { digest }), ...(projectFiles && { projectFiles }) };
+  return { plan: plan.store ? { ...plan, store: foundStoreOf(plan.store, file) } : plan, file, recorded };
 }

@@ -11,7 +11,8 @@ import { faultCountsOf, latencyOf } from "../../scenarios/history/figures.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import { faultlineVersion, simulatesOwnCore, testedOf } from "../../scenarios/history/tested.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
-import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
+import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
+import type { RecordedRun } from "../../scenarios/plan/plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import type { RunResult, RunSummary, Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
@@ -169,7 +170,7 @@ export class HistoryWriter {
 
 /** The result without plan, history and trace, which have their own files. */
 export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unknown }): RunSummary {
-  const { plan: _plan, history, trace: _trace, ...rest } = run;
+  const { plan: _plan, history, trace: _trace, projectFiles: _files, sources: _sources, ...rest } = run;
   const latency = run.world === "real" ? latencyOf(history) : undefined;
   const figures = history.length === 0 ? {} : { faultCounts: faultCountsOf(history), ...(latency && { latency }) };
   const skipped = simulatesOwnCore(run) ? [] : skippedOf(run.untested ?? []);
@@ -183,10 +184,16 @@ export function explainedSummaryOf(run: PicturedRun, shrunk?: RunResult<AnyPlan>
   return { ...summaryOf(run), ...(shrinking && { shrinking }), ...(explanation && { explanation }) };
 }
 
+/** The plan for a file. That of a simulated server also gets what a replay on another computer compares. */
+export function recordedPlanOf({ plan, digest, projectFiles }: { readonly plan: AnyPlan } & RecordedRun): AnyPlan {
+  if (isStepPlan(plan) || plan.builds === undefined || digest === undefined) return plan;
+  return { ...plan, digest, ...(projectFiles && { projectFiles }) };
+}
+
 /** Writes shrunk.json, which is only the plan, and shrunk-run.json, from which reports explain the failure. */
 export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
-  replaceTextFile(join(path, "shrunk-run.json"), `${JSON.stringify(shrunk)}\n`);
-  replaceTextFile(join(path, "shrunk.json"), serialisePlan(shrunk.plan));
+  replaceTextFile(join(path, "shrunk-run.json"), `${JSON.stringify({ ...shrunk, sources: undefined })}\n`);
+  replaceTextFile(join(path, "shrunk.json"), serialisePlan(recordedPlanOf(shrunk)));
 }
 
 /** Undefined if the run was not shrunk. @throws UsageError when the file is not JSON */

@@ -249,18 +249,26 @@ export const planShape = objectOf(
       {
         baseline: objectOf(
           {},
-          { startMs: number, callMs: number, withoutFailover: oneOfTexts(["nonVoters", "detours"]) },
+          {
+            startMs: number,
+            callMs: number,
+            withoutFailover: oneOfTexts(["nonVoters", "detours"]),
+            doesNotRepeat: trueOrFalse,
+          },
         ),
         fetch: oneOfTexts(["node"]),
         native: objectOf(
           { files: listOf(objectOf({ name, hash: name })), processor: name },
           {
             version: name,
+            isCostly: trueOrFalse,
             classArchives: listOf(objectOf({ members: listOf(name), hash: name })),
           },
         ),
       },
     ),
+    digest: name,
+    projectFiles: listOf(objectOf({ name, hash: name })),
     machine: wholeNumber({ min: 1, max: newestMachine }),
     hazards: listOf(oneOfTexts(hazardNames)),
     notesLandmarks: trueOrFalse,

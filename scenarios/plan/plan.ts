@@ -179,21 +179,38 @@ export interface Baseline {
   readonly callMs?: number;
   /** Why no write can be demanded while a node is away: some nodes do not vote, or the client calls the absent one. */
   readonly withoutFailover?: "nonVoters" | "detours";
+  /** Two simulated runs of the trial differed. */
+  readonly doesNotRepeat?: true;
+}
+
+/** A file that a run has read. */
+export interface HashedFile {
+  readonly name: string;
+  readonly hash: string;
+}
+
+/** What a plan file says about the run that wrote it, for comparison with a replay. It has no effect on a run. */
+export interface RecordedRun {
+  readonly digest?: string;
+  /** The user's own files that native guests have read, by their paths from the store file. */
+  readonly projectFiles?: readonly HashedFile[];
 }
 
 /** What a run of native guests depends on, beside its builds. Only the same values repeat it exactly. */
 export interface NativePrograms {
   /** The installed programs and libraries that a node loads at its start. */
-  readonly files: readonly { readonly name: string; readonly hash: string }[];
+  readonly files: readonly HashedFile[];
   readonly processor: string;
   /** As the command `version` of the file prints it. */
   readonly version?: string;
+  /** A start costs seconds, so the trial has few calls, and each run of a search has many faults. */
+  readonly isCostly?: true;
   /** The files in the cache with which the JVMs of these members start faster. */
   readonly classArchives?: readonly { readonly members: readonly string[]; readonly hash: string }[];
 }
 
 /** Every random decision of one run of a cluster. It remains valid without any of its faults, calls or watches. */
-export interface Plan {
+export interface Plan extends RecordedRun {
   readonly format: typeof planFormat;
   readonly version: typeof planVersion;
   readonly scenario: string;

@@ -9,7 +9,7 @@ import type { StoreFacts } from "./facts.ts";
 
 /** Returns the facts for all runs after the trial. */
 export function withBaseline<Facts extends StoreFacts>(store: Facts, baseline: Baseline = {}): Facts {
-  const { withoutFailover, ...limits } = baseline;
+  const { withoutFailover, doesNotRepeat: _ofWorld, ...limits } = baseline;
   return { ...store, limits: { ...limits, ...store.limits }, ...(withoutFailover && { withoutFailover }) };
 }
 
@@ -24,4 +24,12 @@ export const failoverGaps: { readonly [Why in NonNullable<Baseline["withoutFailo
     reason:
       "even without faults, only some majorities take writes; put the nodes that do not vote into a group of their own, or add isReady if they vote later. If all of them should vote, this is a bug of the server",
   },
+};
+
+/** Lists exact replay as not tested. */
+export const repetitionGap: Untested = {
+  kind: "check",
+  name: "repeatable",
+  reason: "two runs without faults differed, so a replay may miss a failure; --verify shows the first difference",
+  isLasting: true,
 };

@@ -44,13 +44,18 @@ export type TrialFinding =
   | { readonly undecided: string }
   | { readonly warning: string };
 
-export function trialOf(store: StoreFacts & { readonly file: { readonly name: string } }, randomOf: RandomOf): Trial {
+/** @param isLight the runs get few calls, because each is costly */
+export function trialOf(
+  store: StoreFacts & { readonly file: { readonly name: string } },
+  randomOf: RandomOf,
+  isLight = false,
+): Trial {
   const { name } = store.file;
   return {
     // The second leaves time for reads that lag, and for a slow machine.
     plans: [
-      planOf(store, randomOf, 1_500),
-      planOf(store, randomOf, Math.max(3_000 + 2 * failoverMsOf(store), 3 * callMsOf(store.limits) + 1_000)),
+      planOf(store, randomOf, isLight, 1_500),
+      planOf(store, randomOf, isLight, Math.max(3_000 + 2 * failoverMsOf(store), 3 * callMsOf(store.limits) + 1_000)),
     ],
     measuredIn({ baseline }) {
       const raised = measuredLimits.flatMap((it) =>
@@ -127,14 +132,17 @@ const promisesUnseenOrder = ({ promises, has }: StoreFacts): boolean =>
   !promises.includes("linearizable-reads") &&
   !has.includes("compareAndSet");
 
-function planOf(store: StoreFacts, randomOf: RandomOf, durationMs: number): Plan {
+function planOf(store: StoreFacts, randomOf: RandomOf, isLight: boolean, durationMs: number): Plan {
   const scenario: Scenario = {
     ...storeScenario(store),
     name: trialScenario,
     variant: () => ({}),
     workload: (context) => {
-      const load = storeLoad(200)(context);
-      return { ...load, clients: [...load.clients, ...soleWriter(load.clients, durationMs)] };
+      const load = storeLoad(isLight ? 20 : 200)(context);
+      return {
+        ...load,
+        clients: [...load.clients, ...soleWriter(load.clients, { durationMs, stepMs: isLight ? 150 : 30 })],
+      };
     },
     durationMs: { sim: 0, real: durationMs },
   };
@@ -150,13 +158,14 @@ function planOf(store: StoreFacts, randomOf: RandomOf, durationMs: number): Plan
   };
 }
 
-const stepMs = 30;
-
 /**
  * The only writer of one key, and its reader. The writer knows the key's value, so on a correct store one of its
  * compare-and-sets always succeeds and the other always fails.
  */
-function soleWriter(others: readonly PlannedClient[], durationMs: number): PlannedClient[] {
+function soleWriter(
+  others: readonly PlannedClient[],
+  { durationMs, stepMs }: { readonly durationMs: number; readonly stepMs: number },
+): PlannedClient[] {
   const key = "trial";
   const writes = (value: string): PlannedOperation[] => [
     { op: "put", key, value: `${value}a` },

@@ -51,7 +51,10 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
     throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
   }
   const { builds: _builds, store: _store, ...bare } = plan;
-  const guest = await guestOfTarget(target, plan.store?.native && namesStore(target) ? "native" : undefined);
+  const guest =
+    plan.store !== undefined && namesStore(target)
+      ? await storeTargetOf(target, plan.store.native && "native", machineVersionOf(plan))
+      : await guestOfTarget(target);
   return guest === undefined ? bare : asItRan(plan, subjectOf(afterTrial(guest, plan.store?.baseline)).adopt(bare));
 }
 

@@ -2,6 +2,7 @@
  * Provides the members of etcd that run as native guests: Faultline's own member, or a binary of etcd. The variables
  * FAULTLINE_MEMBER and FAULTLINE_ETCD choose them, as in a drill.
  */
+import { findProgram } from "../guest/native/search-path.ts";
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { bundlePath, bundlesFolder, codeOfBundle, compressedPath, isCurrent } from "../../reports/cli/bundles.ts";
@@ -9,7 +10,7 @@ import { UsageError } from "../../reports/exit-code.ts";
 import { faultlineVersion, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { hashOf } from "../guest/compile/cache.ts";
-import { findProgram, type NativeCommand } from "../guest/native/command.ts";
+import type { NativeCommand } from "../guest/native/command.ts";
 import { homePath } from "../guest/native/kernel/system-files.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { isOwnBuild, ownCommand, usualBinary } from "../guest/servers/etcd/etcd-program.ts";

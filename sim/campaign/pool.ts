@@ -88,7 +88,7 @@ export class Pool {
   /** Runs one plan for a Go server, beside those of other callers. Returns undefined after an abort. */
   async runOnGuests(
     plan: GuestPlan,
-    how: Pick<RunTask, "isExplained" | "keep" | "untilMs"> = {},
+    how: Pick<RunTask, "isExplained" | "keep" | "untilMs" | "verify"> = {},
   ): Promise<RunResult<AnyPlan> | undefined> {
     const { scenario, seed } = plan;
     const task = { scope: scenarioScope, scenario, seed, variations: [], guest: plan, plan, ...how };

@@ -9,7 +9,7 @@ import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { readJsonFile } from "../../reports/files/text-file.ts";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
-import { missingWorkloadOf } from "../../scenarios/plan/plan.ts";
+import { missingWorkloadOf, type RecordedRun } from "../../scenarios/plan/plan.ts";
 import type { RunResult, RunSummary } from "../../scenarios/run.ts";
 import { issueText } from "../../scenarios/shape.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
@@ -30,6 +30,20 @@ export function readPlan(path: string): AnyPlan {
 export function recordedDigest(path: string): string | undefined {
   const { digest } = statSync(path).isDirectory() ? verdictIn(path) : {};
   return digest === undefined ? undefined : String(digest);
+}
+
+/** Returns undefined if the replay equals the run that wrote this path, or if that has left no digest. */
+export function noteOnDigest(path: string, replayed: RecordedRun): string | undefined {
+  const { digest = recordedDigest(path), projectFiles = [] } = readPlanFile(path).recorded;
+  const changed = projectFiles.flatMap(({ name, hash }) =>
+    replayed.projectFiles?.some((now) => now.name === name && now.hash !== hash) ? name : [],
+  );
+  if (digest === undefined || digest === replayed.digest) return undefined;
+  const reason =
+    changed.length === 0
+      ? "the code has changed since, or the plan, or what the nodes read"
+      : `${changed.join(", ")} ${changed.length === 1 ? "has" : "have"} changed since`;
+  return `the recorded run has digest ${digest}, this one ${replayed.digest}: ${reason}`;
 }
 
 /** A simulation does not repeat a run on real processes, so it must say so. Undefined for any other path. */

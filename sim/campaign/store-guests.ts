@@ -3,21 +3,24 @@
  * WebAssembly comes first, because only it has the stalls and stacks of goroutines, and the check of leaks.
  */
 
+import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { UsageError } from "../../reports/exit-code.ts";
-import type { Untested } from "../../scenarios/findings/untested.ts";
 import type { MachineVersion } from "../../scenarios/plan/machine-version.ts";
 import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { programOf, versionIn } from "../../scenarios/store/command.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
+import { hashOf } from "../guest/compile/cache.ts";
 import { NoWebAssembly } from "../guest/compile/go/build-error.ts";
-import { findProgram } from "../guest/native/command.ts";
+import { findProgram } from "../guest/native/search-path.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { initialized, runOnNode } from "../guest/servers/store/first-start.ts";
-import { nativeProgramsOf } from "../guest/servers/store/native-programs.ts";
+import { type LoadedPrograms, nativeProgramsOf, processorName } from "../guest/servers/store/native-programs.ts";
 import type { PreparedNode } from "../guest/servers/store/preparation.ts";
-import { type Programs, whyNotWebAssembly } from "../guest/servers/store/programs.ts";
+import { inputsOf, nativePrograms, type Programs, whyNotWebAssembly } from "../guest/servers/store/programs.ts";
+import { type Derived, Remembered } from "../guest/servers/store/remembered.ts";
 import { drillAdvice } from "../guest/servers/store/store-run.ts";
+import type { StoredScript } from "../guest/servers/store/store-script.ts";
 import type { Build } from "../guest/world/target.ts";
 import { buildEach, nativeBuildsOf } from "./store-builds.ts";
 
@@ -30,21 +33,27 @@ interface StoreOrder {
   /** The text of `--target`, and the name of its file. */
   readonly target: string;
   readonly name: string;
+  /** The real path of the file. */
+  readonly path: string;
   readonly facts: StoreFacts;
   readonly machine: MachineVersion;
   readonly nodes: readonly PreparedNode[];
 }
 
-interface StoreGuests {
+interface StoreGuests extends Pick<StoredScript, "untested" | "ownPaths" | "inputs" | "sources"> {
   readonly builds: readonly Build[];
-  readonly untested: readonly Untested[];
   /** Absent: the nodes run as WebAssembly. */
   readonly native?: NativePrograms;
 }
 
 const versionMsMax = 10_000;
 
-const buildOf = ({ source, command, version, hash }: Required<Omit<Build, "native">>): Build => ({ source, command, version, hash });
+const buildOf = ({ source, command, version, hash }: Required<Omit<Build, "native">>): Build => ({
+  source,
+  command,
+  version,
+  hash,
+});
 
 /** @param kind undefined: WebAssembly if it is possible @throws UsageError, BuildError */
 export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefined): Promise<StoreGuests> {
@@ -61,8 +70,14 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
       kind === "wasm" ? `to run it natively, give --guest native; ${drillAdvice(target)}` : drillAdvice(target);
     const built = await buildEach(target, go, (command, observer) => buildCommand(command, observer, advice));
     const builds = built.map(buildOf);
-    initialized(nodes, { builds, isNative: false, machine }, name);
-    return { builds, untested: built.flatMap((each) => each.untested) };
+    const programs = { builds, isNative: false, machine };
+    initialized(nodes, programs, name);
+    return {
+      builds,
+      untested: built.flatMap((each) => each.untested),
+      inputs: hashOfInputs(order, programs),
+      sources: [],
+    };
   } catch (error) {
     if (kind === "wasm" || !(error instanceof NoWebAssembly)) throw error;
     return nativeGuests(order, error.reason);
@@ -70,7 +85,8 @@ export async function guestsOfStore(order: StoreOrder, kind: GuestKind | undefin
 }
 
 /** @param why set if the file has Go packages, whose user may expect WebAssembly */
-async function nativeGuests({ target, name, facts, nodes, machine }: StoreOrder, why?: string): Promise<StoreGuests> {
+async function nativeGuests(order: StoreOrder, why?: string): Promise<StoreGuests> {
+  const { target, name, path, facts, nodes, machine } = order;
   const { go = {}, install } = facts;
   const lack = whyNoNativeGuests();
   const subject = why === undefined ? name : `${name} cannot run as WebAssembly (${why}), so it`;
@@ -86,21 +102,29 @@ async function nativeGuests({ target, name, facts, nodes, machine }: StoreOrder,
     throw new UsageError(`${name}: the program ${missing} is not installed; ${remedy}`);
   }
   const builds = facts.go === undefined ? [] : (await nativeBuildsOf(target, go)).map(buildOf);
-  const guests = { builds, isNative: true, machine };
-  const version = versionOf(name, facts, guests);
-  return {
-    builds,
-    untested: [],
-    native: { ...nativeProgramsOf(nodes, guests, name), ...(version && { version }) },
-  };
+  const guests = nativePrograms(builds, machine, path);
+  const inputs = hashOfInputs(order, guests);
+  const { value, sources } = new Remembered<LoadedPrograms>("programs", inputs).recallOr(() => {
+    const { value: version, sources: ofVersion } = versionOf(name, facts, guests);
+    const loaded = nativeProgramsOf(nodes, guests, name);
+    const native = { ...loaded.value.native, ...(version && { version }) };
+    return { value: { ...loaded.value, native }, sources: [...ofVersion, ...loaded.sources, ...ownBuildFiles()] };
+  });
+  return { builds, untested: [], ...value, inputs, sources };
+}
+
+/** The hash of the file is not enough, because it may compute its commands from variables or other files. */
+function hashOfInputs({ facts, nodes }: StoreOrder, programs: Programs): string {
+  const ofNodes = nodes.map((node) => inputsOf(programs, [...node.initialize, ...node.commands], node.files));
+  return hashOf(JSON.stringify([facts, ofNodes, ownBuildFiles(), process.version, processorName()]));
 }
 
 /** The command also shows whether the server behind a program such as java is installed. @throws UsageError */
-function versionOf(name: string, { version, install }: StoreFacts, programs: Programs): string | undefined {
-  if (version === undefined) return undefined;
+function versionOf(name: string, { version, install }: StoreFacts, programs: Programs): Derived<string | undefined> {
+  if (version === undefined) return { value: undefined, sources: [] };
   const { run } = runOnNode(programs, 0, [], undefined);
-  const { exitCode, obstacle, lines } = run([version.map(String)], versionMsMax);
-  if (exitCode === 0) return versionIn(lines.join("\n"));
+  const { exitCode, obstacle, lines, files } = run([version.map(String)], versionMsMax);
+  if (exitCode === 0) return { value: versionIn(lines.join("\n")), sources: files?.host.sources ?? [] };
   const remedy =
     install === undefined ? "install the server, or correct the command" : `to install the server, run: ${install}`;
   throw new UsageError(

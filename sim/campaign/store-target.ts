@@ -39,10 +39,10 @@ export async function storeTargetOf(
   const bundled = { name, path, settings, ...(await bundleStore(path, advice)) };
   const hash = hashOf(JSON.stringify([bundled.hash, settings]));
   const { facts, nodes, keptFiles } = await describedBy(bundled, hash);
-  const { builds, untested, native } = await guestsOfStore({ target: text, name, facts, nodes, machine }, kind);
+  const { builds, native, ...learned } = await guestsOfStore({ target: text, name, path, facts, nodes, machine }, kind);
   const target = plannedTargetOf(text);
   const store = { target, hash, ...(native && { native }) };
-  keepScript(store, { ...bundled, target: text, facts, untested, ...(keptFiles && { keptFiles }) });
+  keepScript(store, { ...bundled, target: text, facts, ...learned, ...(keptFiles && { keptFiles }) });
   return { builds, store };
 }
 

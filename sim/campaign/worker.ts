@@ -39,6 +39,8 @@ export interface RunTask extends ScenarioRecipe {
   readonly isExplained?: true;
   /** With `guest`: see {@link RunMode}. */
   readonly untilMs?: number | undefined;
+  /** With `guest`: replaces that part of the mode. */
+  readonly verify?: boolean;
   /** Return plan and history even when all checks hold. */
   readonly keep?: boolean;
 }
@@ -102,7 +104,8 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
   const plan = task.plan ?? generate();
   const reached = { points: [], moments: [] };
   if (task.isExplained) return { result: await guestScope.explain(plan), reached };
-  const { result, reached: feedback } = await runOnGuests(plan, { ...mode, untilMs: task.untilMs, isAttempt: true });
+  const { untilMs, verify = mode.verify } = task;
+  const { result, reached: feedback } = await runOnGuests(plan, { ...mode, untilMs, verify, isAttempt: true });
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
 

@@ -19,7 +19,7 @@ import type { Trace } from "../../scenarios/run.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
-import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { noteOnDrill, readPlan, noteOnDigest, withRecordedCause } from "../campaign/read-plan.ts";
 import { isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import type { TraceOptions } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";
@@ -116,11 +116,10 @@ async function replay(path: string, flags: Flags): Promise<number> {
     repeat: flags.repeatAs ?? `${replayLine(path, mode, flags.target)}${isRecorded ? " --build recorded" : ""}`,
   };
   const agreement = result.checks.find(({ name, verdict }) => name === "repeatable" && verdict === "holds");
-  const notes = [agreement?.detail, noteOnDrill(path, plan)].filter((note) => note !== undefined);
-  const recorded = recordedDigest(path);
-  if (recorded !== undefined && recorded !== result.digest && !flags.verify && flags.target === undefined) {
-    notes.push(`the recorded run has digest ${recorded}, this one ${result.digest}: the code has changed since`);
-  }
+  // A further schedule has another digest by design, and `--verify` changes that of Faultline's core.
+  const isComparable = flags.target === undefined && ran.seed === plan.seed && (isGuestPlan(plan) || !flags.verify);
+  const difference = isComparable ? noteOnDigest(path, result) : undefined;
+  const notes = [agreement?.detail, noteOnDrill(path, plan), difference].filter((note) => note !== undefined);
   const usual = join(flags.out, `${runNameOf(result)}-replay`);
   // The report of this replay must not replace the files that it has read.
   const directory = isWithin(path, usual) ? `${usual}-2` : usual;

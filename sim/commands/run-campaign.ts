@@ -5,27 +5,23 @@
 import { join } from "node:path";
 import { budgetText } from "../../reports/campaign/budget.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
-import { runTrial, type TriedRun, trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
+import { trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
 import { defaultOut } from "../../reports/cli/flags.ts";
-import { UsageError } from "../../reports/exit-code.ts";
 import { rarestFirst } from "../../reports/explain/campaign/coverage.ts";
 import { type KnownFailures, openKnownFailures } from "../../reports/files/known-failures.ts";
 import { countText } from "../../reports/html.ts";
-import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
-import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
-import { hasCrashed } from "../../scenarios/store/trial.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
 import { subjectOf } from "../guest/subject-of.ts";
-import { afterTrial, isGuestPlan } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
 import { searchOf } from "./campaign-search.ts";
 import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
+import { tryTarget } from "./simulated-trial.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 import { replayLine, worldLine } from "./write-run-command.ts";
 
@@ -87,32 +83,11 @@ class Simulation {
   }
 
   async #runTrial(): Promise<WarnedTrial | undefined> {
-    const { guest } = this.#campaign;
-    const trial = guest && subjectOf(guest).trial?.();
-    if (guest === undefined || trial === undefined) return undefined;
-    let needsRepeat = false;
-    const run = async (plan: Plan): Promise<TriedRun | undefined> => {
-      const result = isGuestPlan(plan) ? await this.#pool.runOnGuests(plan, { isExplained: true }) : undefined;
-      if (result === undefined) return undefined;
-      const tried = { ...result, plan };
-      this.#campaign = { ...this.#campaign, guest: afterTrial(guest, result.baseline) };
-      const measured = trial.measuredIn(result);
-      if (measured !== undefined) {
-        process.stderr.write(`${measured}\n`);
-        needsRepeat = true;
-        return undefined;
-      }
-      const incomplete = result.checks.find(({ name }) => name === runCompleteCheck);
-      const found = incomplete === undefined || hasCrashed(tried) ? trial.judge(tried) : { problem: incomplete.detail };
-      return { ...this.#world.finished(tried), run: tried, found };
-    };
-    const warned = await runTrial(trial, {
-      title: `${subjectOf(guest).name} without faults`,
-      run,
-      Undecided: UsageError,
-    });
-    // The plans of the trial depend on the limits too. Each limit is measured only once.
-    return needsRepeat ? this.#runTrial() : warned;
+    const { guest: given, mode } = this.#campaign;
+    if (given === undefined) return undefined;
+    const { guest, warned } = await tryTarget(given, { pool: this.#pool, world: this.#world, isForced: mode.verify });
+    this.#campaign = { ...this.#campaign, guest };
+    return warned;
   }
 
   async #runKnown(sink: RunSink): Promise<void> {

@@ -14,7 +14,7 @@ import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
 import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
-import { RunDirectory, summaryOf, writeShrunk } from "../../reports/files/run-directory.ts";
+import { RunDirectory, recordedPlanOf, summaryOf, writeShrunk } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import { firstRuleOf } from "../../scenarios/check/verdict.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -103,7 +103,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     rmSync(join(path, "members"), { recursive: true, force: true });
     new RunDirectory(path).writeLogs(shrunk.trace ?? []);
     rewriteReport(path, simulatorScript());
-  } else replaceTextFile(file, serialisePlan(shrunk.plan));
+  } else replaceTextFile(file, serialisePlan(recordedPlanOf(shrunk)));
   const [partsBefore, partsAfter] = [sizeOf(plan), sizeOf(shrunk.plan)];
   const { scenario, seed } = failed;
   if (flags.json) {

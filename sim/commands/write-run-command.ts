@@ -3,12 +3,13 @@
  */
 
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { type Budget, isEmpty, spending } from "../../reports/campaign/budget.ts";
 import type { Progress } from "../../reports/cli/command.ts";
 import { faultlineLine, flagsOfMode } from "../../reports/command-line.ts";
 import type { ExplainedSummary } from "../../reports/explain/explanation.ts";
 import { replaceTextFile } from "../../reports/files/output.ts";
-import { RunDirectory, writeShrunk } from "../../reports/files/run-directory.ts";
+import { RunDirectory, recordedPlanOf, writeShrunk } from "../../reports/files/run-directory.ts";
 import { unlessInterrupted } from "../../reports/interruptible.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -55,7 +56,7 @@ export interface Shrinking extends Pick<FailureShrinking, "pool" | "signal"> {
 
 /** Replaces the directory by that of this run. @param shrunk the result of {@link shrunkRunOf} */
 export function writeRun(path: string, run: RunResult<AnyPlan>, shrunk?: RunResult<AnyPlan>): ExplainedSummary {
-  const directory = RunDirectory.create(path, run.plan);
+  const directory = RunDirectory.create(path, recordedPlanOf(run));
   directory.writeLogs((shrunk ?? run).trace ?? []);
   const { printed } = shrunk ?? run;
   if (printed !== undefined)
@@ -78,7 +79,8 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
   if (run.verdict === "violated" && !isEmpty(how.budget) && how.signal?.aborted !== true) {
     return writeRun(path, run, (await shrunkRunOf(run, join(path, "shrunk.json"), how)).shrunk);
   }
-  const { story, lastStep, trace, goroutines, history, overrun } = (await explanationRunOf(run.plan, how)) ?? run;
+  const again = await explanationRunOf(run.plan, how);
+  const { story, lastStep, trace, goroutines, history, overrun } = repeated(run, again, how);
   const told = { ...(story && { story }), ...(lastStep && { lastStep }), ...(goroutines && { goroutines }) };
   // Only the recorded run knows which node has answered a store's client.
   const answers = history.some((event) => "answeredBy" in event) && { history };
@@ -109,12 +111,26 @@ export async function shrunkRunOf(
       ),
   });
   const shrinking = { parts: scope.sizeOf(plan), partsBefore };
-  const explained = (await explanationRunOf(plan, how)) ?? run ?? failed;
+  const explained = repeated(run ?? failed, await explanationRunOf(plan, how), how);
   progress.clear();
   return {
     shrunk: { ...(showingCauseOf(failed, explained) ?? explained), shrinking, repeat },
     tries,
   };
+}
+
+/** Returns the second run of a plan, unless it has taken another course and lacks the failure of the first. */
+function repeated(
+  first: RunResult<AnyPlan>,
+  second: RunResult<AnyPlan> | undefined,
+  { progress }: Shrinking,
+): RunResult<AnyPlan> {
+  if (second === undefined) return first;
+  if (!isGuestPlan(first.plan) || first.digest === second.digest || !isDeepStrictEqual(first.plan, second.plan))
+    return second;
+  const digests = `its digest was ${first.digest}, and then ${second.digest}`;
+  progress.print([`faultline: seed ${first.seed} does not repeat: ${digests}; --verify shows the first difference`]);
+  return showingCauseOf(first, second) === undefined ? first : second;
 }
 
 /** Runs the plan again for what only the simulator can tell. That takes seconds on a Go server, so an abort gives undefined there. */

@@ -18,7 +18,7 @@ import { NativeGuest } from "./native/guest.ts";
 import { subjectOf } from "./subject-of.ts";
 import { blockedFunctionsOf, blockedText } from "./world/goroutines.ts";
 import { growthPart } from "./world/inspection/leaks.ts";
-import { checkRepetition, Effects } from "./world/repetition.ts";
+import { Repetition } from "./world/repetition.ts";
 import { resultOfWorld } from "./world/result.ts";
 import { shrinkOnGuests } from "./world/shrink.ts";
 import type { GuestWorld, WorldOptions } from "./world/world.ts";
@@ -35,18 +35,18 @@ export const guestScope = {
 
 /** @returns also the assertions that the run has met, and its landmarks */
 export async function runOnGuests(plan: Plan, { verify, untilMs, isAttempt }: RunMode = defaultMode) {
-  const [first, second] = [new Effects(), new Effects()];
+  const repetition = new Repetition();
   const { result, seen: reached } = await checkedRunOf(
     plan,
-    { untilMs, runsOn: !isAttempt, ...(verify && { onEffect: first.add }) },
+    { untilMs, runsOn: !isAttempt, ...(verify && { onEffect: repetition.addFirst }) },
     (world) => ({
       landmarks: world.server.nodes.flatMap(({ landmarks }) => landmarks?.all ?? []).sort((a, b) => a.atMs - b.atMs),
       points: world.assertions.met,
     }),
   );
   if (!verify) return { result, reached };
-  await checkedRunOf(plan, { untilMs, onEffect: second.add }, () => undefined);
-  const checks = [...result.checks, checkRepetition(first, second)];
+  await checkedRunOf(plan, { untilMs, onEffect: repetition.addSecond }, () => undefined);
+  const checks = [...result.checks, repetition.check()];
   return { result: { ...result, ...verdictOfRun({ ...result, checks }) }, reached };
 }
 

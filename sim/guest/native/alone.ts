@@ -1,12 +1,14 @@
 /*
  * Runs a guest on a machine without a world around it.
  */
+
 import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { SimRandom } from "../../random.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { GuestProcess } from "../machine/process.ts";
 import { Stalls } from "../machine/stalls.ts";
 import { loneMachine } from "../wasm/program.ts";
+import type { FileSystem } from "./files/file-system.ts";
 import { NativeGuest, type Start } from "./guest.ts";
 import { homePath } from "./kernel/system-files.ts";
 
@@ -15,8 +17,8 @@ export interface LoneOutcome {
   readonly exitCode: number | undefined;
   readonly obstacle: string | undefined;
   readonly lines: readonly string[];
-  /** The real paths of the files of this computer that its programs have read. */
-  readonly hostFiles: ReadonlySet<string>;
+  /** The files that native programs have seen and left. */
+  readonly files: FileSystem | undefined;
 }
 
 /** A machine without faults and without peers, which has an empty data directory. */
@@ -53,6 +55,6 @@ export function runAlone(machine: Machine, launch: (start: Start) => GuestProces
   } finally {
     guest.kill(false);
   }
-  const hostFiles = guest instanceof NativeGuest ? guest.kernel.files.host.opened : new Set<string>();
-  return { exitCode, obstacle, lines, hostFiles };
+  const files = guest instanceof NativeGuest ? guest.kernel.files : undefined;
+  return { exitCode, obstacle, lines, files };
 }

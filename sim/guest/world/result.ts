@@ -22,7 +22,16 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     installedSnapshots: world.installedSnapshots,
   });
   const { digest, events, atMs } = ending;
-  return { ...result, world: "sim", target, tested, digest, events, simulatedMs: Math.floor(atMs) };
+  return {
+    ...result,
+    ...server.filesRead?.(),
+    world: "sim",
+    target,
+    tested,
+    digest,
+    events,
+    simulatedMs: Math.floor(atMs),
+  };
 }
 
 /**

@@ -1,11 +1,13 @@
 /*
  * What the simulator needs of a server beyond what a run needs: its nodes, their start, and how a trace reads them.
  */
+
 import type { Operations, Operator } from "../../../scenarios/drive/machines.ts";
 import type { Origin } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import type { Work } from "../../../scenarios/drive/work.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
@@ -39,4 +41,6 @@ export interface GuestServer extends Server {
   takeSlowCallMs?(): number | undefined;
   /** How a trace reads the connections to that port. Undefined: it leaves them out. */
   decoderOf(port: number): Decoder | undefined;
+  /** The files of this computer that its nodes have read so far. */
+  filesRead?(): Pick<RunResult, "projectFiles" | "sources">;
 }

@@ -36,12 +36,13 @@ const namesIn = (path: string): string[] => path.split("/").filter((name) => nam
 /** The files of one start of a node. */
 export class FileSystem {
   readonly root: Entry;
-  readonly host = new HostFiles();
+  readonly host: HostFiles;
   /** No fault reaches its files, and they end with the processes. */
   readonly memory: Volume;
   readonly #disk: Volume;
   /** These replace what their directory has. Undefined hides a name. */
   readonly #mounts = new Map<string, Entry | undefined>();
+  readonly #unlisted = new Set<string>();
 
   constructor({ disk, timeline, clock, name, version }: Machine) {
     const faults = new CallFaults(timeline.later, () => undefined);
@@ -56,6 +57,7 @@ export class FileSystem {
     });
     this.#disk = new Volume(disk, 1);
     this.memory = new Volume(memory, 2);
+    this.host = new HostFiles(version);
     this.root = this.host.entryAt("/") ?? directoryEntry(() => ({}))("/");
     for (const [top, node] of disk.tree.root.entries) this.#mounts.set(`/${top}`, new DiskEntry(this.#disk, node));
     for (const path of inMemory) this.#mounts.set(path, this.#directoryInMemory(path));
@@ -83,9 +85,15 @@ export class FileSystem {
     this.#mounts.set(path, entry);
   }
 
+  /** Shows a real directory only to a guest that asks for it by name, and has none of its own there. */
+  showUnlisted(path: string): void {
+    this.#unlisted.add(path);
+  }
+
   childOf(directory: Entry, name: string): Entry | undefined {
     const path = below(directory, name);
-    return this.#mounts.has(path) ? this.#mounts.get(path) : directory.child?.(name);
+    if (this.#mounts.has(path)) return this.#mounts.get(path);
+    return directory.child?.(name) ?? (this.#unlisted.has(path) ? this.host.entryAt(path) : undefined);
   }
 
   namesOf(directory: Entry): readonly string[] {

@@ -1,20 +1,28 @@
 /*
  * Shows guests the files of this computer, which they need for their programs and libraries. They can only read them.
  * Devices, pipes and sockets are hidden, and so are owners, the numbers of inodes, and the order of names.
+ * In the user's project, all that differs between two checkouts is hidden too: times, the umask, and Python's caches.
  */
+
 import { accessSync, closeSync, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats } from "node:fs";
+import { dirname, extname, resolve } from "node:path";
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import { hashName } from "../../../random.ts";
+import { firstWallUs } from "../../machine/clock.ts";
 import { longs, pageBytes } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
-import { below, type Entry, type MappedSource, NamedFile, rights } from "./entry.ts";
+import { below, directoryEntry, type Entry, type MappedSource, NamedFile, rights } from "./entry.ts";
 import { fileType, O } from "./open-file.ts";
+import { isInProject, isInstalled, type Project } from "./project.ts";
 
 /** Returns undefined if the file is missing, or if this user may not use it. */
-function unlessRefused<Value>(use: () => Value): Value | undefined {
+export function unlessRefused<Value>(use: () => Value): Value | undefined {
   try {
     return use();
   } catch (error) {
-    if (["ENOENT", "EACCES", "EPERM", "ENOTDIR", "ENAMETOOLONG"].includes(Object(error).code)) return undefined;
+    if (["ENOENT", "EACCES", "EPERM", "ENOTDIR", "ENAMETOOLONG", "ELOOP"].includes(Object(error).code))
+      return undefined;
     throw error;
   }
 }
@@ -43,17 +51,57 @@ class HostFile extends NamedFile {
   }
 }
 
+const checkoutSeconds = firstWallUs / 1e6 - 86_400;
+/** Installed packages keep their caches, without which Python would compile them at each start. */
+const isOfCheckout = (path: string): boolean => isInProject(path) && !isInstalled(path);
+const isHidden = (path: string): boolean => path.endsWith("/__pycache__") && isOfCheckout(path);
+/** 48 bits, so that no two files of a guest get the same number in practice. */
+const inodeOfPath = (path: string): number => (hashName(path) >>> 0) * 2 ** 16 + (hashName(`/${path}`) & 0xffff);
+
 /** Remembers each entry, so a file does not appear or vanish during one start. */
 export class HostFiles {
   /** The real paths of the files that guests have opened. */
   readonly opened = new Set<string>();
   readonly #entries = new Map<string, Entry | undefined>();
   readonly #inodes = new Map<string, number>();
+  /** Real paths: of missing files and of links, and of the directories that guests have listed. */
+  readonly #consulted = new Set<string>();
+  readonly #listed = new Set<string>();
+  readonly #version: MachineVersion;
+  #project: Project | undefined;
+
+  constructor(version: MachineVersion) {
+    this.#version = version;
+  }
+
+  /**
+   * The real paths whose change could change what the guests have done. `DIRECTORY/*.jar` stands for the list of such
+   * files, if a guest has listed that directory and opened one of them.
+   */
+  get sources(): readonly string[] {
+    const listed = [...this.opened].filter((path) => this.#listed.has(dirname(path)) && extname(path) !== "");
+    return [...this.opened, ...this.#consulted, ...new Set(listed.map((path) => `${dirname(path)}/*${extname(path)}`))];
+  }
+
+  /** No listing has the names of its folders, so a walk through the files meets none twice. */
+  showProject(project: Project): void {
+    this.#project = project;
+    for (const { path, realPath } of project.folders) {
+      if (realPath !== "/") this.entryAt(path, realPath);
+      else {
+        // The real /proc and /sys must stay hidden.
+        const empty = directoryEntry(() => ({}))(path);
+        this.#entries.set(path, { ...empty, child: (name) => this.#entries.get(below({ path }, name)) });
+      }
+    }
+  }
 
   /** @param realPath differs from the path for a file that guests see at another place */
   entryAt(path: string, realPath = path): Entry | undefined {
+    if (isHidden(path)) return undefined;
     if (!this.#entries.has(path)) {
       const stats = unlessRefused(() => lstatSync(realPath, { throwIfNoEntry: false }));
+      if (stats === undefined || stats.isSymbolicLink()) this.#consulted.add(realPath);
       const isShown = stats !== undefined && (stats.isFile() || stats.isDirectory() || stats.isSymbolicLink());
       this.#entries.set(path, isShown ? this.#entryOf(path, realPath, stats) : undefined);
     }
@@ -61,7 +109,7 @@ export class HostFiles {
   }
 
   #entryOf(path: string, realPath: string, stats: Stats): Entry {
-    const status = this.#statusOf(stats);
+    const status = this.#statusOf(path, stats);
     const allows = (wanted: number): boolean =>
       !(wanted & rights.write) && unlessRefused(() => accessSync(realPath, wanted) ?? true) === true;
     const entry: Entry = {
@@ -75,22 +123,38 @@ export class HostFiles {
         this.opened.add(realPath);
         return unlessRefused(() => new HostFile(entry, flags, realPath)) ?? E.ACCES;
       },
-      ...(stats.isSymbolicLink() && { target: () => readlinkSync(realPath) }),
+      ...(stats.isSymbolicLink() && { target: () => this.#targetOf(path, realPath) }),
       ...(stats.isDirectory() && {
         child: (name) => this.entryAt(below({ path }, name), below({ path: realPath }, name)),
-        names: () => unlessRefused(() => readdirSync(realPath).sort()) ?? [],
+        names: () => this.#namesOf(path, realPath),
       }),
     };
     return entry;
   }
 
-  /** The time of the last change stays, because Python and the JVM check their caches by it. */
-  #statusOf(stats: Stats): FileStatus {
+  #namesOf(path: string, realPath: string): readonly string[] {
+    this.#listed.add(realPath);
+    const names = unlessRefused(() => readdirSync(realPath).sort()) ?? [];
+    return names.filter((name) => !isHidden(below({ path }, name)));
+  }
+
+  /** A relative link may lead further up than the project's folders reach. */
+  #targetOf(path: string, realPath: string): string {
+    const target = readlinkSync(realPath);
+    if (this.#project === undefined || !isInProject(path)) return target;
+    return !target.startsWith("/") && !target.startsWith("..")
+      ? target
+      : this.#project.pathOf(resolve(dirname(realPath), target));
+  }
+
+  /** Outside a checkout, the time of the last change stays, because Python and the JVM check their caches by it. */
+  #statusOf(path: string, stats: Stats): FileStatus {
     const key = `${stats.dev} ${stats.ino}`;
-    const inode = this.#inodes.get(key) ?? this.#inodes.size + 1;
+    const inode = this.#inodes.get(key) ?? (this.#version >= 3 ? inodeOfPath(path) : this.#inodes.size + 1);
     this.#inodes.set(key, inode);
-    const time = longs(Math.floor(stats.mtimeMs / 1_000), 0);
+    const time = longs(isOfCheckout(path) ? checkoutSeconds : Math.floor(stats.mtimeMs / 1_000), 0);
+    const mode = isInProject(path) ? stats.mode & ~0o022 : stats.mode;
     const size = stats.isDirectory() ? pageBytes : stats.size;
-    return { device: 4, inode, links: 1, mode: stats.mode, owner: 0, size, times: [time, time, time] };
+    return { device: 4, inode, links: 1, mode, owner: 0, size, times: [time, time, time] };
   }
 }

@@ -2,8 +2,8 @@
  * Gives a node's machine what it has before its first start: the prepared files, those of the commands of `initialize`,
  * and a date on which its certificates are valid.
  */
+import { isUtf8 } from "node:buffer";
 import { X509Certificate } from "node:crypto";
-import { statSync } from "node:fs";
 import { shellWord } from "../../../../core/text.ts";
 import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -15,12 +15,13 @@ import type { Machine } from "../../machine/machine.ts";
 import { type LoneOutcome, machineWithData, runAlone } from "../../native/alone.ts";
 import { keep, kept } from "./kept.ts";
 import { type Commands, type DataFile, dataDirectory, ipOf, type PreparedNode } from "./preparation.ts";
-import { type Programs, startCommands } from "./programs.ts";
+import { inputsOf, type Programs, startCommands } from "./programs.ts";
+import { Remembered } from "./remembered.ts";
 
 /** A node whose commands of `initialize` have run. */
 interface InitializedNode extends PreparedNode {
-  /** The files of this computer that those commands have read, each with its size and time. */
-  readonly sources: ReadonlyMap<string, string>;
+  /** What those commands have read, as in `HostFiles.sources`. */
+  readonly sources: readonly string[];
 }
 
 const initializeMsMax = 600_000;
@@ -107,11 +108,6 @@ export function runOnNode(
   return { machine, run };
 }
 
-const stampOf = (path: string): string => {
-  const { size, mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? {};
-  return `${size} ${mtimeMs}`;
-};
-
 /**
  * The cache keeps the result while the inputs stay the same. So the commands run once for a search, and not for a replay.
  *
@@ -123,27 +119,30 @@ export function initialized(
   programs: Programs,
   fileName: string,
 ): readonly InitializedNode[] {
-  return nodes.map((node, position) => {
-    if (node.initialize.length === 0) return { ...node, sources: new Map() };
-    const inputs = node.files.map(({ bytes, ...file }) => [file, bytes && hashOf(bytes)]);
+  return nodes.map((given, position) => {
+    const node = { ...given, files: given.files.map((file) => withProjectPaths(file, programs)) };
+    if (node.initialize.length === 0) return { ...node, sources: [] };
     const wallMs = wallMsFor(nodes);
-    const name = `initialized-${hashOf(JSON.stringify([position, node.initialize, inputs, wallMs, programs.isNative, programs.machine, programs.builds.map(({ hash }) => hash)]))}`;
-    const known = kept<Pick<InitializedNode, "files" | "sources">>(name);
-    const isCurrent = known !== undefined && [...known.sources].every(([path, stamp]) => stampOf(path) === stamp);
-    return {
-      ...node,
-      ...(isCurrent
-        ? known
-        : keep(name, initialize(node, runOnNode(programs, position, node.files, wallMs), fileName))),
-    };
+    const inputs = [position, wallMs, inputsOf(programs, node.initialize, node.files)];
+    const { value: files, sources } = new Remembered<readonly DataFile[]>("initialized", inputs).recallOr(() =>
+      initialize(node, runOnNode(programs, position, node.files, wallMs), fileName),
+    );
+    return { ...node, files, sources };
   });
 }
 
+/** A path of another length would damage a binary file. */
+function withProjectPaths(file: DataFile, { project }: Programs): DataFile {
+  const { bytes } = file;
+  if (project === undefined || bytes === undefined || bytes.includes(0) || !isUtf8(bytes)) return file;
+  return { ...file, bytes: Buffer.from(project.rewritten(Buffer.from(bytes).toString())) };
+}
+
 function initialize(node: PreparedNode, { machine, run }: ReturnType<typeof runOnNode>, fileName: string) {
-  const sources = new Map<string, string>();
+  const sources: string[] = [];
   for (const command of node.initialize) {
-    const { exitCode, obstacle, lines, hostFiles } = run([command], initializeMsMax);
-    for (const path of hostFiles) sources.set(path, stampOf(path));
+    const { exitCode, obstacle, lines, files } = run([command], initializeMsMax);
+    sources.push(...(files?.host.sources ?? []));
     if (exitCode === 0) continue;
     const end =
       exitCode === undefined ? `does not end within ${initializeMsMax} ms` : `ends with exit code ${exitCode}`;
@@ -151,7 +150,7 @@ function initialize(node: PreparedNode, { machine, run }: ReturnType<typeof runO
     throw new BuildError([`${fileName}: initialize: ${problem}`, ...lines.slice(-shownLinesMax)].join("\n"));
   }
   const data = machine.disk.tree.root.entries.get(dataDirectory.slice(1));
-  return { files: data?.type === "directory" ? filesBelow(data, "") : [], sources };
+  return { value: data?.type === "directory" ? filesBelow(data, "") : [], sources };
 }
 
 function filesBelow(directory: DirectoryNode, prefix: string): DataFile[] {

@@ -42,6 +42,16 @@ export function keep<Value>(name: string, value: Value): Value {
 /** Returns what `keep` has got under that name, if the cache still has it. A thread reads it once. */
 export function kept<Value>(name: string): Value | undefined {
   const path = keptPathOf(fileOf(name));
-  if (!loaded.has(path) && existsSync(path)) loaded.set(path, deserialize(readFileSync(path)));
+  if (!loaded.has(path) && existsSync(path)) loaded.set(path, unlessDamaged(readFileSync(path)));
   return loaded.get(path) as Value | undefined;
+}
+
+/** A power loss can leave a file of the cache empty or cut off. Its value is then made again. */
+function unlessDamaged(bytes: Buffer): unknown {
+  try {
+    return deserialize(bytes);
+  } catch (error) {
+    if (!(error instanceof Error && /deserialize|Read\w+\(\) failed/.test(error.message))) throw error;
+    return undefined;
+  }
 }

@@ -1,18 +1,38 @@
 /*
  * Records what the runs of native guests depend on, so that a replay on another computer can name the differences.
  */
-import { readFileSync } from "node:fs";
+
+import { existsSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
+import { assert } from "../../../../core/index.ts";
 import type { NativePrograms } from "../../../../scenarios/plan/plan.ts";
 import { cacheFolder, hashOf } from "../../compile/cache.ts";
+import { namedPathsOf, surroundingsOf } from "../../native/command.ts";
+import { isBelow } from "../../native/files/project.ts";
 import { archiveClasses } from "./class-archives.ts";
 import { initialized, runOnNode, wallMsFor } from "./first-start.ts";
+import { keptPathOf } from "./kept.ts";
 import type { PreparedNode } from "./preparation.ts";
 import { nativeCommandsOf, type Programs } from "./programs.ts";
+import type { Derived } from "./remembered.ts";
 
 /** A server has loaded its libraries after this virtual time. */
 const loadingMs = 500;
+/** The start of a cluster that loads so much code costs seconds. A measured time would not give the same plans everywhere. */
+const costlyBytesMin = 300_000_000;
+
+/** What the first start of a store's nodes shows. */
+export interface LoadedPrograms {
+  readonly native: NativePrograms;
+  /** See `NativeCommand`. */
+  readonly ownPaths: readonly string[];
+}
+
+/** A node, and a way to start it on a new machine without peers. */
+interface LoneNode extends PreparedNode {
+  alone(programs: Programs): ReturnType<typeof runOnNode>;
+}
 
 /**
  * Starts one node of each kind alone, and hashes the code that it loads. A script may start anything, so the commands
@@ -22,37 +42,78 @@ const loadingMs = 500;
  */
 export function nativeProgramsOf(
   prepared: readonly PreparedNode[],
-  programs: Programs,
+  given: Programs,
   fileName: string,
-): NativePrograms {
-  const { builds } = programs;
-  const nodes = initialized(prepared, programs, fileName);
-  // Nodes of one kind differ only by their numbers and addresses.
-  const kinds = nodes.map(({ commands }) => commands.join().replace(/\d+/g, ""));
-  const tried = nodes.flatMap(({ files, commands }, position) => {
-    if (kinds.indexOf(kinds[position] ?? "") < position) return [];
-    const alone = () => runOnNode(programs, position, files, wallMsFor(prepared));
-    const paths = [...alone().run(commands, loadingMs).hostFiles];
-    const isJava = paths.some((path) => basename(path) === "libjvm.so");
-    const hash = isJava ? archiveClasses(alone().machine, nativeCommandsOf(builds, commands)) : undefined;
-    const members = kinds.flatMap((kind, other) => (kind === kinds[position] ? `n${other + 1}` : []));
-    return { paths, archives: hash === undefined ? [] : [{ members, hash }] };
-  });
-  const classArchives = tried.flatMap(({ archives }) => archives);
+): Derived<LoadedPrograms> {
+  const nodes = initialized(prepared, given, fileName).map((node, position) => ({
+    ...node,
+    name: `n${position + 1}`,
+    // Nodes of one kind differ only by their numbers and addresses.
+    kind: node.commands.join().replace(/\d+/g, ""),
+    alone: (programs: Programs) => runOnNode(programs, position, node.files, wallMsFor(prepared)),
+  }));
+  const ownPaths = leftoversOf(nodes, given);
+  const tried = nodes
+    .filter((node) => nodes.find(({ kind }) => kind === node.kind) === node)
+    .map((node) => ({
+      ...load(node, { ...given, ownPaths }),
+      members: nodes.flatMap(({ kind, name }) => (kind === node.kind ? name : [])),
+    }));
+  const classArchives = tried.flatMap(({ members, archive }) => (archive ? { members, hash: archive } : []));
   const named = new Set(nodes.flatMap(({ commands }) => commands.flat().map((word) => basename(word))));
-  const files = [...new Set(tried.flatMap(({ paths }) => paths))].flatMap((path) => {
+  const code = [...new Set(tried.flatMap(({ opened }) => opened))].flatMap((path) => {
     const bytes = path.startsWith(cacheFolder()) ? Buffer.alloc(0) : readFileSync(path);
     const isCode = ["\x7fELF", "PK\x03\x04"].includes(bytes.toString("latin1", 0, 4)) || named.has(basename(path));
-    return isCode && bytes.length > 0 ? { name: basename(path), hash: hashOf(bytes) } : [];
+    return isCode && bytes.length > 0 ? { name: basename(path), hash: hashOf(bytes), sizeBytes: bytes.length } : [];
   });
-  return {
-    files,
+  const loadedBytes = nodes.length * code.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  const native: NativePrograms = {
+    files: code.map(({ name, hash }) => ({ name, hash })),
     processor: processorName(),
     ...(classArchives.length > 0 && { classArchives }),
+    ...((classArchives.length > 0 || loadedBytes >= costlyBytesMin) && { isCostly: true }),
   };
+  const archives = classArchives.map(({ hash }) => keptPathOf(`${hash}.jsa`));
+  return { value: { native, ownPaths }, sources: [...[...nodes, ...tried].flatMap((it) => it.sources), ...archives] };
 }
 
-/** The model of this computer's processor. */
+function load({ alone, commands }: LoneNode, programs: Programs) {
+  const host = alone(programs).run(commands, loadingMs).files?.host;
+  assert(host !== undefined, "a native guest has the files of this computer");
+  const opened = [...host.opened];
+  const isJava = opened.some((path) => basename(path) === "libjvm.so");
+  const archive = isJava ? archiveClasses(alone(programs).machine, nativeCommandsOf(programs, commands)) : undefined;
+  return { opened, archive, sources: host.sources };
+}
+
+/**
+ * A command may name a real file in /tmp as its input, or as its output, which a drill has left there. Returns the
+ * outputs: those that a node creates if it does not find them.
+ */
+function leftoversOf(nodes: readonly LoneNode[], programs: Programs): readonly string[] {
+  const { ownPaths = [], machine } = programs;
+  const tried = new Set<string>();
+  for (const node of nodes) {
+    for (const command of nativeCommandsOf(programs, node.commands)) {
+      const found = surroundingsOf(command, machine).programs;
+      for (const path of namedPathsOf(command, machine)) {
+        if (tried.has(path) || !existsSync(path) || found.some((each) => isBelow(each, path))) continue;
+        tried.add(path);
+        const without = { ...programs, ownPaths: [...ownPaths, path] };
+        // This one may have stopped the node before it reached one that was tried earlier.
+        if (creates(node, without, path)) return leftoversOf(nodes, without);
+      }
+    }
+  }
+  return ownPaths;
+}
+
+function creates({ alone, commands }: LoneNode, programs: Programs, path: string): boolean {
+  const { files } = alone(programs).run(commands, loadingMs);
+  return files?.entryAt(files.root, dirname(path)).child?.(basename(path)) !== undefined;
+}
+
+/** Libraries choose their code by the processor. */
 export const processorName = (): string => cpus()[0]?.model.trim() || "unknown";
 
 /** Equal for the same programs and libraries, on any processor. */

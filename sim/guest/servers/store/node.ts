@@ -8,6 +8,8 @@ import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
 import { wordsOf } from "../../../../scenarios/log/identity.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
+import type { HostFiles } from "../../native/files/host-files.ts";
+import { NativeGuest } from "../../native/guest.ts";
 import { GuestNode } from "../../world/node.ts";
 import type { LogLine, Stage } from "../../world/stage.ts";
 import { setUpMachine } from "./first-start.ts";
@@ -34,6 +36,8 @@ const neverStalls = new RegExp(
 );
 
 export class StoreNode extends GuestNode {
+  /** One for each start of a native node. */
+  readonly hostFiles: HostFiles[] = [];
   readonly #parts: NodeParts;
 
   constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
@@ -57,7 +61,9 @@ export class StoreNode extends GuestNode {
     const { programs, commands, logs = [] } = this.#parts;
     const matchers = logs.map((pattern) => matcherOf(posix.join(dataDirectory, pattern)));
     const isLogFile = (path: string): boolean => matchers.some((matcher) => matcher.test(path));
-    return startCommands(programs, commands, { ...options, isLogFile, giveUp: this.stage.giveUp });
+    const guest = startCommands(programs, commands, { ...options, isLogFile, giveUp: this.stage.giveUp });
+    if (guest instanceof NativeGuest) this.hostFiles.push(guest.kernel.files.host);
+    return guest;
   }
 
   protected read(line: string): void {

@@ -3,24 +3,39 @@
  */
 
 import { readFileSync } from "node:fs";
+import { dirname } from "node:path";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import type { NativePrograms, Plan } from "../../../../scenarios/plan/plan.ts";
 import { splitCommand } from "../../../../scenarios/store/command.ts";
-import { cachedPathOf } from "../../compile/cache.ts";
+import { cachedPathOf, hashOf } from "../../compile/cache.ts";
 import { describeMissing } from "../../machine/missing-call.ts";
 import type { GuestProcess } from "../../machine/process.ts";
-import type { NativeCommand } from "../../native/command.ts";
+import { type NativeCommand, surroundingsOf } from "../../native/command.ts";
+import { Project } from "../../native/files/project.ts";
 import { NativeGuest, type Start } from "../../native/guest.ts";
 import { optimizeLate, Program } from "../../wasm/program.ts";
 import { withArchive } from "./class-archives.ts";
 import { type Commands, dataDirectory, type PreparedNode } from "./preparation.ts";
 
 /** The compiled programs of a run, and the kind of its guests. */
-export interface Programs {
+export interface Programs extends Pick<NativeCommand, "project" | "ownPaths"> {
   readonly builds: readonly Pick<NonNullable<Plan["builds"]>[number], "command" | "hash">[];
   readonly isNative: boolean;
   readonly machine: MachineVersion;
   readonly classArchives?: NativePrograms["classArchives"] | undefined;
+}
+
+/** The programs of native guests. @param storePath the real path of the store file */
+export function nativePrograms(builds: Programs["builds"], machine: MachineVersion, storePath: string): Programs {
+  return { builds, isNative: true, machine, project: machine >= 3 ? Project.around(dirname(storePath)) : undefined };
+}
+
+/** What decides the behaviour of these commands and files, beside the files that they read. It is plain data. */
+export function inputsOf(programs: Programs, commands: Commands, files: PreparedNode["files"]): unknown {
+  const { builds, isNative, machine, project } = programs;
+  const found = isNative && nativeCommandsOf(programs, commands).map((command) => surroundingsOf(command, machine));
+  const hashed = files.map(({ bytes, ...file }) => [file, bytes && hashOf(bytes)]);
+  return [builds.map(({ hash }) => hash), machine, project?.folder, project?.root, commands, found, hashed];
 }
 
 /** Returns undefined if all commands can run as WebAssembly. @param names those in the file's `go` */
@@ -37,9 +52,12 @@ export function whyNotWebAssembly(
 }
 
 /** @throws BuildError if a build was removed */
-export function nativeCommandsOf(builds: Programs["builds"], commands: Commands): readonly NativeCommand[] {
+export function nativeCommandsOf(
+  { builds, project, ownPaths }: Programs,
+  commands: Commands,
+): readonly NativeCommand[] {
   const paths = new Map(builds.map(({ command = "", hash }) => [command, cachedPathOf(hash)]));
-  return commands.map((command) => ({ ...splitCommand(command), builds: paths }));
+  return commands.map((command) => ({ ...splitCommand(command), builds: paths, project, ownPaths }));
 }
 
 /** For WebAssembly, `whyNotWebAssembly` must have accepted the commands. @throws BuildError if a build was removed */
@@ -47,7 +65,9 @@ export function startCommands(programs: Programs, commands: Commands, start: Sta
   const [{ builds, isNative, classArchives }, { name }] = [programs, start.machine];
   if (isNative) {
     const archive = classArchives?.find(({ members }) => members.includes(name));
-    const native = nativeCommandsOf(builds, commands).map((each) => (archive ? withArchive(each, archive.hash) : each));
+    const native = nativeCommandsOf(programs, commands).map((each) =>
+      archive ? withArchive(each, archive.hash) : each,
+    );
     return new NativeGuest({ ...start, commands: native });
   }
   const [{ words = [], variables: own = [] } = {}] = commands.map(splitCommand);

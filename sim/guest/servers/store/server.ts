@@ -5,7 +5,9 @@
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../../../scenarios/run.ts";
 import { callMsOf } from "../../../../scenarios/session/final.ts";
+import { repetitionGap } from "../../../../scenarios/store/baseline.ts";
 import { retryMs } from "../../../../scenarios/store/readiness.ts";
 import { failoverMsOf } from "../../../../scenarios/store/search/store-scenario.ts";
 import { textsOfSettings } from "../../../../scenarios/store/settings.ts";
@@ -13,12 +15,14 @@ import type { StoreCall } from "../../../../scenarios/store/store-calls.ts";
 import type { StoreSource } from "../../../../scenarios/store/store-error.ts";
 import { answerMs, StoreServer } from "../../../../scenarios/store/store-server.ts";
 import { isTrial } from "../../../../scenarios/store/trial.ts";
+import type { Project } from "../../native/files/project.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { GuestServer } from "../../world/server.ts";
 import type { Stage } from "../../world/stage.ts";
 import type { Decoder } from "../../world/trace-recorder.ts";
 import { nativeHashOf } from "./native-programs.ts";
 import { type NodeParts, StoreNode } from "./node.ts";
+import { projectFilesOf } from "./project-files.ts";
 import { Roles } from "./roles.ts";
 import type { StoredScript } from "./store-script.ts";
 
@@ -35,6 +39,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly origin: GuestServer["origin"];
   readonly untested: StoreParts["untested"];
   readonly #stage: Stage;
+  readonly #project: Project | undefined;
   readonly #slowCallsMs: number[];
   readonly #roles: Roles | undefined;
 
@@ -65,10 +70,11 @@ export class GuestStore extends StoreServer implements GuestServer {
       isRunning: (position) => nodes[position]?.isRunning === true,
     });
     this.#stage = stage;
+    this.#project = parts.nodes[0]?.programs.project;
     this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;
     this.origin = { target, tested: testedOf(target, plan), startRevision: unreported };
-    this.untested = untested;
+    this.untested = plan.store?.baseline?.doesNotRepeat ? [...untested, repetitionGap] : untested;
     this.#roles = facts.has.includes("isLeader") ? new Roles(nodes, (node) => this.leads(node, answerMs)) : undefined;
   }
 
@@ -102,6 +108,16 @@ export class GuestStore extends StoreServer implements GuestServer {
 
   takeSlowCallMs(): number | undefined {
     return this.#slowCallsMs.length === 0 ? undefined : Math.max(...this.#slowCallsMs.splice(0));
+  }
+
+  filesRead(): Pick<RunResult, "projectFiles" | "sources"> {
+    const hosts = this.nodes.flatMap((node) => node.hostFiles);
+    const opened = hosts.flatMap((host) => [...host.opened]);
+    const projectFiles = this.#project === undefined ? [] : projectFilesOf(this.#project, opened);
+    return {
+      ...(projectFiles.length > 0 && { projectFiles }),
+      ...(isTrial(this.#stage.plan) && { sources: hosts.flatMap((host) => host.sources) }),
+    };
   }
 
   decoderOf(): Decoder {

@@ -24,7 +24,7 @@ import { ClientSandbox } from "./client-sandbox.ts";
 import { firstOf, initialized, wallMsFor } from "./first-start.ts";
 import type { NodeParts } from "./node.ts";
 import { clientsIp, ipOf, nodesOf, prepareNodes } from "./preparation.ts";
-import { whyNotWebAssembly } from "./programs.ts";
+import { nativePrograms, whyNotWebAssembly } from "./programs.ts";
 import { GuestStore } from "./server.ts";
 import type { StoredScript, StoreScript } from "./store-script.ts";
 
@@ -131,11 +131,10 @@ export class StoreRun {
     const own = await prepareNodes(store);
     if ("error" in own) throw new BuildError(errorText(own.error, script));
     const prepared = stored.keptFiles === undefined ? own : firstOf(stored.keptFiles, this.#plan.settings, own);
-    const programs = {
-      builds: this.#plan.builds ?? [],
-      isNative: this.#plan.store?.native !== undefined,
-      machine: machineVersionOf(this.#plan),
-    };
+    const [{ builds = [], store: planned }, machine] = [this.#plan, machineVersionOf(this.#plan)];
+    const programs = planned?.native
+      ? nativePrograms(builds, machine, stored.path)
+      : { builds, isNative: false, machine };
     const problem = programs.isNative
       ? undefined
       : whyNotWebAssembly(
@@ -144,8 +143,7 @@ export class StoreRun {
         );
     if (problem !== undefined) throw new BuildError(`${script.name}: start: ${problem}; give --guest native`);
     const wallMs = wallMsFor(prepared);
-    const { classArchives } = this.#plan.store?.native ?? {};
-    const started = { ...programs, classArchives };
+    const started = { ...programs, classArchives: planned?.native?.classArchives, ownPaths: stored.ownPaths };
     return initialized(prepared, programs, script.name).map((node) => ({
       ...node,
       programs: started,

@@ -37,6 +37,11 @@ export interface StoredScript extends StoreCode {
   readonly untested: readonly Untested[];
   /** Set if `prepare` makes other certificates each time. All runs then get the files that are kept under this name. */
   readonly keptFiles?: string;
+  /** See `NativeCommand`. */
+  readonly ownPaths?: readonly string[];
+  /** A hash of all that the file has told, and the real paths on which the nodes' first start depends. */
+  readonly inputs: string;
+  readonly sources: readonly string[];
 }
 
 const scriptName = "store-file";
@@ -87,8 +92,10 @@ export class StoreScript implements StoreSource {
 const fileOf = ({ target, hash, native }: PlannedStore): string =>
   `${hash}-${hashOf(target.startsWith(".") ? resolve(target) : target)}${native ? "-native" : ""}.json`;
 
-export const keepScript = (planned: PlannedStore, script: StoredScript): void =>
+export function keepScript(planned: PlannedStore, script: StoredScript): void {
   keepFile(fileOf(planned), JSON.stringify(script));
+  loaded.delete(keptPathOf(fileOf(planned)));
+}
 
 const loaded = new Map<string, { readonly stored: StoredScript; readonly script: StoreScript }>();
 

@@ -24,12 +24,12 @@ const usualProfile = profileWith("diskDamage", "operations");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
 /**
- * The start of a native cluster costs as much as several faults, so its runs are longer. With JVMs, a short run would save
+ * The start of a native cluster costs as much as several faults, so its runs are longer. On a costly one, a short run would save
  * little. Overlapping calls lie mostly at the start of a run, so a longer run would have no more of them.
  */
 function profileOf({ native }: PlannedStore, facts: StoreFacts): WorldProfile {
   if (native === undefined || contendedOf(facts).length > 0) return usualProfile;
-  return { ...usualProfile, pace: { ...usualProfile.pace, stretches: native.classArchives ? [3] : [1, 3] } };
+  return { ...usualProfile, pace: { ...usualProfile.pace, stretches: native.isCostly ? [3] : [1, 3] } };
 }
 
 /** @throws BuildError */
@@ -53,7 +53,7 @@ export function storeSubject(store: PlannedStore, builds: readonly Build[]): Omi
     searched: scenario,
     scenarios: () => [scenario],
     trial() {
-      const { plans, ...trial } = trialOf({ ...facts, file: { name } }, randomOf);
+      const { plans, ...trial } = trialOf({ ...facts, file: { name } }, randomOf, store.native?.isCostly);
       return { ...trial, plans: [withTarget(plans[0]), withTarget(plans[1])] };
     },
     complete: adopt,

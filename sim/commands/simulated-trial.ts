@@ -1,0 +1,123 @@
+/*
+ * The trial of a simulated store. It runs twice, so that a server whose runs do not repeat says so before the search.
+ * The cache keeps the outcome until the store file, a file that the nodes have read, or Faultline itself changes.
+ */
+import { assert } from "../../core/index.ts";
+import { runTrial, type TriedRun, type WarnedTrial } from "../../reports/campaign/trial.ts";
+import { ownBuildFiles } from "../../reports/cli/bundles.ts";
+import { UsageError } from "../../reports/exit-code.ts";
+import { amountText, durationText } from "../../reports/html.ts";
+import { runCompleteCheck } from "../../scenarios/check/verdict.ts";
+import type { Baseline, Plan } from "../../scenarios/plan/plan.ts";
+import type { RunResult } from "../../scenarios/run.ts";
+import { hasCrashed } from "../../scenarios/store/trial.ts";
+import type { Pool } from "../campaign/pool.ts";
+import { Remembered } from "../guest/servers/store/remembered.ts";
+import { keptScript } from "../guest/servers/store/store-script.ts";
+import { subjectOf } from "../guest/subject-of.ts";
+import { repeatableCheck } from "../guest/world/repetition.ts";
+import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan } from "../guest/world/target.ts";
+import type { SimulatedWorld } from "./simulated-world.ts";
+
+/** What a trial needs of its campaign. */
+export interface TrialMeans {
+  readonly pool: Pool;
+  readonly world: SimulatedWorld;
+  /** Ignores a remembered outcome. */
+  readonly isForced: boolean;
+}
+
+/** The target with what its trial has learned. */
+export interface TriedTarget {
+  readonly guest: GuestTarget;
+  readonly warned?: WarnedTrial | undefined;
+}
+
+interface Outcome {
+  readonly baseline: Baseline | undefined;
+  /** Such a run is a finding of each campaign, so it is made again. */
+  readonly hasWarned: boolean;
+  readonly cost: string;
+  /** How the two runs differ. Undefined: they are equal. */
+  readonly difference: string | undefined;
+}
+
+const sampledSeeds = [1, 2, 3, 4];
+const tell = (line: string): void => void process.stderr.write(`${line}\n`);
+
+/** @throws UsageError if the store file is to blame */
+export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<TriedTarget> {
+  if (given.store === undefined) return { guest: given };
+  const { inputs, sources, target } = keptScript(given.store).stored;
+  const memory = new Remembered<Outcome>("trial", [given, inputs]);
+  const known = means.isForced ? undefined : memory.recall()?.value;
+  if (known?.hasWarned === false) {
+    tell(`trial    ${target} has passed it before, and has not changed since\n${known.cost}`);
+    return { guest: withOutcome(given, known) };
+  }
+  const { guest, warned, run } = await tryWithLimits(given, means);
+  if (run === undefined) return { guest };
+  const cost = costLine(guest, run);
+  tell(cost);
+  const compared = known ?? (await compareWithSecond(run, means.pool));
+  if (compared === undefined) return { guest, warned };
+  const { difference } = compared;
+  const value = { baseline: guest.store?.baseline, hasWarned: warned !== undefined, cost, difference };
+  memory.store({ value, sources: [...sources, ...(run.sources ?? []), ...ownBuildFiles()] });
+  return { guest: withOutcome(given, value), warned };
+}
+
+function withOutcome(guest: GuestTarget, { baseline, difference }: Outcome): GuestTarget {
+  if (difference === undefined) return afterTrial(guest, baseline);
+  tell(`faultline: the runs of ${subjectOf(guest).name} do not repeat, so a replay may miss a failure: ${difference}`);
+  return afterTrial(guest, { ...baseline, doesNotRepeat: true });
+}
+
+/** @returns also the last run, unless Ctrl-C has ended it */
+async function tryWithLimits(
+  given: GuestTarget,
+  means: TrialMeans,
+): Promise<TriedTarget & { readonly run?: RunResult<GuestPlan> | undefined }> {
+  const subject = subjectOf(given);
+  const trial = subject.trial?.();
+  if (trial === undefined) return { guest: given };
+  let last: RunResult<GuestPlan> | undefined;
+  const run = async (plan: Plan): Promise<TriedRun | undefined> => {
+    assert(isGuestPlan(plan), "the plan of a simulated trial has guests");
+    const result = await means.pool.runOnGuests(plan, { isExplained: true });
+    last = result && { ...result, plan };
+    if (last === undefined || trial.measuredIn(last) !== undefined) return undefined;
+    const incomplete = last.checks.find(({ name }) => name === runCompleteCheck);
+    const found = incomplete === undefined || hasCrashed(last) ? trial.judge(last) : { problem: incomplete.detail };
+    return { ...means.world.finished(last), run: last, found };
+  };
+  const warned = await runTrial(trial, { title: `${subject.name} without faults`, run, Undecided: UsageError });
+  const guest = afterTrial(given, last?.baseline);
+  const measured = last && trial.measuredIn(last);
+  if (measured === undefined) return { guest, warned, run: last };
+  tell(measured);
+  // The plans of the trial depend on the limits too. Each limit is measured only once.
+  return tryWithLimits(guest, means);
+}
+
+/** Returns undefined after Ctrl-C. Only runs that differ pay for the comparison of all their effects. */
+async function compareWithSecond(
+  { plan, digest }: RunResult<GuestPlan>,
+  pool: Pool,
+): Promise<Pick<Outcome, "difference"> | undefined> {
+  tell("trying it once more, to see whether its runs repeat");
+  const second = await pool.runOnGuests(plan, { verify: false });
+  if (second === undefined || second.digest === digest) return second && { difference: undefined };
+  const verified = await pool.runOnGuests(plan, { verify: true });
+  const check = verified?.checks.find(({ name, verdict }) => name === repeatableCheck && verdict !== "holds");
+  const seldom = `two runs had the digests ${digest} and ${second.digest}, but the next two agreed; add --verify`;
+  return verified && { difference: check?.detail ?? seldom };
+}
+
+function costLine(guest: GuestTarget, { wallMs, operations }: RunResult): string {
+  const { planOf, searched } = subjectOf(guest);
+  const calls = sampledSeeds.flatMap((seed) => planOf(searched, seed).clients.flatMap((client) => client.calls));
+  const usual = Number((calls.length / sampledSeeds.length).toPrecision(1));
+  const ofTrial = `${durationText(wallMs)} for a start and ${amountText(operations, "call")}`;
+  return `cost     ${ofTrial}; a run of the search has about ${amountText(usual, "call")}, and restarts`;
+}

@@ -1,0 +1,80 @@
+/*
+ * Finds programs as the user's shell does, and gives a guest the shortest PATH with which it finds the same ones. The
+ * user's whole PATH would make the runs differ from one shell to the next.
+ */
+import { accessSync, constants, existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import type { MachineVersion } from "../../../scenarios/plan/machine-version.ts";
+
+/** A build lies in a cache whose path differs between users, so guests see it here. */
+export const buildFolder = "/usr/local/bin";
+const standardFolders = ["/usr/local/sbin", buildFolder, "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+const scriptBytesMax = 100_000;
+
+/** Where a command finds its programs. */
+export interface SearchPath {
+  readonly folders: readonly string[];
+  /** The programs for which it has more than the standard folders. */
+  readonly programs: readonly string[];
+}
+
+function isUsable(path: string, right: number): boolean {
+  try {
+    accessSync(path, right);
+    return statSync(path).isFile();
+  } catch (error) {
+    if (!(error instanceof Error && "code" in error)) throw error;
+    return false;
+  }
+}
+
+const findIn = (folders: readonly string[], name: string): string | undefined =>
+  folders.map((folder) => resolve(folder, name)).find((path) => isUsable(path, constants.X_OK));
+
+/** Returns the real path of the program that the user's shell would run, if there is one. */
+export const findProgram = (word: string): string | undefined =>
+  findIn(word.includes("/") ? ["."] : [...(process.env["PATH"]?.split(":") ?? []), ...standardFolders], word);
+
+/** A search starts the same commands thousands of times. */
+const known = new Map<string, SearchPath>();
+
+/** @param builds the names of the programs that Faultline has compiled */
+export function searchPathOf(words: readonly string[], builds: readonly string[], version: MachineVersion): SearchPath {
+  const key = JSON.stringify([process.env["PATH"], words, builds, version]);
+  const path = known.get(key) ?? newSearchPath(words.flatMap(partsOf), builds, version);
+  known.set(key, path);
+  return path;
+}
+
+function newSearchPath(parts: readonly string[], builds: readonly string[], version: MachineVersion): SearchPath {
+  const all = version >= 3 ? [...parts, ...parts.flatMap(interpretersOf)] : parts;
+  const programs = all
+    .filter((name) => /^\w[\w.+-]*$/.test(name) && !builds.includes(name))
+    .flatMap((name) => {
+      const [found, usual] = [findProgram(name), findIn(standardFolders, name)];
+      if (found === undefined) return [];
+      const isUsual = usual !== undefined && realpathSync(usual) === realpathSync(found);
+      return isUsual && !(version >= 3 && isInVirtualEnvironment(found)) ? [] : found;
+    });
+  return { folders: [...new Set([...programs.map((path) => dirname(path)), ...standardFolders])], programs };
+}
+
+const partsOf = (text: string): string[] => text.split(/[\s;&|()]+/);
+
+/** Its Python is only a link to the system's, but finds other packages because of the link's place (PEP 405). */
+const isInVirtualEnvironment = (program: string | undefined): boolean =>
+  program !== undefined && existsSync(join(program, "../../pyvenv.cfg"));
+
+/** For a script: the program after `#!/usr/bin/env`, and those that it may take from an active virtual environment. */
+function interpretersOf(part: string): readonly string[] {
+  const word = part.replace(/^["']|["']$/g, "");
+  const path = findProgram(word) ?? word;
+  if (!isUsable(path, constants.R_OK) || statSync(path).size > scriptBytesMax) return [];
+  const text = readFileSync(path, "latin1");
+  if (!text.startsWith("#!") && !path.endsWith(".sh")) return [];
+  const interpreter = /^#!\s*\S*\/env\s+(?:-S\s+)?(\S+)/.exec(text)?.slice(1) ?? [];
+  const python = findProgram("python3");
+  if (python === undefined || !isInVirtualEnvironment(python)) return interpreter;
+  const names = new Set(text.match(/\w[\w.+-]*/g));
+  return [...interpreter, ...[...names].filter((name) => findIn([dirname(python)], name) !== undefined)];
+}
