@@ -54,19 +54,14 @@ export function isCurrent(name: string): boolean {
   return compilerRecords().every((file) => statSync(file).mtimeMs <= writtenMs);
 }
 
-/** @param root of the checkout */
-function compilerRecords(root = join(dist, "..")): readonly string[] {
-  const builds = join(root, ".tsbuild");
+function compilerRecords(): readonly string[] {
+  const builds = join(dist, "../.tsbuild");
   const files = existsSync(builds) ? readdirSync(builds).filter((file) => file.endsWith(".tsbuildinfo")) : [];
   return files.map((file) => join(builds, file));
 }
 
-/** One of these files changes with each build or installation of the simulator. In tests, `dist` is the checkout. */
-export const ownBuildFiles = (): readonly string[] => [
-  compressedPath("sim"),
-  ...compilerRecords(),
-  ...compilerRecords(dist),
-];
+/** One of these files changes with each build or installation of the simulator. */
+export const ownBuildFiles = (): readonly string[] => [compressedPath("sim"), ...compilerRecords()];
 
 /** Packages that are loaded at each start, and do not look for files of their own. All others stay outside. */
 export const bundledPackages = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|pino|prom-client|ws)(?:\/|$)/;

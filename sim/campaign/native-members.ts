@@ -2,7 +2,7 @@
  * Provides the members of etcd that run as native guests: Faultline's own member, or a binary of etcd. The variables
  * FAULTLINE_MEMBER and FAULTLINE_ETCD choose them, as in a drill.
  */
-import { findProgram } from "../guest/native/search-path.ts";
+
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { bundlePath, bundlesFolder, codeOfBundle, compressedPath, isCurrent } from "../../reports/cli/bundles.ts";
@@ -12,6 +12,7 @@ import type { NativePrograms } from "../../scenarios/plan/plan.ts";
 import { hashOf } from "../guest/compile/cache.ts";
 import type { NativeCommand } from "../guest/native/command.ts";
 import { homePath } from "../guest/native/kernel/system-files.ts";
+import { findProgram } from "../guest/native/search-path.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { isOwnBuild, ownCommand, usualBinary } from "../guest/servers/etcd/etcd-program.ts";
 import { binaryCommandOf, runBriefly } from "../guest/servers/etcd/launch/native.ts";
@@ -85,13 +86,13 @@ const isElf = (bytes: Buffer): boolean => bytes.toString("latin1", 0, 4) === "\x
 
 /** Starts a sole member, and hashes the programs, libraries and scripts that it loads. @throws UsageError if it ends */
 function loadedBy(command: NativeCommand, title: string): NativePrograms {
-  const { exitCode, lines, hostFiles } = runBriefly(command, [`--data-dir=${homePath}`]);
+  const { exitCode, lines, files: seen } = runBriefly(command, [`--data-dir=${homePath}`]);
   if (exitCode !== undefined)
     throw new UsageError(
       [`${title} does not start in the simulator; its log ends with:`, ...lines.slice(-10)].join("\n"),
     );
   const shownPaths = new Map([...(command.shown ?? [])].map(([path, realPath]) => [realPath, path]));
-  const files = [...hostFiles].flatMap((path) => {
+  const files = [...(seen?.host.opened ?? [])].flatMap((path) => {
     const bytes = readFileSync(path);
     const name = basename(shownPaths.get(path) ?? path);
     return isElf(bytes) || /\.c?js$/.test(path) ? { name, hash: hashOf(bytes) } : [];

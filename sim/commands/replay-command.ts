@@ -19,7 +19,7 @@ import type { Trace } from "../../scenarios/run.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
-import { noteOnDrill, readPlan, noteOnDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { noteOnDigest, noteOnDrill, readPlan, withRecordedCause } from "../campaign/read-plan.ts";
 import { isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import type { TraceOptions } from "../scope.ts";
 import { scopeOf } from "../scope-of-plan.ts";

@@ -1,9 +1,10 @@
 /*
  * The archive of classes with which a JVM starts.
  */
-import type { NativeCommand } from "../../../sim/guest/native/command.ts";
+
 import { expect, test } from "vitest";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
+import type { NativeCommand } from "../../../sim/guest/native/command.ts";
 import { NativeGuest } from "../../../sim/guest/native/guest.ts";
 import { findProgram } from "../../../sim/guest/native/search-path.ts";
 import { archiveClasses, withArchive } from "../../../sim/guest/servers/store/class-archives.ts";
