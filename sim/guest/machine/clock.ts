@@ -12,12 +12,22 @@ const firstMonotonicNs = 60_000 * nsPerMs;
 const skewNsMax = 20 * nsPerUs;
 /** Computation and packets take multiples of this time. */
 const stepNs = 100;
+/**
+ * What a boot adds to `firstMonotonicNs`. The first machine has been up for longer, so a power loss sets its clock back.
+ * Both are short, because the timers of a saved process see this time pass.
+ */
+const uptimesUs = { first: { min: 10e6, spread: 50e6 }, later: { min: 0, spread: 10e6 } };
 
 export class Clock {
+  /** Stands for the time from one boot to the next. Its id has 32 hex digits, and is absent until `beginBoot`. */
+  boot: { readonly id?: string } = {};
+  /** Each runs after a jump. */
+  readonly jumpWatchers = new Set<() => void>();
   readonly #timeline: Timeline;
   #rate = 1;
   /** The true time at which the rate last changed, and this clock's time then. */
   #changed: { readonly trueNs: number; readonly ownNs: number };
+  #monotonicOffsetNs = firstMonotonicNs;
   #offsetUs = 0;
   #skewNs = 0;
 
@@ -28,7 +38,7 @@ export class Clock {
   }
 
   get monotonicNs(): number {
-    return firstMonotonicNs + this.#ownNs;
+    return this.#monotonicOffsetNs + this.#ownNs;
   }
 
   get wallUs(): number {
@@ -52,6 +62,14 @@ export class Clock {
 
   jump(byMs: number): void {
     this.#offsetUs += byMs * 1_000;
+    for (const watcher of [...this.jumpWatchers]) watcher();
+  }
+
+  /** The monotonic clock begins again, and the wall clock goes on. No process may run. */
+  beginBoot(random: Random): void {
+    const { min, spread } = this.boot.id === undefined ? uptimesUs.first : uptimesUs.later;
+    this.#monotonicOffsetNs = firstMonotonicNs + (min + random.below(spread)) * nsPerUs - this.#ownNs;
+    this.boot = { id: Array.from({ length: 32 }, () => random.below(16).toString(16)).join("") };
   }
 
   /** Advances both clocks, as if the machine had been suspended for that time. */

@@ -59,6 +59,13 @@ export class Locks {
     this.#set(node, rest);
   }
 
+  /** Releases all locks, and returns them. */
+  clear(): readonly Lock[] {
+    const locks = [...this.#held.values()].flat();
+    this.#held.clear();
+    return locks;
+  }
+
   #on(node: TreeNode): readonly Lock[] {
     return this.#held.get(node) ?? [];
   }

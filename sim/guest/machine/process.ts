@@ -55,6 +55,8 @@ export interface GuestProcess {
   readonly descriptors: Iterable<Descriptor>;
   /** From its sockets and files, since its start. */
   readonly readBytes: number;
+  /** Lines that list what the simulator has refused it, although Linux may offer it. */
+  readonly refusals?: readonly string[];
   readonly heap?: GuestHeap | undefined;
   /**
    * The stacks of all goroutines, or of the one that was interrupted. An interrupted process cannot go on. Asking does not

@@ -17,6 +17,8 @@ export interface LoneOutcome {
   readonly exitCode: number | undefined;
   readonly obstacle: string | undefined;
   readonly lines: readonly string[];
+  /** As in `GuestProcess`. */
+  readonly refusals: readonly string[];
   /** The files that native programs have seen and left. */
   readonly files: FileSystem | undefined;
 }
@@ -56,5 +58,5 @@ export function runAlone(machine: Machine, launch: (start: Start) => GuestProces
     guest.kill(false);
   }
   const files = guest instanceof NativeGuest ? guest.kernel.files : undefined;
-  return { exitCode, obstacle, lines, files };
+  return { exitCode, obstacle, lines, files, refusals: guest.refusals ?? [] };
 }

@@ -11,7 +11,7 @@ import { type NativeCommand, startCommand } from "./command.ts";
 import { ExitNotes, initId } from "./exits.ts";
 import { Output } from "./files/pipes.ts";
 import { Caller } from "./kernel/caller.ts";
-import { Execution, type ExecutionOptions, type MadeCall } from "./kernel/execution.ts";
+import { Execution, type MadeCall } from "./kernel/execution.ts";
 import { Kernel } from "./kernel/kernel.ts";
 import type { Process } from "./kernel/process.ts";
 import { origin, signals } from "./kernel/signals.ts";
@@ -37,8 +37,6 @@ export interface NativeOptions extends Start {
   /** The real CPU time for which a thread may compute without waiting. Default: 10,000. */
   readonly computeMsMax?: number;
 }
-
-let calls: ExecutionOptions["calls"] | undefined;
 
 /** Starts its commands at once. The caller must end it with `kill`, unless it exits. */
 export class NativeGuest implements GuestProcess {
@@ -92,6 +90,10 @@ export class NativeGuest implements GuestProcess {
     return this.kernel.scheduler.isPaused;
   }
 
+  get refusals(): readonly string[] {
+    return this.kernel.refusals.lines;
+  }
+
   pause(): void {
     this.kernel.scheduler.isPaused = true;
     for (const process of this.kernel.processes.values()) process.stops += 1;
@@ -123,8 +125,11 @@ export class NativeGuest implements GuestProcess {
     this.#hasEnded = true;
     timeline.note(`end ${name}`);
     disk.detach();
-    this.kernel.halt(isSilent);
-    this.#unpin();
+    try {
+      this.kernel.halt(isSilent);
+    } finally {
+      this.#unpin();
+    }
   }
 
   readonly #step = (thread: Thread, process: Process): void => {
@@ -136,9 +141,8 @@ export class NativeGuest implements GuestProcess {
 
   #executionOf(thread: Thread, process: Process): Execution {
     const { onCall, computeMsMax = 10_000 } = this.#options;
-    calls ??= callTable();
     const execution = new Execution(new Caller(thread, process, this.kernel), {
-      calls,
+      calls: callTable(this.kernel.machine.version),
       computeMsMax,
       onCall: (call) => {
         this.#notes.noteCall(process, call);
@@ -162,6 +166,8 @@ export class NativeGuest implements GuestProcess {
       work();
     } catch (error) {
       if (error === ended) return;
+      // The guest has not caused this error, so no watchdog may take it for an interrupted one.
+      this.isRunning = false;
       this.kill(true);
       if (!(error instanceof Obstacle)) throw error;
       const { machine, giveUp } = this.#options;

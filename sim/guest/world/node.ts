@@ -58,6 +58,8 @@ export abstract class GuestNode {
   #files: DataFiles | undefined;
   #starts = 0;
   #powerLosses = 0;
+  #hasBooted = false;
+  #refusals: readonly string[] = [];
   /** Set when it is asked to shut down. It runs when the process has ended. */
   #afterEnd: ((end: End) => void) | undefined;
   readonly #stopMs: number | undefined;
@@ -155,9 +157,13 @@ export abstract class GuestNode {
     stage.network.setPower(this.machine.ip, true);
     this.#lines = [];
     stage.started(name);
+    const random = this.#starts === 0 ? stage.random : this.#laterRandom;
+    if (!this.#hasBooted && this.machine.version >= 3)
+      this.machine.clock.beginBoot(random.fork(`boot/${name}/${this.#starts}`));
+    this.#hasBooted = true;
     this.process = this.launch({
       machine: this.machine,
-      random: (this.#starts === 0 ? stage.random : this.#laterRandom).fork(`process/${name}/${++this.#starts}`),
+      random: random.fork(`process/${name}/${++this.#starts}`),
       onLine: (line, processId) => {
         keepLine(this.#lines, line);
         this.#lineTimes.note(line, this.machine.timeline.nowMs);
@@ -173,14 +179,24 @@ export abstract class GuestNode {
         if (assertion !== undefined) this.reach({ kind: "line", name: `${assertion.message}: ${assertion.condition}` });
         stage.emit({ type: "assertion", node: name, assertion, ...circumstances() });
       },
-      onRemark: (text) =>
-        stage.log(name, { text, place: undefined, describe: () => ({ label: text, isNotable: false }) }),
+      onRemark: (text) => this.#remark(text),
       onProcessExit: (exit) => {
         stage.logs.ended(name, exit.processId);
         stage.emit({ type: "ended", node: name, end: this.#endOf(exit), atMs: stage.nowMs() });
       },
-      onExit: (exit) => this.#ended(this.#endOf(exit)),
+      onExit: (exit) => {
+        if (this.#afterEnd === undefined) this.reportRefusals();
+        this.#ended(this.#endOf(exit));
+      },
     });
+  }
+
+  /** Returns what the simulator has refused its last process. The log gets these lines too, unless it has ended. */
+  reportRefusals(): readonly string[] {
+    if (this.process === undefined) return this.#refusals;
+    this.#refusals = this.process.refusals ?? [];
+    for (const line of this.#refusals) this.#remark(`faultline: ${line}`);
+    return this.#refusals;
   }
 
   believe(belief: Belief): void {
@@ -195,6 +211,7 @@ export abstract class GuestNode {
       this.#ended(killedBy(powerLoss ? "powerLoss" : "SIGKILL"));
     }
     if (!powerLoss) return undefined;
+    this.#hasBooted = false;
     this.stage.network.setPower(this.machine.ip, false);
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
     return describeLoss(this.machine.disk.tree.losePower(random, kind));
@@ -240,6 +257,10 @@ export abstract class GuestNode {
   get #laterRandom(): Stage["random"] {
     const { random, plan } = this.stage;
     return plan.schedule === undefined ? random : random.fork(`schedule/${plan.schedule}`);
+  }
+
+  #remark(text: string): void {
+    this.stage.log(this.name, { text, place: undefined, describe: () => ({ label: text, isNotable: false }) });
   }
 
   #endOf(exit: GuestExit): End {

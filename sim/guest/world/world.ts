@@ -238,7 +238,16 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   /** Frees the instances of the nodes for the next run. */
   close(): void {
-    for (const { process } of this.server.nodes) process?.kill(true);
+    // A broken invariant of one node must not leave the processes of the others behind.
+    const errors: unknown[] = [];
+    for (const { process } of this.server.nodes) {
+      try {
+        process?.kill(true);
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length > 0) throw errors[0];
   }
 
   #begin(): void {
@@ -262,7 +271,9 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     if (limit !== undefined) this.obstacle = limit;
     else if (!this.run.hasBegun) {
       const remedy = isSuccess(end.status) ? "; if it has become a daemon, keep it in the foreground" : "";
-      this.obstacle = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${statusText(end.status)})${remedy}`;
+      const problem = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${statusText(end.status)})${remedy}`;
+      const refusals = this.server.nodes.flatMap((node) => (node.name === name ? node.reportRefusals() : []));
+      this.obstacle = [problem, ...refusals].join("\n");
       // No mistake in a store file justifies a runtime error, so this crash is the server's own, and gets a history.
       if (showsBugAtStart(end) && this.server.store !== undefined)
         this.run.begin({ world: "sim", ...this.server.origin }, []);

@@ -16,7 +16,6 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/file.h>
-#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/resource.h>
@@ -320,14 +319,7 @@ static void spin(void) {
 static void idle(void) { alarm(2); for (;;); }
 static void loop(void) { for (;;) counter = counter * 5 + 1; }
 static void rare_calls(void) { for (;;) if (++counter % (1 << 20) == 0) getppid(); }
-static void missing(void) { syscall(SYS_mq_open, "name", 0); }
-
-static void watch(void) {
-  mkdir("settings", 0700);
-  inotify_add_watch(inotify_init(), "settings", IN_CREATE);
-  creat("unwatched", 0600);
-  creat("settings/new", 0600);
-}
+static void missing(void) { remap_file_pages(0, 0, 0, 0, 0); }
 
 static void crash(void) {
   open("settings", O_RDONLY);
@@ -364,7 +356,7 @@ int main(int count, char **given) {
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(files); TOPIC(locks); TOPIC(mappings); TOPIC(sockets); TOPIC(polling); TOPIC(signals); TOPIC(processes);
   TOPIC(threads); TOPIC(chance); TOPIC(stores); TOPIC(spin); TOPIC(loop); TOPIC(missing); TOPIC(crash); TOPIC(escape);
-  TOPIC(watch); TOPIC(rare_calls); TOPIC(robust); TOPIC(deadlock); TOPIC(backlog); TOPIC(depth); TOPIC(idle);
+  TOPIC(rare_calls); TOPIC(robust); TOPIC(deadlock); TOPIC(backlog); TOPIC(depth); TOPIC(idle);
   TOPIC(handled_crash);
   return 2;
 }

@@ -92,7 +92,18 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     ['prepare: () => execFileSync("no-such-server")', [], /ENOENT\nto install the server, run: apt-get install redis/],
     ['logs: ["/var/log/a"]', [], /store.logs.*names no files in a node's directory; give a relative path/],
     ['version: ["false"]', [], /the command of version failed; to install the server, run: apt-get install redis/],
-    ['start: after("ipcmk -Q")', [], /ipcmk on n1 needs msgget, which the simulator lacks/],
+    [
+      'start: after("ipcs -q")',
+      [],
+      /ipcs on n1 needs the command \d+ for an object of System V, which the simulator lacks/,
+    ],
+    [
+      'start: () => ["mkdir", "/var/lib/kv"]',
+      [],
+      /n1 does not start: .*\n.* have failed: mkdir \/var\/lib\/kv \(EROFS\)/,
+    ],
+    ['start: () => ["sh", "-c", "chroot /; sleep 9999"]', [], /n1 is not ready .* may offer: chroot \(EPERM\)/s],
+    ['initialize: () => ["chroot", "/"]', [], /initialize: chroot .* may offer: chroot \(EPERM\)/s],
   ] as const)("{ %s } %j ends the command", async ([fields, flags, message]) => {
     const words = ["sim", "--jobs", "1", "--target", redisWith(fields), ...flags, "--out", temporaryFolder()];
     expect(await faultline(words)).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });

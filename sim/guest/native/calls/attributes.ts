@@ -2,11 +2,15 @@
  * The calls that read or set the attributes of files, and the working directory.
  * Source: stat(2), statx(2), access(2), chmod(2) and utimensat(2).
  */
+
+import { assert } from "../../../../core/index.ts";
 import type { TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry } from "../files/disk-files.ts";
 import { type Entry, entryOfOpen, NamedFile, rights } from "../files/entry.ts";
 import { fileType, guestUser } from "../files/open-file.ts";
 import { type Caller, type Calls, each, here } from "../kernel/caller.ts";
+import { nsPerSecond } from "../kernel/time.ts";
+import { IN } from "../kernel/watches.ts";
 import { cText, get64, ints, longs, padded, pageBytes, roundUp } from "../linux/bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { type FileStatus, statusBytes } from "../linux/x86-64.ts";
@@ -63,29 +67,35 @@ const access = (entry: Entry, wanted: number): number =>
 function readLink(caller: Caller, from: number, pathAt: number, at: number, room: number): number {
   const entry = entryAt(caller, from, pathAt, atFlags.noFollow | ((from | 0) === here ? 0 : atFlags.emptyPath));
   if (entry.type !== fileType.symlink || (room | 0) <= 0) return E.INVAL;
-  const bytes = Buffer.from(entry.target?.() ?? "").subarray(0, room | 0);
+  assert(entry.target !== undefined, "a link has a target", entry.path);
+  const bytes = Buffer.from(entry.target()).subarray(0, room | 0);
   return caller.write(at, bytes) || bytes.length;
 }
 
-function setMode(entry: Entry, mode: number): number {
+function setMode({ kernel }: Caller, entry: Entry, mode: number): number {
   if (entry.type === fileType.symlink) return E.OPNOTSUPP;
   // A socket or a pipe without a name has a mode that nothing reads.
   if (entry.path === "") return 0;
   const node = ownNode(entry);
   node.permissions = (node.permissions & fileType.mask) | (mode & 0o7777);
+  kernel.watches.used(entry, IN.attributes);
   return 0;
 }
 
-function setOwner(entry: Entry, ...ids: readonly number[]): number {
-  return entry.status().owner === guestUser && ids.every((id) => (id | 0) === -1 || (id | 0) === guestUser)
-    ? 0
-    : E.PERM;
+function setOwner({ kernel }: Caller, entry: Entry, ...ids: readonly number[]): number {
+  const given = ids.filter((id) => (id | 0) !== -1);
+  if (entry.status().owner !== guestUser || given.some((id) => (id | 0) !== guestUser)) return E.PERM;
+  if (given.length > 0) kernel.watches.used(entry, IN.attributes);
+  return 0;
 }
 
-/** @param unitNs 1,000 reads two of `timeval` */
+/** @param unitNs 1,000 reads two of `timeval`, and a second reads a `struct utimbuf` */
 function setTimes(caller: Caller, entry: Entry, at: number, unitNs: number): number {
   const node = ownNode(entry);
-  const given = at === 0 ? longs(0, nowNs, 0, nowNs) : caller.read(at, 32);
+  const fieldBytes = unitNs === nsPerSecond ? 8 : 16;
+  const fieldAt = (place: number): Buffer => (at === 0 ? longs(0, nowNs) : padded(16, caller.read(place, fieldBytes)));
+  const given = Buffer.concat([fieldAt(at), fieldAt(at + fieldBytes)]);
+  caller.kernel.watches.used(entry, IN.attributes);
   for (const [position, field] of (["givenAccessNs", "givenModifiedNs"] as const).entries()) {
     const rest = get64(given, 16 * position + 8);
     if (rest === nowNs) node[field] = BigInt(caller.machine.clock.wallUs) * 1_000n;
@@ -120,17 +130,20 @@ export const attributeCalls: Calls = {
     flags & ~accessFlags ? E.INVAL : access(entryAt(caller, from, pathAt, flags), wanted),
   readlinkat: readLink,
   readlink: (caller, pathAt, at, room) => readLink(caller, here, pathAt, at, room),
-  chmod: (caller, pathAt, mode) => setMode(entryAt(caller, here, pathAt), mode),
-  fchmod: (caller, descriptor, mode) => setMode(entryOfDescriptor(caller, descriptor), mode),
-  fchmodat: (caller, from, pathAt, mode) => setMode(entryAt(caller, from, pathAt), mode),
-  fchmodat2: (caller, from, pathAt, mode, flags) => setMode(entryAt(caller, from, pathAt, flags), mode),
-  chown: (caller, pathAt, user, group) => setOwner(entryAt(caller, here, pathAt), user, group),
-  lchown: (caller, pathAt, user, group) => setOwner(entryAt(caller, here, pathAt, atFlags.noFollow), user, group),
-  fchown: (caller, descriptor, user, group) => setOwner(entryOfDescriptor(caller, descriptor), user, group),
-  fchownat: (caller, from, pathAt, user, group, flags) => setOwner(entryAt(caller, from, pathAt, flags), user, group),
+  chmod: (caller, pathAt, mode) => setMode(caller, entryAt(caller, here, pathAt), mode),
+  fchmod: (caller, descriptor, mode) => setMode(caller, entryOfDescriptor(caller, descriptor), mode),
+  fchmodat: (caller, from, pathAt, mode) => setMode(caller, entryAt(caller, from, pathAt), mode),
+  fchmodat2: (caller, from, pathAt, mode, flags) => setMode(caller, entryAt(caller, from, pathAt, flags), mode),
+  chown: (caller, pathAt, user, group) => setOwner(caller, entryAt(caller, here, pathAt), user, group),
+  lchown: (caller, pathAt, user, group) =>
+    setOwner(caller, entryAt(caller, here, pathAt, atFlags.noFollow), user, group),
+  fchown: (caller, descriptor, user, group) => setOwner(caller, entryOfDescriptor(caller, descriptor), user, group),
+  fchownat: (caller, from, pathAt, user, group, flags) =>
+    setOwner(caller, entryAt(caller, from, pathAt, flags), user, group),
   utimensat: (caller, from, pathAt, at, flags) =>
     setTimes(caller, entryAt(caller, from, pathAt, pathAt === 0 ? atFlags.emptyPath : flags), at, 1),
   futimesat: (caller, from, pathAt, at) => setTimes(caller, entryAt(caller, from, pathAt), at, 1_000),
+  utime: (caller, pathAt, at) => setTimes(caller, entryAt(caller, here, pathAt), at, nsPerSecond),
   utimes: (caller, pathAt, at) => setTimes(caller, entryAt(caller, here, pathAt), at, 1_000),
   // Some file systems of Linux have no extended attributes either.
   ...each(

@@ -137,6 +137,16 @@ function list(caller: Caller, descriptor: number, at: number, room: number): num
 export const contentCalls = withOldAnswers({
   lseek: (caller, descriptor, offset, whence) => seek(caller, descriptor, offset, whence | 0),
   getdents64: list,
+  /** Its records have the type in their last byte, and not before the name. */
+  getdents(caller, descriptor, at, room) {
+    const count = list(caller, descriptor, at, room);
+    const records = caller.read(at, Math.max(0, count));
+    for (let rest = records; rest.length > 0; rest = rest.subarray(rest.readUInt16LE(16))) {
+      const tail = rest.subarray(18, rest.readUInt16LE(16));
+      Buffer.concat([tail.subarray(1), tail.subarray(0, 1)]).copy(tail);
+    }
+    return caller.write(at, records) || count;
+  },
   ftruncate(caller, descriptor, size) {
     const file = caller.file(descriptor);
     return file.isWritable ? truncate(caller, diskEntryOf(file), size) : E.INVAL;

@@ -5,6 +5,7 @@ import { DiskFile } from "../files/disk-files.ts";
 import { O } from "../files/open-file.ts";
 import { Counter, Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Call, Caller, Calls } from "../kernel/caller.ts";
+import { ownerOf, setOwner, signalsIo } from "../kernel/io-signals.ts";
 import { ints, pageBytes } from "../linux/bytes.ts";
 import { E, lack } from "../linux/errors.ts";
 import { SocketFile } from "../sockets/socket-file.ts";
@@ -13,21 +14,31 @@ import { socketIoctl } from "./socket-requests.ts";
 import { settled } from "./transfers.ts";
 
 const commands = {
-  ...{ copy: 0, getDescriptorFlags: 1, setDescriptorFlags: 2, getFlags: 3, setFlags: 4, setOwner: 8, getOwner: 9 },
-  ...{
-    copyClosing: 1_030,
-    setPipeSize: 1_031,
-    getPipeSize: 1_032,
-    addSeals: 1_033,
-    getSeals: 1_034,
-    setWriteHint: 1_036,
-  },
-};
+  copy: 0,
+  getDescriptorFlags: 1,
+  setDescriptorFlags: 2,
+  getFlags: 3,
+  setFlags: 4,
+  setOwner: 8,
+  getOwner: 9,
+  setSignal: 10,
+  getSignal: 11,
+  setTypedOwner: 15,
+  getTypedOwner: 16,
+  getLease: 1_025,
+  copyClosing: 1_030,
+  setPipeSize: 1_031,
+  getPipeSize: 1_032,
+  getWriteHint: 1_035,
+  setWriteHint: 1_036,
+} as const;
+const ownerTypes = { thread: 0, process: 1, group: 2 } as const;
+const [noLease, hasPackets] = [2, 0o40000];
 const requests = {
   ...{ unreadBytes: 0x541b, setNonBlocking: 0x5421, keepOnExec: 0x5450, closeOnExec: 0x5451 },
   ...{ signalsIo: 0x5452 },
 };
-const [changeableFlags, signalsIo] = [O.append | O.nonBlocking, 0o20000];
+const changeableFlags = O.append | O.nonBlocking | signalsIo;
 
 function copyTo(caller: Caller, from: number, to: number, flags: number): number {
   const { process } = caller;
@@ -37,7 +48,8 @@ function copyTo(caller: Caller, from: number, to: number, flags: number): number
 }
 
 function addPipe(caller: Caller, at: number, flags: number): number {
-  if (flags & ~(O.closeOnExec | O.nonBlocking)) lack("a pipe of packets");
+  if (flags & hasPackets) lack("a pipe of packets (O_DIRECT)");
+  if (flags & ~(O.closeOnExec | O.nonBlocking)) return E.INVAL;
   const pipe = new Pipe();
   const ends = [O.readOnly, O.writeOnly].map((access) => caller.process.add(new PipeEnd(pipe, access | flags), flags));
   return caller.write(at, ints(...ends));
@@ -68,7 +80,6 @@ function fcntl(caller: Caller, descriptor: number, given: number, value: number)
     case commands.getFlags:
       return file.flags;
     case commands.setFlags:
-      if (value & signalsIo) lack("SIGIO");
       file.flags = (file.flags & ~changeableFlags) | (value & changeableFlags);
       if (file instanceof DiskFile) file.setDirect((value & O.direct) !== 0);
       return 0;
@@ -79,14 +90,31 @@ function fcntl(caller: Caller, descriptor: number, given: number, value: number)
         file.pipe.capacityBytes = Math.max(pageBytes, 2 ** Math.ceil(Math.log2(value | 0)));
       return file.pipe.capacityBytes;
     case commands.setOwner:
+      return setOwner(caller.kernel, file, value | 0);
     case commands.getOwner:
+      return caller.machine.version >= 3 ? ownerOf(file) : 0;
+    case commands.setTypedOwner: {
+      const owner = caller.read(value, 8);
+      if (owner.readInt32LE() === ownerTypes.thread) lack("SIGIO for one thread (F_OWNER_TID)");
+      return setOwner(caller.kernel, file, owner.readInt32LE(4) * (owner.readInt32LE() === ownerTypes.group ? -1 : 1));
+    }
+    case commands.getTypedOwner:
+      return caller.write(
+        value,
+        ints(ownerOf(file) < 0 ? ownerTypes.group : ownerTypes.process, Math.abs(ownerOf(file))),
+      );
+    case commands.setSignal:
+      return (value | 0) === 0 ? 0 : lack("another signal in place of SIGIO (F_SETSIG)");
+    case commands.getSignal:
     case commands.setWriteHint:
       return 0;
-    case commands.addSeals:
-    case commands.getSeals:
-      return E.INVAL;
+    case commands.getWriteHint:
+      return caller.write(value, ints(0, 0));
+    case commands.getLease:
+      return noLease;
     default:
-      return lack(`the command ${command} of fcntl`);
+      // Linux answers like this where leases, seals or dnotify are switched off.
+      return caller.kernel.refusals.refuse(`the command ${command} of fcntl`, E.INVAL);
   }
 }
 
@@ -104,7 +132,8 @@ function ioctl(caller: Caller, descriptor: number, given: number, at: number): n
     case requests.unreadBytes:
       return file.unreadBytes === undefined ? E.NOTTY : caller.write(at, ints(file.unreadBytes));
     case requests.signalsIo:
-      return caller.read(at, 4).readInt32LE() ? lack("SIGIO") : 0;
+      file.flags = caller.read(at, 4).readInt32LE() ? file.flags | signalsIo : file.flags & ~signalsIo;
+      return 0;
     default:
       // No file is a terminal, and the disk has no special requests.
       return file instanceof SocketFile ? socketIoctl(caller, file, request, at) : E.NOTTY;

@@ -1,11 +1,13 @@
 /*
  * The call on which all locks of threads rest. Source: futex(2).
  */
+
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
-import type { Waiter } from "../kernel/futexes.ts";
+import { hasWaiters, ownerDied, ownerMask, type Waiter } from "../kernel/futexes.ts";
 import { type Deadline, momentOf, never } from "../kernel/time.ts";
-import { ints } from "../linux/bytes.ts";
+import { ints, longs } from "../linux/bytes.ts";
 import { E, lack } from "../linux/errors.ts";
+import { callNumber } from "../linux/x86-64.ts";
 
 const operations = {
   wait: 0,
@@ -13,8 +15,14 @@ const operations = {
   requeue: 3,
   compareAndRequeue: 4,
   changeAndWake: 5,
+  lock: 6,
+  unlock: 7,
+  tryLock: 8,
   waitBits: 9,
   wakeBits: 10,
+  waitForRequeue: 11,
+  requeueToLock: 12,
+  lockOnClock: 13,
 } as const;
 const [operationMask, onWallClock, allBits] = [127, 256, -1];
 
@@ -33,6 +41,40 @@ function* wait(caller: Caller, at: number, expected: number, deadline: Deadline,
   });
   kernel.futexes.remove(waiter);
   return result;
+}
+
+const deadlineAt = (caller: Caller, at: number, flags: number): Deadline =>
+  at === 0 ? never : momentOf(caller.machine, flags & onWallClock ? 0 : 1, caller.read(at, 16));
+
+/** Takes a mutex with priority inheritance, whose word has the id of its owner. Without a deadline, it only tries. */
+function* lock(caller: Caller, at: number, deadline?: Deadline): Waiting {
+  const { thread, process, kernel } = caller;
+  if ((wordAt(caller, at) & ownerMask) === thread.id) return E.DEADLK;
+  for (;;) {
+    const word = wordAt(caller, at);
+    const owner = word & ownerMask;
+    if (owner === 0 || owner === thread.id) {
+      const waiters = kernel.futexes.isAwaited(process.space.keyOf(at)) ? hasWaiters : 0;
+      return caller.write(at, ints(thread.id | (word & ownerDied) | waiters));
+    }
+    if (!kernel.threads.some(({ id }) => id === owner)) return E.SRCH;
+    if (deadline === undefined) return E.AGAIN;
+    caller.write(at, ints(word | hasWaiters));
+    const result = yield* wait(caller, at, word | hasWaiters, deadline, allBits);
+    if (result === E.TIMEDOUT) return result;
+    if (result === 0) continue;
+    // The call starts again after each handler, also without SA_RESTART. Its number is in the register of the result.
+    thread.tracee.registers.repeatCall(callNumber("futex"));
+    return callNumber("futex");
+  }
+}
+
+/** The oldest waiter becomes the owner. */
+function unlock(caller: Caller, at: number): number {
+  if ((wordAt(caller, at) & ownerMask) !== caller.thread.id) return E.PERM;
+  const [next] = caller.kernel.futexes.take(caller.process.space.keyOf(at), 1);
+  next?.thread.wake();
+  return caller.write(at, ints(next === undefined ? 0 : next.thread.id | hasWaiters));
 }
 
 /** Changes the word as FUTEX_WAKE_OP encodes it. Returns whether its old value passes the comparison. */
@@ -60,6 +102,8 @@ export const futexCalls: Calls = {
     thread.robustListAt = at;
     return 0;
   },
+  get_robust_list: (caller, id, at, sizeAt) =>
+    caller.write(at, longs(caller.threadOf(id).robustListAt)) || caller.write(sizeAt, longs(24)),
   /** The fourth argument is the address of a time, or a second count. */
   futex(caller, at, flags, value, fourth, otherAt, last) {
     const { futexes } = caller.kernel;
@@ -69,11 +113,8 @@ export const futexCalls: Calls = {
     switch (operation) {
       case operations.wait:
         return wait(caller, at, value, caller.deadlineIn(fourth), allBits);
-      case operations.waitBits: {
-        const deadline =
-          fourth === 0 ? never : momentOf(caller.machine, flags & onWallClock ? 0 : 1, caller.read(fourth, 16));
-        return (last | 0) === 0 ? E.INVAL : wait(caller, at, value, deadline, last | 0);
-      }
+      case operations.waitBits:
+        return (last | 0) === 0 ? E.INVAL : wait(caller, at, value, deadlineAt(caller, fourth, flags), last | 0);
       case operations.wake:
       case operations.wakeBits:
         return futexes.wake(space.keyOf(at), Math.max(1, count), operation === operations.wake ? allBits : last | 0);
@@ -88,8 +129,18 @@ export const futexCalls: Calls = {
         const passes = change(caller, otherAt, last | 0);
         return futexes.wake(space.keyOf(at), count) + (passes ? futexes.wake(space.keyOf(otherAt), fourth >>> 0) : 0);
       }
+      case operations.lock:
+      case operations.lockOnClock:
+        return lock(caller, at, deadlineAt(caller, fourth, operation === operations.lock ? onWallClock : flags));
+      case operations.tryLock:
+        return lock(caller, at);
+      case operations.unlock:
+        return unlock(caller, at);
+      case operations.waitForRequeue:
+      case operations.requeueToLock:
+        return lack("a condition variable with priority inheritance (FUTEX_CMP_REQUEUE_PI)");
       default:
-        return lack(`the operation ${operation} of futex`);
+        return E.NOSYS;
     }
   },
 };

@@ -16,15 +16,31 @@ export const lockCommands = [ofProcess, ofOpenFile].flatMap((first) => [first, f
 const types = { read: 0, write: 1, unlock: 2 } as const;
 const flockFlags = { shared: 1, exclusive: 2, withoutWaiting: 4, unlock: 8 } as const;
 
-/** @param entry undefined for a file of this computer. No guest can change one, so its locks need not exclude anything */
-function* setLock(caller: Caller, entry: DiskEntry | undefined, lock: Lock, how: "release" | "try" | "wait"): Waiting {
+/** The open files that have held a lock. */
+const holders = new WeakSet<OpenFile>();
+
+function* setLock(caller: Caller, file: OpenFile, lock: Lock, how: "release" | "try" | "wait"): Waiting {
+  const entry = diskEntryOf(file);
+  // No guest can change a file of this computer, so its locks need not exclude anything.
   if (entry === undefined) return 0;
   const { node, volume } = entry;
   const { locks } = volume.disk;
+  if (lock.holder === file && !holders.has(file)) {
+    holders.add(file);
+    file.afterClose(() => volume.unlock(node, file));
+  }
   if (how === "release") locks.release(node, lock);
   else if (!locks.take(node, lock)) {
     const result = how === "try" ? E.AGAIN : yield* awaitLock(caller, entry, lock);
     if (result !== 0) return result;
+    // Another thread may have closed the descriptor during the wait.
+    const { descriptors } = caller.process;
+    if (
+      lock.holder === file ? file.references === 0 : !descriptors.numbers.some((it) => descriptors.find(it) === file)
+    ) {
+      volume.unlock(node, lock.holder);
+      return lock.holder === file ? 0 : E.BADF;
+    }
   }
   // An exclusive lock may have become a shared one.
   volume.unlocks.notify();
@@ -71,9 +87,9 @@ export function lockRange(caller: Caller, file: OpenFile, command: number, at: n
   const step = command - (command < ofOpenFile ? ofProcess : ofOpenFile);
   if (lock.start < 0) return E.INVAL;
   if (step === 0) return caller.write(at, describe(entry?.volume.disk.locks.rivalOf(entry.node, lock)));
-  if (type === types.unlock) return setLock(caller, entry, lock, "release");
+  if (type === types.unlock) return setLock(caller, file, lock, "release");
   if (!(lock.isExclusive ? file.isWritable : file.isReadable)) return E.BADF;
-  return setLock(caller, entry, lock, step === 1 ? "try" : "wait");
+  return setLock(caller, file, lock, step === 1 ? "try" : "wait");
 }
 
 function describe(rival: Lock | undefined): Buffer {
@@ -98,8 +114,8 @@ export const lockCalls: Calls = {
       isExclusive,
       processId: -1,
     };
-    yield* setLock(caller, diskEntryOf(file), lock, "release");
+    yield* setLock(caller, file, lock, "release");
     if (how === flockFlags.unlock) return 0;
-    return yield* setLock(caller, diskEntryOf(file), lock, flags & flockFlags.withoutWaiting ? "try" : "wait");
+    return yield* setLock(caller, file, lock, flags & flockFlags.withoutWaiting ? "try" : "wait");
   },
 };

@@ -2,14 +2,16 @@
  * The calls that open, create, move and remove the names of files. Only the guest's own disk and memory can change.
  * Source: open(2), mkdir(2), link(2), rename(2) and unlink(2).
  */
-import { type FileTree, type Place, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
+
+import { type FileTree, nodeAt, type Place, pathOf, type TreeNode } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry, DiskFile, type Volume } from "../files/disk-files.ts";
 import { type Entry, rights } from "../files/entry.ts";
 import type { Found } from "../files/file-system.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { PipeEnd } from "../files/pipes.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
-import { E, lack, Refusal, resultOf } from "../linux/errors.ts";
+import { IN } from "../kernel/watches.ts";
+import { E, Refusal, resultOf } from "../linux/errors.ts";
 
 /** The flags of the calls whose names end with "at". */
 export const atFlags = { noFollow: 0x100, removeDirectory: 0x200, follow: 0x400, emptyPath: 0x1000 } as const;
@@ -31,10 +33,10 @@ export function create(caller: Caller, found: Found, nodeOf: (tree: FileTree) =>
   const { disk } = volume;
   const node = nodeOf(disk.tree);
   if (found.wantsDirectory && node.type !== "directory") throw new Refusal(E.NOENT);
-  caller.kernel.requireUnwatched(pathOf({ place }));
   caller.kernel.beforeEffect();
   const error = disk.changeAtOnce({ call: "create", path: pathOf({ place }), apply: () => disk.tree.add(place, node) });
   if (error !== 0) throw new Refusal(resultOf(error));
+  caller.kernel.watches.created(place, node);
   return new DiskEntry(volume, node);
 }
 
@@ -51,11 +53,18 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
   if (flags & O.create && found.wantsDirectory) return E.ISDIR;
   const refusal = entry === undefined ? 0 : mustCreate ? E.EXIST : refusalOf(entry, flags);
   if (refusal !== 0) return refusal;
-  const file = (entry ?? create(caller, found, (tree) => tree.newFile(permissionsOf(caller, mode)))).open(flags);
+  const opened = entry ?? create(caller, found, (tree) => tree.newFile(permissionsOf(caller, mode)));
+  const file = opened.open(flags);
   if (typeof file === "number") return file;
   const error = flags & O.truncate ? truncate(caller, file) : 0;
   if (error !== 0) return error;
   const descriptor = caller.process.add(file, flags);
+  if (!(flags & O.path) && file.references === 1) {
+    const { watches } = caller.kernel;
+    watches.used(opened, IN.open);
+    if (flags & O.truncate && entry?.type === fileType.file) watches.used(opened, IN.modify);
+    file.afterClose(() => watches.used(opened, file.isWritable ? IN.closeWritable : IN.closeOther));
+  }
   if (!(file instanceof PipeEnd) || !(entry instanceof DiskEntry) || flags & O.nonBlocking) return descriptor;
   const result = yield* awaitOtherEnd(caller, file);
   if (result !== 0) caller.process.descriptors.close(descriptor);
@@ -77,7 +86,6 @@ function refusalOf(entry: Entry, flags: number): number {
 function truncate(caller: Caller, file: OpenFile): number {
   if (!(file instanceof DiskFile) || file.node.content.size === 0) return 0;
   const { node, volume } = file;
-  caller.kernel.requireUnwatched(pathOf(node));
   caller.kernel.beforeEffect();
   return resultOf(
     volume.disk.changeAtOnce({ call: "resize", path: pathOf(node), apply: () => volume.disk.resize(node, 0) }),
@@ -133,7 +141,11 @@ function remove(caller: Caller, from: number, pathAt: number, flags: number): nu
   return caller.change(volume.disk, {
     call: "remove",
     path: pathOf({ place }),
-    apply: () => volume.disk.tree.remove(place),
+    apply() {
+      const [node, error] = [nodeAt(place), volume.disk.tree.remove(place)];
+      if (node !== undefined && error === undefined) caller.kernel.watches.removed(place, node);
+      return error;
+    },
   });
 }
 
@@ -146,18 +158,24 @@ function rename(
   flags: number,
 ): number | Waiting {
   const [source, target] = [caller.lookUp(fromDirectory, fromAt), caller.lookUp(toDirectory, toAt)];
-  if (flags & ~noReplace) lack("renameat2 with an exchange");
+  // Some file systems of Linux cannot exchange names either.
+  if (flags & ~noReplace)
+    return caller.kernel.refusals.refuse("renameat2 with RENAME_EXCHANGE or RENAME_WHITEOUT", E.INVAL);
   if (source.entry === undefined) return E.NOENT;
   if (source.name === "" || target.name === "") return E.BUSY;
   if (target.wantsDirectory && source.entry.type !== fileType.directory) return E.NOTDIR;
   if (flags & noReplace && target.entry !== undefined) return E.EXIST;
   const [{ volume, ...from }, { volume: other, ...to }] = [placeOf(source), placeOf(target)];
   if (volume !== other) return E.XDEV;
-  caller.kernel.requireUnwatched(source.entry.path);
   return caller.change(volume.disk, {
     call: "rename",
     path: pathOf({ place: to }),
-    apply: () => volume.disk.tree.rename({ from, to }),
+    apply() {
+      const [node, replaced, error] = [nodeAt(from), nodeAt(to), volume.disk.tree.rename({ from, to })];
+      if (node !== undefined && node !== replaced && error === undefined)
+        caller.kernel.watches.moved({ from, to }, node, replaced);
+      return error;
+    },
   });
 }
 

@@ -101,8 +101,8 @@ function textsAt(caller: Caller, at: number): readonly string[] {
   return texts;
 }
 
-function execute(caller: Caller, pathAt: number, wordsAt: number, variablesAt: number): undefined {
-  const call = { path: caller.path(pathAt), words: textsAt(caller, wordsAt), variables: textsAt(caller, variablesAt) };
+function execute(caller: Caller, path: string, wordsAt: number, variablesAt: number): undefined {
+  const call = { path, words: textsAt(caller, wordsAt), variables: textsAt(caller, variablesAt) };
   // A script that sets its own options of UBSan would drop the one that its command has got.
   const wantsStacks = caller.process.command.firstImage.variables.some((it) =>
     it.includes(stackVariables.UBSAN_OPTIONS),
@@ -162,7 +162,12 @@ export const processCalls: Calls = {
   clone,
   fork: (caller) => clone(caller, signals.child, 0, 0, 0, 0),
   vfork: (caller) => clone(caller, cloneFlags.memory | cloneFlags.waits | signals.child, 0, 0, 0, 0),
-  execve: execute,
+  execve: (caller, pathAt, wordsAt, variablesAt) => execute(caller, caller.path(pathAt), wordsAt, variablesAt),
+  execveat(caller, from, pathAt, wordsAt, variablesAt) {
+    const path = caller.path(pathAt);
+    const isComplete = path.startsWith("/") || (from | 0) === here;
+    return execute(caller, isComplete ? path : `/dev/fd/${from | 0}${path && `/${path}`}`, wordsAt, variablesAt);
+  },
   exit: exitThread,
   exit_group: ({ kernel, process }, code) => void kernel.end(process, statusOf.exit(code)),
   *wait4(caller, id, statusAt, flags, usageAt) {

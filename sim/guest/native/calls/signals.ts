@@ -65,8 +65,12 @@ function queued(caller: Caller, signal: number, infoAt: number): SignalInfo {
   return { ...sent(caller, signal, given.readInt32LE(8)), value: given.subarray(24) };
 }
 
-function signalProcesses(caller: Caller, id: number, info: SignalInfo): number {
-  const { kernel, process } = caller;
+function signalProcesses(caller: Caller, given: number, info: SignalInfo): number {
+  const { kernel, process, machine } = caller;
+  // The first process belongs to root, and the id of a thread names its process.
+  if (given === 1 && machine.version >= 3) return E.PERM;
+  const mayBeThread = machine.version >= 3 && !kernel.processes.has(given);
+  const id = (mayBeThread && kernel.threads.find((it) => it.id === given)?.processId) || given;
   const targets = [...kernel.processes.values()]
     .filter(selectorOf(caller, id))
     .filter((each) => id !== -1 || each !== process);
@@ -160,6 +164,7 @@ export const signalCalls: Calls = {
     return typeof info === "number" ? info : caller.writeIfAsked(infoAt, infoBytes(info)) || info.signal;
   },
   rt_sigsuspend: (caller, at) => caller.masked(at, caller.sleep({ onSignal: E.INTR })),
+  restart_syscall: () => E.INTR,
   pause: (caller) => caller.sleep({ onSignal: E.INTR }),
   kill: (caller, id, signal) => signalProcesses(caller, id | 0, sent(caller, signal, origin.user)),
   rt_sigqueueinfo: (caller, id, signal, at) => signalProcesses(caller, id | 0, queued(caller, signal, at)),

@@ -1,48 +1,30 @@
 /*
  * What a guest learns about its machine and its user. It is an ordinary user of a machine with one processor.
  */
+
 import { guestUser } from "../files/open-file.ts";
 import { type Caller, type Calls, each } from "../kernel/caller.ts";
-import { nameBytesMax } from "../kernel/kernel.ts";
 import { kernelRelease, memoryBytes } from "../kernel/system-files.ts";
 import { nsPerSecond } from "../kernel/time.ts";
 import { cText, ints, longs, padded } from "../linux/bytes.ts";
-import { E, lack } from "../linux/errors.ts";
+import { E } from "../linux/errors.ts";
 import { processor, threadPointerCodes } from "../linux/x86-64.ts";
+import { prctl } from "./process-options.ts";
 
-const options = {
-  setDeathSignal: 1,
-  getDeathSignal: 2,
-  getDumpable: 3,
-  setName: 15,
-  getName: 16,
-  subreaper: 36,
-} as const;
-/** Dumps, capabilities, timer slack, no new privileges, huge pages, and the tracer that Yama allows. */
-const optionsWithoutEffect = [4, 7, 8, 23, 27, 29, 38, 39, 41, 42, 0x5961_6d61];
 const [lastResource, randomBytesMax] = [15, 2 ** 25];
 
-function prctl(caller: Caller, option: number, value: number): number {
-  const { thread, process } = caller;
-  switch (option) {
-    case options.setDeathSignal:
-      process.parentDeathSignal = value | 0;
-      return 0;
-    case options.getDeathSignal:
-      return caller.write(value, ints(process.parentDeathSignal));
-    case options.getDumpable:
-      return 1;
-    case options.setName:
-      thread.name = thread.tracee.text(value).slice(0, nameBytesMax);
-      return 0;
-    case options.getName:
-      return caller.write(value, padded(nameBytesMax + 1, cText(thread.name)));
-    case options.subreaper:
-      return lack("PR_SET_CHILD_SUBREAPER");
-    default:
-      // An older kernel gives this error for an option that it does not know.
-      return optionsWithoutEffect.includes(option) ? 0 : E.INVAL;
-  }
+/** By the version in the header of capget(2). */
+const capabilityBytes = new Map([
+  [0x1998_0330, 12],
+  [0x2007_1026, 24],
+  [0x2008_0522, 24],
+]);
+
+/** For an unknown version, the header gets the newest one, and the result is undefined. */
+function capabilityBytesOf(caller: Caller, headerAt: number): number | undefined {
+  const sizeBytes = capabilityBytes.get(caller.read(headerAt, 4).readInt32LE());
+  if (sizeBytes === undefined) caller.write(headerAt, ints(Math.max(...capabilityBytes.keys())));
+  return sizeBytes;
 }
 
 function limit(caller: Caller, id: number, resource: number, at: number, oldAt: number): number {
@@ -74,7 +56,7 @@ export const systemCalls: Calls = {
     const seconds = Math.floor(caller.machine.clock.monotonicNs / nsPerSecond);
     return caller.write(at, longs(seconds, 0, 0, 0, memoryBytes, memoryBytes / 2, 0, 0, 0, 0, 1, 0, 0, 1));
   },
-  prctl: (caller, option, value) => prctl(caller, option | 0, value),
+  prctl,
   arch_prctl(caller, code, value) {
     const { registers } = caller.thread.tracee;
     if (code === threadPointerCodes.get) return caller.write(value, longs(registers.threadPointer));
@@ -88,15 +70,7 @@ export const systemCalls: Calls = {
 
   sched_getaffinity: (caller, _id, room, at) => (room >>> 0 < 8 ? E.INVAL : caller.write(at, longs(1)) || 8),
   getcpu: (caller, coreAt, nodeAt) => caller.writeIfAsked(coreAt, ints(0)) || caller.writeIfAsked(nodeAt, ints(0)),
-  sched_getparam: (caller, _id, at) => caller.write(at, ints(0)),
-  // The call gives 20 less the niceness.
-  getpriority: () => 20,
-  // The seed alone chooses the next thread.
-  ...each(
-    "sched_setaffinity sched_setparam sched_setscheduler sched_getscheduler setpriority ioprio_set ioprio_get",
-    () => 0,
-  ),
-  ...each("sched_get_priority_min sched_get_priority_max personality", () => 0),
+  personality: () => 0,
 
   ...each("getuid geteuid getgid getegid setfsuid setfsgid", () => guestUser),
   ...each("getresuid getresgid", (caller, ...places) =>
@@ -106,10 +80,12 @@ export const systemCalls: Calls = {
   ...each("setreuid setregid", (_caller, real, effective) => keepIds(real, effective)),
   ...each("setresuid setresgid", (_caller, real, effective, saved) => keepIds(real, effective, saved)),
   getgroups: () => 0,
-  capget: (caller, _headerAt, at) => caller.writeIfAsked(at, Buffer.alloc(24)),
-  ...each("setgroups capset chroot mount umount2 unshare setns sethostname ptrace perf_event_open bpf", () => E.PERM),
-
-  // Older kernels and Docker lack these, so programs do without them. rseq would show the real core.
-  ...each("clone3 rseq openat2 pidfd_open pidfd_send_signal io_uring_setup futex_waitv", () => E.NOSYS),
-  ...each("seccomp landlock_create_ruleset name_to_handle_at userfaultfd", () => E.NOSYS),
+  capget(caller, headerAt, at) {
+    const sizeBytes = capabilityBytesOf(caller, headerAt);
+    return at === 0 ? 0 : sizeBytes === undefined ? E.INVAL : caller.write(at, Buffer.alloc(sizeBytes));
+  },
+  capset(caller, headerAt, at) {
+    const sizeBytes = capabilityBytesOf(caller, headerAt);
+    return sizeBytes === undefined ? E.INVAL : caller.read(at, sizeBytes).some(Boolean) ? E.PERM : 0;
+  },
 };

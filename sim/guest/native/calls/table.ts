@@ -1,8 +1,10 @@
 /*
- * The system calls that a native guest can make. Any other one ends its run without a verdict.
+ * The system calls that a native guest can make. Any other number gets ENOSYS, as on a kernel that is older than it.
  */
 
-import type { Call, Caller, Waiting } from "../kernel/caller.ts";
+import { assert } from "../../../../core/index.ts";
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import { type Call, type Caller, resultAfter, type Waiting } from "../kernel/caller.ts";
 import { after } from "../kernel/time.ts";
 import { callNumber, layout } from "../linux/x86-64.ts";
 import { asyncCalls } from "./async-io.ts";
@@ -15,46 +17,57 @@ import { lockCalls } from "./locks.ts";
 import { memoryCalls } from "./memory.ts";
 import { nameCalls } from "./names.ts";
 import { pollingCalls } from "./polling.ts";
+import { priorityCalls } from "./priorities.ts";
 import { processCalls } from "./processes.ts";
+import { refusedCalls } from "./refused.ts";
+import { releasedCalls } from "./released.ts";
 import { signalCalls } from "./signals.ts";
 import { socketCalls } from "./sockets.ts";
 import { systemCalls } from "./system.ts";
+import { systemVCalls } from "./system-v.ts";
 import { timeCalls } from "./time.ts";
 import { transferCalls } from "./transfers.ts";
-import { watchCalls } from "./watches.ts";
+import { watchCalls, withEvents } from "./watches.ts";
 
 /** A thread can stall before these calls, with which it acts on other threads, on its peers or on its disk. */
 const stallingCalls =
   /^(?:futex|p?writev?(?:64)?|send(?:to|msg)|connect|accept4?|close|f(?:data)?sync|rename(?:at2?)?|unlink(?:at)?)$/;
 
+const groups = [
+  asyncCalls,
+  attributeCalls,
+  contentCalls,
+  copyCalls,
+  descriptorCalls,
+  futexCalls,
+  lockCalls,
+  memoryCalls,
+  nameCalls,
+  pollingCalls,
+  priorityCalls,
+  processCalls,
+  refusedCalls,
+  signalCalls,
+  socketCalls,
+  systemCalls,
+  systemVCalls,
+  timeCalls,
+  transferCalls,
+  watchCalls,
+];
+const tables = new Map<MachineVersion, readonly (Call | undefined)[]>();
+
 /** By their numbers. */
-export function callTable(): readonly (Call | undefined)[] {
-  const calls = {
-    ...{
-      ...attributeCalls,
-      ...asyncCalls,
-      ...contentCalls,
-      ...copyCalls,
-      ...descriptorCalls,
-      ...futexCalls,
-      ...lockCalls,
-      ...memoryCalls,
-      ...watchCalls,
-      ...nameCalls,
-    },
-    ...{
-      ...pollingCalls,
-      ...processCalls,
-      ...signalCalls,
-      ...socketCalls,
-      ...systemCalls,
-      ...timeCalls,
-      ...transferCalls,
-    },
-  };
+export function callTable(version: MachineVersion): readonly (Call | undefined)[] {
+  const known = tables.get(version);
+  if (known !== undefined) return known;
   const table: (Call | undefined)[] = Array(512).fill(undefined);
-  for (const [name, call] of Object.entries(calls))
+  for (const [name, newest] of groups.flatMap((group) => Object.entries(group))) {
+    assert(table[callNumber(name)] === undefined, "each call has one handler", name);
+    const call = withEvents(name, version >= 3 ? newest : (releasedCalls[name] ?? newest));
     table[callNumber(name)] = stallingCalls.test(name) ? withStalls(name, call) : call;
+  }
+  tables.set(version, table);
   return table;
 }
 
@@ -86,6 +99,5 @@ function stallOf({ machine, thread, process }: Caller, name: string): number {
 
 function* afterStall(caller: Caller, durationNs: number, call: () => ReturnType<Call>): Waiting {
   yield* caller.sleep({ deadline: after(caller.machine, durationNs) });
-  const result = call() ?? 0;
-  return typeof result === "number" ? result : yield* result;
+  return yield* resultAfter(call());
 }

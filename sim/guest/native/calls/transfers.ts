@@ -6,6 +6,7 @@ import { loopbackNs } from "../../machine/net/flow.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { O, type OpenFile } from "../files/open-file.ts";
+import { PipeEnd } from "../files/pipes.ts";
 import type { Caller, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
 import { after } from "../kernel/time.ts";
@@ -191,6 +192,11 @@ export const transferCalls = withOldAnswers({
   writev: (caller, descriptor, at, count) => write(caller, descriptor, vectorsAt(caller, at, count | 0)),
   pwritev: (caller, descriptor, at, count, offset) =>
     write(caller, descriptor, vectorsAt(caller, at, count | 0), { offset }),
+  vmsplice(caller, descriptor, at, count) {
+    const file = caller.file(descriptor);
+    if (!(file instanceof PipeEnd)) return E.BADF;
+    return (file.isWritable ? write : read)(caller, descriptor, vectorsAt(caller, at, count | 0));
+  },
   pwritev2: (caller, descriptor, at, count, offset, _high, flags) =>
     write(caller, descriptor, vectorsAt(caller, at, count | 0), flagged(offset, flags)),
 });

@@ -1,58 +1,98 @@
 /*
- * As much of inotify(7) as a server needs that watches its settings or certificates. The simulator reports no events, so a
- * change of a watched file ends the run without a verdict.
+ * The calls of inotify(7), and the events of the calls that read or change the content of a file.
  */
-import { O, OpenFile } from "../files/open-file.ts";
-import { type Caller, type Calls, here } from "../kernel/caller.ts";
-import { E, lack, Refusal } from "../linux/errors.ts";
+import { NamedFile, rights } from "../files/entry.ts";
+import { fileType, O } from "../files/open-file.ts";
+import { type Call, type Caller, type Calls, here, resultAfter, type Waiting } from "../kernel/caller.ts";
+import { IN, Inotify } from "../kernel/watches.ts";
+import { E, Refusal } from "../linux/errors.ts";
 
-/** IN_ACCESS, IN_CLOSE_NOWRITE and IN_OPEN, which a mere reader causes. */
-const readingEvents = 0x31;
-const noFollow = 0x200_0000;
-
-class Watches extends OpenFile {
-  /** The number of a watch is its position plus one. */
-  readonly paths: (string | undefined)[] = [];
-  readonly #all: Set<readonly (string | undefined)[]>;
-
-  constructor({ kernel }: Caller, flags: number) {
-    super(O.readOnly | (flags & O.nonBlocking));
-    this.#all = kernel.watchedPaths.add(this.paths);
-  }
-
-  override poll(): number {
-    return 0;
-  }
-
-  override read(): number {
-    return E.AGAIN;
-  }
-
-  protected override close(): void {
-    this.#all.delete(this.paths);
-  }
+function addInstance({ kernel, process, machine }: Caller, flags: number): number {
+  if (flags & ~(O.nonBlocking | O.closeOnExec)) return E.INVAL;
+  const [instance, { instances }] = [new Inotify(flags, machine.version), kernel.watches];
+  instances.add(instance);
+  instance.afterClose(() => instances.delete(instance));
+  return process.add(instance, flags);
 }
 
-function watchesOf(caller: Caller, descriptor: number): Watches {
+function instanceOf(caller: Caller, descriptor: number): Inotify {
   const file = caller.file(descriptor);
-  if (file instanceof Watches) return file;
+  if (file instanceof Inotify) return file;
   throw new Refusal(E.INVAL);
 }
 
-/** The calls of inotify. */
+/** The handlers, by the names of their calls. */
 export const watchCalls: Calls = {
-  inotify_init: (caller) => caller.process.add(new Watches(caller, 0), 0),
-  inotify_init1: (caller, flags) => caller.process.add(new Watches(caller, flags), flags),
-  inotify_add_watch(caller, descriptor, pathAt, events) {
-    const { paths } = watchesOf(caller, descriptor);
-    const { path } = caller.entry(here, caller.path(pathAt), !(events & noFollow));
-    if (events & readingEvents) lack(`the events of inotify for reading ${path}`);
-    return paths.indexOf(path) + 1 || paths.push(path);
+  inotify_init: (caller) => addInstance(caller, 0),
+  inotify_init1: addInstance,
+  inotify_add_watch(caller, descriptor, pathAt, mask) {
+    const instance = instanceOf(caller, descriptor);
+    if ((mask | 0) === 0 || (mask & IN.adds && mask & IN.mustBeNew)) return E.INVAL;
+    const entry = caller.entry(here, caller.path(pathAt), !(mask & IN.noFollow));
+    if (mask & IN.onlyDirectory && entry.type !== fileType.directory) return E.NOTDIR;
+    return entry.allows(rights.read) ? instance.add(entry, mask | 0) : E.ACCES;
   },
-  inotify_rm_watch(caller, descriptor, watch) {
-    const { paths } = watchesOf(caller, descriptor);
-    if (paths[(watch | 0) - 1] === undefined) return E.INVAL;
-    paths[(watch | 0) - 1] = undefined;
-    return 0;
-  },
+  inotify_rm_watch: (caller, descriptor, id) => instanceOf(caller, descriptor).remove(id | 0),
 };
+
+/** A call gives its events if its result reaches `resultMin`. */
+interface Use {
+  readonly names: RegExp;
+  /** Each event, with the position of the descriptor among the arguments. */
+  readonly events: readonly (readonly [event: number, position: 0 | 1 | 2])[];
+  readonly resultMin: number;
+}
+
+const uses: readonly Use[] = [
+  { names: /^p?read(?:64|v2?)?$/, events: [[IN.access, 0]], resultMin: 1 },
+  { names: /^getdents/, events: [[IN.access, 0]], resultMin: 0 },
+  { names: /^p?write/, events: [[IN.modify, 0]], resultMin: 1 },
+  { names: /^(?:ftruncate|fallocate)$/, events: [[IN.modify, 0]], resultMin: 0 },
+  {
+    names: /^sendfile$/,
+    events: [
+      [IN.access, 1],
+      [IN.modify, 0],
+    ],
+    resultMin: 1,
+  },
+  {
+    names: /^(?:splice|copy_file_range)$/,
+    events: [
+      [IN.access, 0],
+      [IN.modify, 2],
+    ],
+    resultMin: 1,
+  },
+];
+
+/** Returns a handler that also gives the events of that call, if it has any. */
+export function withEvents(name: string, call: Call): Call {
+  if (name === "truncate") return (caller, ...values) => truncate(caller, values[0], call(caller, ...values));
+  const use = uses.find(({ names }) => names.test(name));
+  if (use === undefined) return call;
+  return (caller, a, b, c, d, e, f) => {
+    const begun = call(caller, a, b, c, d, e, f);
+    return caller.kernel.watches.instances.size === 0 ? begun : report(caller, use, [a, b, c], begun);
+  };
+}
+
+function* report(
+  { kernel, process }: Caller,
+  { events, resultMin }: Use,
+  values: readonly [number, number, number],
+  begun: ReturnType<Call>,
+): Waiting {
+  const files = events.map(([event, position]) => ({ event, file: process.descriptors.find(values[position]) }));
+  const result = yield* resultAfter(begun);
+  for (const { event, file } of files)
+    if (result >= resultMin && file instanceof NamedFile) kernel.watches.used(file.entry, event);
+  return result;
+}
+
+function* truncate(caller: Caller, pathAt: number, begun: ReturnType<Call>): Waiting {
+  const entry = caller.entry(here, caller.path(pathAt));
+  const result = yield* resultAfter(begun);
+  if (result === 0) caller.kernel.watches.used(entry, IN.modify);
+  return result;
+}

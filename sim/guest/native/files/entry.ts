@@ -1,6 +1,7 @@
 /*
  * What a path can name, and the entries that exist only in the simulator: devices, and the files of /proc and /etc.
  */
+import { assert } from "../../../../core/index.ts";
 import { hashName } from "../../../random.ts";
 import { noBytes } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
@@ -79,17 +80,25 @@ export class NamedFile extends OpenFile {
 }
 
 class TextFile extends NamedFile {
-  readonly #textOf: () => string;
+  readonly #textOf: () => string | Buffer;
+  readonly #onWrite: ((text: string) => void) | undefined;
   #bytes = noBytes;
 
-  constructor(entry: Entry, flags: number, textOf: () => string) {
+  constructor(entry: Entry, flags: number, textOf: () => string | Buffer, onWrite?: (text: string) => void) {
     super(entry, flags);
+    this.#onWrite = onWrite;
     this.#textOf = textOf;
   }
 
   override readAt(offset: number, length: number): Uint8Array {
     if (offset === 0 || this.#bytes.length === 0) this.#bytes = Buffer.from(this.#textOf());
     return this.#bytes.subarray(offset, offset + length);
+  }
+
+  override write(bytes: Buffer): number {
+    assert(this.#onWrite !== undefined, "only a file that takes writes is open for them", this.entry.path);
+    this.#onWrite(bytes.toString());
+    return bytes.length;
   }
 }
 
@@ -108,17 +117,18 @@ function plainEntry(path: string, type: number, permissions: number, parts: Part
   return entry;
 }
 
-/** A file that cannot be written. Each reading from its start gets a new text. */
+/** A file that can be written only if it has `onWrite`. Each reading from its start gets a new text. */
 export const textEntry =
-  (textOf: () => string): EntryMaker =>
+  (textOf: () => string | Buffer, onWrite?: (text: string) => void): EntryMaker =>
   (path) => {
-    const entry: Entry = plainEntry(path, fileType.file, 0o444, {
+    const permissions = onWrite === undefined ? 0o444 : 0o644;
+    const entry: Entry = plainEntry(path, fileType.file, permissions, {
       // The files of the kernel have no size.
       status: () => ({
-        ...plainStatus(fileType.file | 0o444, hashName(path) >>> 0),
+        ...plainStatus(fileType.file | permissions, hashName(path) >>> 0),
         size: path.startsWith("/etc/") ? Buffer.byteLength(textOf()) : 0,
       }),
-      open: (flags) => new TextFile(entry, flags, textOf),
+      open: (flags) => new TextFile(entry, flags, textOf, onWrite),
     });
     return entry;
   };

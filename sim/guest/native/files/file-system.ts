@@ -37,24 +37,27 @@ const namesIn = (path: string): string[] => path.split("/").filter((name) => nam
 export class FileSystem {
   readonly root: Entry;
   readonly host: HostFiles;
-  /** No fault reaches its files, and they end with the processes. */
+  /** No fault reaches its files, and they end with a power loss. */
   readonly memory: Volume;
   readonly #disk: Volume;
   /** These replace what their directory has. Undefined hides a name. */
   readonly #mounts = new Map<string, Entry | undefined>();
   readonly #unlisted = new Set<string>();
 
-  constructor({ disk, timeline, clock, name, version }: Machine) {
+  /** @param keptMemory the files in memory that an earlier start has left */
+  constructor({ disk, timeline, clock, name, version }: Machine, keptMemory?: Disk) {
     const faults = new CallFaults(timeline.later, () => undefined);
-    const memory = new Disk({
-      version,
-      timeline,
-      clock,
-      name,
-      faults,
-      syncMs: { min: 0, max: 0 },
-      random: new SimRandom(0),
-    });
+    const memory =
+      keptMemory ??
+      new Disk({
+        version,
+        timeline,
+        clock,
+        name,
+        faults,
+        syncMs: { min: 0, max: 0 },
+        random: new SimRandom(0),
+      });
     this.#disk = new Volume(disk, 1);
     this.memory = new Volume(memory, 2);
     this.host = new HostFiles(version);

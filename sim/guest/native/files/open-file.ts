@@ -1,6 +1,7 @@
 /*
  * What a descriptor of a native guest refers to. No method waits: it returns EAGAIN, and the call watches the file.
  */
+import { assert } from "../../../../core/index.ts";
 import { longs } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { type FileStatus, ownOpenFlags } from "../linux/x86-64.ts";
@@ -89,9 +90,18 @@ export class OpenFile extends Watched {
    * @param isSilent its peers are not told, as after a power loss
    */
   release(isSilent = false): void {
+    assert(this.references > 0, "a file that is released has a reference");
     if (--this.references > 0) return;
     this.close(isSilent);
     this.notify();
+  }
+
+  /** Runs the work when the last reference has ended. */
+  afterClose(work: () => void): void {
+    const watcher = (): void => {
+      if (this.references === 0 && this.watchers.delete(watcher)) work();
+    };
+    this.watchers.add(watcher);
   }
 
   protected close(_isSilent: boolean): void {

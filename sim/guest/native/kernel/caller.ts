@@ -1,6 +1,7 @@
 /*
  * What the handler of a system call works with: the calling thread, its memory, and the one way to wait.
  */
+import { assert } from "../../../../core/index.ts";
 import type { Change, Disk } from "../../machine/disk.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
@@ -59,12 +60,15 @@ export class Caller {
   readonly machine: Machine;
   /** The last path that the current call has read, for reports. */
   lastPath: string | undefined;
+  /** The directory at which that path begins. */
+  lastStart: Entry;
 
   constructor(thread: Thread, process: Process, kernel: Kernel) {
     this.thread = thread;
     this.process = process;
     this.kernel = kernel;
     this.machine = kernel.machine;
+    this.lastStart = process.directory;
   }
 
   /** This and all other readers throw a `Refusal` for a bad argument. */
@@ -86,6 +90,7 @@ export class Caller {
 
   path(at: number): string {
     this.lastPath = this.thread.tracee.text(at);
+    this.lastStart = this.process.directory;
     return this.lastPath;
   }
 
@@ -93,12 +98,20 @@ export class Caller {
     return this.process.descriptors.slot(descriptor).file;
   }
 
+  /** The thread of any process with that id, or the calling one for 0. */
+  threadOf(id: number): Thread {
+    const thread = (id | 0) === 0 ? this.thread : this.kernel.threads.find((it) => it.id === (id | 0));
+    if (thread === undefined) throw new Refusal(E.SRCH);
+    return thread;
+  }
+
   /** The directory at which a relative path begins. */
   startOf(descriptor: number, path: string): Entry {
     if (path.startsWith("/") || (descriptor | 0) === here) return this.process.directory;
     const file = this.file(descriptor);
-    if (file instanceof NamedFile) return file.entry;
-    throw new Refusal(E.NOTDIR);
+    if (!(file instanceof NamedFile)) throw new Refusal(E.NOTDIR);
+    this.lastStart = file.entry;
+    return file.entry;
   }
 
   /** For the calls that change a name. It never follows a link in the last name. */
@@ -149,7 +162,6 @@ export class Caller {
   /** The disk decides how long a change takes, and whether it fails. */
   *change(disk: Disk, change: Change): Waiting {
     const { timeline } = this.machine;
-    if (change.call !== "sync" && change.call !== "directorySync") this.kernel.requireUnwatched(change.path);
     if (disk === this.machine.disk) this.kernel.beforeEffect();
     const call = disk.begin(change);
     while (call.result === undefined) {
@@ -160,6 +172,17 @@ export class Caller {
   }
 }
 
+/** Waits for the end of a call that has a result. */
+export function* resultAfter(begun: ReturnType<Call>): Waiting {
+  assert(begun !== undefined, "a wrapped call has a result");
+  return typeof begun === "number" ? begun : yield* begun;
+}
+
 /** Gives several calls one handler. */
 export const each = (names: string, call: Call): Calls =>
-  Object.fromEntries(names.split(" ").map((name) => [name, call]));
+  Object.fromEntries(
+    names
+      .trim()
+      .split(/\s+/)
+      .map((name) => [name, call]),
+  );

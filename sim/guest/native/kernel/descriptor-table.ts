@@ -1,6 +1,7 @@
 /*
  * The descriptors of one native process.
  */
+import { assert } from "../../../../core/index.ts";
 import { diskEntryOf } from "../files/disk-files.ts";
 import type { OpenFile } from "../files/open-file.ts";
 import { E, Refusal } from "../linux/errors.ts";
@@ -38,6 +39,7 @@ export class DescriptorTable {
 
   /** Closes what had that number before. */
   set(number: number, file: OpenFile, closesOnExec: boolean): number {
+    assert(number >>> 0 === number, "a descriptor is a natural number", number);
     file.references += 1;
     this.close(number);
     this.#slots[number] = { file, closesOnExec };
@@ -51,7 +53,6 @@ export class DescriptorTable {
     this.#slots[number] = undefined;
     const entry = diskEntryOf(file);
     entry?.volume.unlock(entry.node, this);
-    if (file.references === 1) entry?.volume.unlock(entry.node, file);
     file.release(isSilent);
   }
 

@@ -6,10 +6,10 @@
 import { assert } from "../../../../core/index.ts";
 import { nsPerMs } from "../../machine/timeline.ts";
 import { longs } from "../linux/bytes.ts";
-import { E, lack, Obstacle, Refusal } from "../linux/errors.ts";
+import { E, Obstacle, Refusal } from "../linux/errors.ts";
 import { supervisor } from "../linux/supervisor.ts";
 import { alarmMs, type Fault } from "../linux/tracee.ts";
-import { callName, clockReadingNs, clockReadingsMax } from "../linux/x86-64.ts";
+import { clockReadingNs, clockReadingsMax } from "../linux/x86-64.ts";
 import { LoopWatch } from "../processor/loops.ts";
 import { answerRandomTrap } from "../processor/random-traps.ts";
 import type { Call, Caller, Wait, Waiting } from "./caller.ts";
@@ -190,6 +190,7 @@ export class Execution {
     this.#mayRestart = result === E.RESTART;
     caller.thread.tracee.registers.setResult(this.#mayRestart ? E.INTR : result);
     assert(this.#made !== undefined, "a result belongs to a call");
+    if (result < 0) caller.kernel.refusals.noteFailure(this.#made.number, result, caller);
     Object.assign(this.#made, { result, path: caller.lastPath });
     this.#restFor(this.#patience?.afterCall(this.#made.number, result, supervisor().readings >= clockReadingsMax));
   }
@@ -201,7 +202,8 @@ export class Execution {
     this.#made = { threadId: caller.thread.id, number, firstArguments: [a, b, c] };
     this.#options.onCall(this.#made);
     caller.lastPath = undefined;
-    const call = this.#options.calls[number] ?? lack(callName(number));
+    const call = this.#options.calls[number];
+    if (call === undefined) return E.NOSYS;
     return call(caller, a, b, c, registers.argument(3), registers.argument(4), registers.argument(5));
   }
 

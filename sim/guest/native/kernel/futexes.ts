@@ -1,13 +1,14 @@
 /*
  * The threads that wait on futexes. No other thread runs between a comparison and its wait, so no wake-up is lost.
  */
+import { assert } from "../../../../core/index.ts";
 import { get64, ints } from "../linux/bytes.ts";
 import { Refusal } from "../linux/errors.ts";
 import type { AddressSpace } from "./address-space.ts";
 import type { Thread } from "./thread.ts";
 
-/** The parts of the word of a robust mutex. */
-const [hasWaiters, ownerDied, ownerMask] = [1 << 31, 1 << 30, (1 << 30) - 1];
+/** The parts of the word of a mutex that is robust, or has priority inheritance. */
+export const [hasWaiters, ownerDied, ownerMask] = [1 << 31, 1 << 30, (1 << 30) - 1];
 /** As on Linux, a longer list counts as a loop. */
 const robustMutexesMax = 2_048;
 
@@ -23,23 +24,44 @@ export interface Waiter {
 export class Futexes {
   readonly #queues = new Map<string, Set<Waiter>>();
 
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  isAwaited(key: string): boolean {
+    return this.#queues.has(key);
+  }
+
   add(waiter: Waiter, key: string): void {
+    assert(waiter.key === undefined, "a waiter is in one queue at most");
     waiter.key = key;
     this.#queues.set(key, (this.#queues.get(key) ?? new Set()).add(waiter));
   }
 
   remove(waiter: Waiter): void {
-    const { key = "" } = waiter;
+    const { key } = waiter;
+    if (key === undefined) return;
     const queue = this.#queues.get(key);
-    if (queue?.delete(waiter) && queue.size === 0) this.#queues.delete(key);
+    const wasQueued = queue?.delete(waiter);
+    assert(queue !== undefined && wasQueued === true, "a waiter is in the queue of its key", key);
+    if (queue.size === 0) this.#queues.delete(key);
     waiter.key = undefined;
+  }
+
+  /** Call it when threads have ended during their calls. */
+  removeEnded(): void {
+    for (const queue of this.#queues.values())
+      for (const waiter of queue) if (waiter.thread.state === "ended") this.remove(waiter);
   }
 
   /** Removes the oldest waiters that share one of these bits. */
   take(key: string, countMax: number, bits = -1): readonly Waiter[] {
     const queue = [...(this.#queues.get(key) ?? [])];
-    const taken = queue.filter((each) => each.bits & bits && each.thread.state !== "ended").slice(0, countMax);
-    for (const waiter of taken) this.remove(waiter);
+    const taken = queue.filter((each) => each.bits & bits).slice(0, countMax);
+    for (const waiter of taken) {
+      assert(waiter.thread.state !== "ended", "no ended thread waits on a futex", waiter.thread.id);
+      this.remove(waiter);
+    }
     return taken;
   }
 

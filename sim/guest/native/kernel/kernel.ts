@@ -2,20 +2,22 @@
  * The processes of one start of a node: how they begin, signal each other, and end.
  * Source: fork(2), execve(2), wait(2) and signal(7).
  */
-import { posix } from "node:path";
-import type { Random } from "../../../../core/index.ts";
+
+import { assert, type Random } from "../../../../core/index.ts";
 import type { Machine } from "../../machine/machine.ts";
-import type { Entry, NamedFile } from "../files/entry.ts";
+import type { Entry } from "../files/entry.ts";
 import { FileSystem } from "../files/file-system.ts";
-import type { OpenFile } from "../files/open-file.ts";
+import { OpenFile } from "../files/open-file.ts";
 import { ints } from "../linux/bytes.ts";
 import { lack } from "../linux/errors.ts";
 import { Tracee } from "../linux/tracee.ts";
 import type { LocalSocket } from "../sockets/local.ts";
 import { AddressSpace } from "./address-space.ts";
+import { Boot } from "./boot.ts";
 import { Futexes } from "./futexes.ts";
 import { type Image, load } from "./loader.ts";
 import { Process } from "./process.ts";
+import { Refusals } from "./refusals.ts";
 import { Scheduler } from "./scheduler.ts";
 import {
   actionFlags,
@@ -27,8 +29,10 @@ import {
   origin,
   type SignalInfo,
   signals,
+  unblockable,
 } from "./signals.ts";
 import { Thread } from "./thread.ts";
+import { Watches } from "./watches.ts";
 
 /** The bytes that a call has written, or that a disk has refused. */
 export interface Written {
@@ -57,13 +61,6 @@ interface KernelOptions {
   readonly observer: ProcessObserver;
 }
 
-/** A segment of System V's shared memory. */
-export interface Segment {
-  readonly key: number;
-  readonly file: NamedFile;
-  readonly creator: number;
-}
-
 /** All are real threads of this computer, so a guest that forks without end must not get far. */
 const threadsMax = 2_000;
 /** For the name of a thread. */
@@ -84,30 +81,43 @@ export class Kernel {
   /** Also has the ended processes for which no parent has waited yet. */
   readonly processes = new Map<number, Process>();
   readonly localSockets = new Map<object | string, LocalSocket>();
-  readonly segments = new Map<number, Segment>();
-  /** The paths of each instance of inotify. */
-  readonly watchedPaths = new Set<readonly (string | undefined)[]>();
+  readonly boot: Boot;
+  readonly watches = new Watches();
+  readonly refusals = new Refusals();
   readonly beforeEffect: () => void;
   /** The thread that runs, or ran last. */
   current: { readonly thread: Thread; readonly process: Process } | undefined;
   readonly observer: ProcessObserver;
   readonly #entropy: Random;
-  #lastId: number;
+  #isHalted = false;
 
   constructor({ machine, random, step, beforeEffect, observer }: KernelOptions) {
     this.machine = machine;
-    this.files = new FileSystem(machine);
+    this.boot = Boot.of(machine, random.fork("ids"));
+    this.files = new FileSystem(machine, this.boot.memory);
+    this.boot.memory = this.files.memory.disk;
     this.beforeEffect = beforeEffect;
     this.observer = observer;
     this.#entropy = random.fork("entropy");
-    // A file with the id of an earlier process should not name a new one.
-    this.#lastId = 1_000 + random.fork("ids").below(30_000);
+    if (machine.version >= 3) machine.clock.jumpWatchers.add(this.#onJump);
     this.scheduler = new Scheduler(machine.timeline, random.fork("switches"), (thread) => {
       const process = this.processes.get(thread.processId);
-      if (process === undefined) return;
+      assert(
+        process !== undefined && process.endStatus === undefined,
+        "a thread that runs has a live process",
+        thread.id,
+      );
       this.current = { thread, process };
       step(thread, process);
+      if (thread.state === "ended" && thread.id !== process.id && machine.version >= 3)
+        process.pastCpuNs += thread.cpuNs;
+      if (process.timers.size > 0) for (const timer of process.timers.values()) timer.afterStep();
     });
+  }
+
+  /** The live threads of all processes. */
+  get threads(): readonly Thread[] {
+    return [...this.processes.values()].flatMap(({ liveThreads }) => liveThreads);
   }
 
   randomBytes(length: number): Buffer {
@@ -115,15 +125,8 @@ export class Kernel {
     return Buffer.from(halves.buffer, 0, length);
   }
 
-  /** Call it before that file changes. @throws Obstacle if a process would have to get an event */
-  requireUnwatched(path: string): void {
-    for (const paths of this.watchedPaths) {
-      if (paths.includes(path) || paths.includes(posix.dirname(path))) lack(`an event of inotify for ${path}`);
-    }
-  }
-
   newId(): number {
-    return ++this.#lastId;
+    return ++this.boot.lastId;
   }
 
   /** Starts a process without a parent. @param streams its standard input, output and error */
@@ -137,13 +140,20 @@ export class Kernel {
 
   /** Returns its first thread. */
   addProcess(process: Process, tracee: Tracee): Thread {
+    assert(
+      !this.#isHalted && !this.processes.has(process.id),
+      "a process begins once, and before the halt",
+      process.id,
+    );
     this.processes.set(process.id, process);
+    process.startedNs = this.machine.clock.monotonicNs;
     return this.addThread(process, tracee, process.id);
   }
 
   addThread(process: Process, tracee: Tracee, id: number): Thread {
     const name = this.current?.thread.name ?? "";
     const thread = new Thread({ id, processId: process.id, tracee, name }, this.scheduler.add);
+    if (this.current !== undefined) thread.priority = this.current.thread.priority;
     process.threads.push(thread);
     this.scheduler.add(thread);
     const count = [...this.processes.values()].reduce((sum, { threads }) => sum + threads.length, 0);
@@ -174,6 +184,8 @@ export class Kernel {
   signal(process: Process, info: SignalInfo, thread?: Thread): void {
     const { signal } = info;
     if (signal === 0 || process.endStatus !== undefined) return;
+    assert(signal > 0 && signal <= signals.last, "a signal has a valid number", signal);
+    assert(thread === undefined || thread.processId === process.id, "a signal goes to a thread of its process");
     this.observer.onSignal(process, info);
     if (signal === signals.resume) this.#resume(process);
     const taker = (thread ? [thread] : process.liveThreads).find(({ mask }) => !(mask & bitOf(signal)));
@@ -204,25 +216,67 @@ export class Kernel {
     if (process.endStatus !== undefined) return;
     this.observer.beforeEnd(process, status);
     this.#remove(process, status, false);
+    let reaper = process.parent;
+    while (reaper?.isSubreaper === false) reaper = reaper.parent;
     for (const child of this.processes.values()) {
       if (child.parent !== process) continue;
-      child.parent = undefined;
-      if (child.endStatus !== undefined) this.processes.delete(child.id);
+      child.parent = reaper;
+      if (child.endStatus !== undefined) this.#announceEnd(child, child.endStatus);
       else this.signal(child, { signal: child.parentDeathSignal, code: origin.user });
     }
-    const { handler, flags } = process.parent?.actionOf(signals.child) ?? { handler: handlers.ignore, flags: 0 };
-    if (handler === handlers.ignore || flags & actionFlags.noZombies) this.processes.delete(process.id);
-    this.#tellParent(process, status);
+    this.#announceEnd(process, status);
     this.observer.onEnd(process);
   }
 
-  /** Ends all processes at once. @param isSilent their peers are not told, as after a power loss */
+  /**
+   * Ends all processes at once, also if an invariant is broken.
+   *
+   * @param isSilent their peers are not told, as after a power loss
+   */
   halt(isSilent: boolean): void {
-    for (const process of this.processes.values()) {
-      if (process.endStatus === undefined) this.#remove(process, signals.kill, isSilent);
+    this.#isHalted = true;
+    this.machine.clock.jumpWatchers.delete(this.#onJump);
+    try {
+      this.#assertProcesses();
+      for (const process of this.processes.values()) {
+        if (process.endStatus === undefined) this.#remove(process, signals.kill, isSilent);
+      }
+    } finally {
+      for (const process of this.processes.values()) if (process.threads.length > 0) this.#endThreads(process, true);
+      this.processes.clear();
+      this.files.close();
     }
-    this.processes.clear();
-    this.files.close();
+    assert(this.futexes.isEmpty, "no thread waits on a futex after the halt");
+    // A file stays open if it is on its way through a socket that is itself on its way.
+    for (const { holder } of [this.machine.disk, this.files.memory.disk].flatMap(({ locks }) => locks.clear()))
+      assert(holder instanceof OpenFile && holder.references > 0, "a lock ends with its holder");
+  }
+
+  #assertProcesses(): void {
+    const { threads } = this;
+    assert(new Set(threads.map(({ id }) => id)).size === threads.length, "each thread has an id of its own");
+    for (const { id, mask } of threads) assert(!(mask & unblockable), "no thread blocks SIGKILL or SIGSTOP", id);
+    const processes = [...this.processes.values()];
+    const counts = new Map<OpenFile, number>();
+    for (const descriptors of new Set(processes.map((process) => process.descriptors))) {
+      for (const { file } of descriptors.numbers.map((number) => descriptors.slot(number)))
+        counts.set(file, (counts.get(file) ?? 0) + 1);
+    }
+    for (const [{ references }, count] of counts)
+      assert(references >= count, "each descriptor holds a reference", references, count);
+  }
+
+  /** Each call that waits looks at its deadline again. */
+  readonly #onJump = (): void => {
+    for (const thread of this.threads) thread.wake();
+  };
+
+  /** The process stays in the list if its parent can wait for it. */
+  #announceEnd(process: Process, status: number): void {
+    assert(process.threads.length === 0, "an ended process has no threads", process.id);
+    const { handler, flags } = process.parent?.actionOf(signals.child) ?? { handler: handlers.ignore, flags: 0 };
+    if (handler === handlers.ignore || flags & actionFlags.noZombies) this.processes.delete(process.id);
+    this.#tellParent(process, status);
   }
 
   #load(process: Process, thread: Thread): void {
@@ -235,6 +289,7 @@ export class Kernel {
     process.isBorrowing = false;
     this.#endThreads(process, isSilent);
     for (const timer of process.timers.values()) timer.set();
+    this.boot.undoSemaphores(process.id);
     for (const number of process.descriptors.numbers) process.descriptors.close(number, isSilent);
   }
 
@@ -246,6 +301,8 @@ export class Kernel {
       thread.state = "ended";
       this.scheduler.remove(thread);
     }
+    this.futexes.removeEnded();
+    process.attached.clear();
   }
 
   #resume(process: Process): void {

@@ -1,12 +1,15 @@
 /*
  * A process of a native guest. The real kernel knows nothing of its relatives, descriptors and signals.
  */
+
+import { assert } from "../../../../core/index.ts";
 import type { Entry } from "../files/entry.ts";
 import { O, type OpenFile, Watched } from "../files/open-file.ts";
 import { get64, longs, noBytes } from "../linux/bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { layout } from "../linux/x86-64.ts";
 import type { AddressSpace } from "./address-space.ts";
+import type { Segment } from "./boot.ts";
 import { DescriptorTable } from "./descriptor-table.ts";
 import type { Image } from "./loader.ts";
 import { type Action, bitOf, defaultAction, effectOf, type SignalInfo } from "./signals.ts";
@@ -49,9 +52,21 @@ export class Process {
   readonly pending: SignalInfo[] = [];
   /** Notifies for each signal, and for each change of a child. */
   readonly changes = new Watched();
-  /** By their ids. That of setitimer(2) has -1. */
+  /** By their ids. Those of setitimer(2) have negative ones. */
   readonly timers = new Map<number, Timer>();
   parentDeathSignal = 0;
+  /** The segments of System V, by their addresses. */
+  readonly attached: Map<number, Segment>;
+  /** What prctl(2) has set, by the option that reads it. */
+  readonly settings: Map<number, number>;
+  /** It becomes the parent of the orphans among its descendants. */
+  isSubreaper = false;
+  /** The CPU time of the threads that have left its list. */
+  pastCpuNs = 0;
+  /** On the monotonic clock. */
+  startedNs = 0;
+  /** Its `oom_score_adj`, which has no effect. */
+  killPriority = 0;
   isStopped = false;
   /** How often a signal or a pause of its node has stopped it. */
   stops = 0;
@@ -75,6 +90,8 @@ export class Process {
     this.umask = parent?.umask ?? 0o022;
     this.limits = new Map(parent?.limits ?? firstLimits);
     this.actions = new Map(parent?.actions);
+    this.attached = new Map(parent?.attached);
+    this.settings = new Map(parent?.settings);
     if (parent === undefined) return;
     this.auxiliaryVector = parent.auxiliaryVector;
     this.descriptors.copyFrom(parent.descriptors);
@@ -90,7 +107,13 @@ export class Process {
   }
 
   get descriptorsMax(): number {
-    return get64(this.limits.get(resources.descriptors) ?? longs(0)) >>> 0;
+    const limit = this.limits.get(resources.descriptors);
+    assert(limit !== undefined, "each process has a limit of descriptors");
+    return get64(limit) >>> 0;
+  }
+
+  get cpuNs(): number {
+    return this.threads.reduce((sum, { cpuNs }) => sum + cpuNs, this.pastCpuNs);
   }
 
   /** Gives the file the lowest free number. @param flags only O_CLOEXEC counts @throws Refusal */

@@ -2,6 +2,7 @@
  * The files of /dev, /etc, /proc and /sys that describe a guest's own machine. They are the same on each computer.
  * Source: proc(5).
  */
+
 import { readFileSync } from "node:fs";
 import {
   deviceEntry,
@@ -16,9 +17,10 @@ import { fileType, guestUser, type OpenFile } from "../files/open-file.ts";
 import { noBytes, pageBytes } from "../linux/bytes.ts";
 import { layout, processor } from "../linux/x86-64.ts";
 import type { Kernel } from "./kernel.ts";
+import { mountMachineFiles, processFilesOf } from "./machine-files.ts";
 import type { Process } from "./process.ts";
 import type { Thread } from "./thread.ts";
-import { firstWallSeconds, nsPerSecond } from "./time.ts";
+import { firstWallSeconds, nsPerSecond, nsPerTick } from "./time.ts";
 
 /** The memory that a guest sees. It is no limit. */
 export const memoryBytes = 4 * 2 ** 30;
@@ -65,10 +67,14 @@ export function mountSystemFiles(kernel: Kernel): void {
     ...{ "/etc/localtime": undefined, "/etc/timezone": undefined, "/etc/ld.so.preload": undefined },
   };
   for (const [path, make] of Object.entries(mounts)) files.mount(path, make);
+  if (machine.version >= 3) mountMachineFiles(kernel);
 }
 
 function procOf(kernel: Kernel): EntryMaker {
   const { machine, processes } = kernel;
+  const [{ clock }, isFull] = [machine, machine.version >= 3];
+  const bootSeconds = (): number =>
+    firstWallSeconds + (isFull ? Math.floor((clock.wallNs - clock.monotonicNs) / nsPerSecond) : -60);
   const kib = (bytes: number): string => `${bytes / 1_024} kB`;
   const memory = {
     MemTotal: memoryBytes,
@@ -78,6 +84,7 @@ function procOf(kernel: Kernel): EntryMaker {
     Cached: 0,
     SwapTotal: 0,
     SwapFree: 0,
+    ...(isFull && { Active: 0, Inactive: 0, Dirty: 0, Shmem: 0, Slab: 0, SReclaimable: 0, Hugepagesize: 2 ** 21 }),
   };
   const uuid = (hex: string): string => hex.replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
   const idle = "0 0 0 6000 0 0 0 0 0 0";
@@ -92,7 +99,7 @@ function procOf(kernel: Kernel): EntryMaker {
         .map(([name, bytes]) => `${name}: ${kib(bytes)}`)
         .join("\n"),
     ),
-    stat: fixed(`cpu  ${idle}\ncpu0 ${idle}\nctxt 0\nbtime ${firstWallSeconds - 60}\nprocesses 1`),
+    stat: textEntry(() => `cpu  ${idle}\ncpu0 ${idle}\nctxt 0\nbtime ${bootSeconds()}\nprocesses 1\n`),
     uptime: textEntry(() => `${(machine.clock.monotonicNs / nsPerSecond).toFixed(2)} 0.00\n`),
     loadavg: fixed("0.00 0.00 0.00 1/1 1"),
     version: fixed(`Linux version ${kernelRelease}`),
@@ -103,7 +110,7 @@ function procOf(kernel: Kernel): EntryMaker {
       kernel: folder({
         ...{ hostname: fixed(machine.name), osrelease: fixed(kernelRelease), pid_max: fixed("4194304") },
         random: folder({
-          boot_id: fixed(uuid(machine.ip.toString(16).padStart(32, "0"))),
+          boot_id: fixed(uuid(clock.boot.id ?? machine.ip.toString(16).padStart(32, "0"))),
           uuid: textEntry(() => `${uuid(kernel.randomBytes(16).toString("hex"))}\n`),
         }),
       }),
@@ -116,36 +123,51 @@ function procOf(kernel: Kernel): EntryMaker {
   };
   return directoryEntry(() => {
     const children: { [name: string]: EntryMaker } = { ...ofMachine };
-    for (const [id, process] of processes) children[id] = directoryEntry(() => filesOf(process));
+    for (const [id, process] of processes) children[id] = directoryEntry(() => filesOf(process, isFull));
     return children;
   });
 }
 
 const stateOf = ({ endStatus }: Process): string => (endStatus === undefined ? "S" : "Z");
 
-function statOf(process: Process, { id, name }: Pick<Thread, "id" | "name">): string {
+function statOf(process: Process, { id, name }: Pick<Thread, "id" | "name">, isFull: boolean): string {
   const { parent, group, session, liveThreads } = process;
   const relatives = `${id} (${name}) ${stateOf(process)} ${parent?.id ?? 1} ${group} ${session} 0 -1`;
   const memory = `${pageBytes * residentPages} ${residentPages} 0 0 0 ${layout.stackAt + layout.stackBytes - pageBytes}`;
-  return `${relatives}${" 0".repeat(9)} 20 0 ${liveThreads.length} 0 0 ${memory}${" 0".repeat(24)}\n`;
+  // The time of the start tells a process from an earlier one with the same id.
+  const [used, started] = [process.cpuNs, process.startedNs].map((ns) => (isFull ? Math.floor(ns / nsPerTick) : 0));
+  return `${relatives} 0 0 0 0 0 ${used} 0 0 0 20 0 ${liveThreads.length} 0 ${started} ${memory}${" 0".repeat(24)}\n`;
 }
 
-function statusOf(process: Process, { id, name }: Pick<Thread, "id" | "name">): string {
+const fixedStatus = {
+  VmSwap: "0 kB",
+  TracerPid: 0,
+  CapEff: "0".repeat(16),
+  Seccomp: 0,
+  Cpus_allowed: 1,
+  Cpus_allowed_list: 0,
+  voluntary_ctxt_switches: 0,
+  nonvoluntary_ctxt_switches: 0,
+};
+
+function statusOf(process: Process, { id, name }: Pick<Thread, "id" | "name">, isFull: boolean): string {
   const [ids, size] = [Array(4).fill(guestUser).join("\t"), `${(pageBytes * residentPages) / 1_024} kB`];
   const fields = {
     ...{ Name: name, State: stateOf(process), Tgid: process.id, Pid: id, PPid: process.parent?.id ?? 1 },
     ...{ Uid: ids, Gid: ids, VmSize: size, VmRSS: size, Threads: process.liveThreads.length },
+    ...(isFull && { VmPeak: size, VmHWM: size, VmData: size, RssAnon: size, ...fixedStatus }),
   };
   return Object.entries(fields)
     .map(([field, value]) => `${field}:\t${value}\n`)
     .join("");
 }
 
-function filesOf(process: Process, thread: Thread | undefined = process.threads[0]): Children {
+/** @param isFull it has what version 3 of the machine adds */
+function filesOf(process: Process, isFull: boolean, thread: Thread | undefined = process.threads[0]): Children {
   const { image, descriptors, liveThreads } = process;
   const named = thread ?? process;
   const tasks = (): Children =>
-    Object.fromEntries(liveThreads.map((each) => [each.id, directoryEntry(() => filesOf(process, each))]));
+    Object.fromEntries(liveThreads.map((each) => [each.id, directoryEntry(() => filesOf(process, isFull, each))]));
   return {
     cmdline: textEntry(() => `${image.words.join("\0")}\0`),
     environ: textEntry(() => `${image.variables.join("\0")}\0`),
@@ -158,15 +180,16 @@ function filesOf(process: Process, thread: Thread | undefined = process.threads[
     ),
     task: directoryEntry(tasks),
     maps: textEntry(() => (thread === undefined ? "" : mapsOf(thread))),
-    stat: textEntry(() => statOf(process, named)),
+    stat: textEntry(() => statOf(process, named, isFull)),
     statm: fixed(`${residentPages} ${residentPages} 0 0 0 0 0`),
-    status: textEntry(() => statusOf(process, named)),
+    status: textEntry(() => statusOf(process, named, isFull)),
     limits: fixed(
       `Limit  Soft Limit  Hard Limit  Units\nMax open files  ${process.descriptorsMax}  ${process.descriptorsMax}  files`,
     ),
     cgroup: fixed("0::/"),
     mounts: fixed("/dev/root / ext4 ro 0 0\n/dev/sda /data ext4 rw 0 0"),
     mountinfo: fixed("1 1 0:4 / / ro - ext4 /dev/root ro\n2 1 0:1 / /data rw - ext4 /dev/sda rw"),
+    ...(isFull && thread && processFilesOf(process, thread)),
   };
 }
 

@@ -24,6 +24,8 @@ export class Thread {
   /** The head of its list of robust mutexes, or 0. */
   robustListAt = 0;
   cpuNs = 0;
+  /** It has no effect. */
+  priority: Readonly<Record<"nice" | "policy" | "io", number>> = { nice: 0, policy: 0, io: 0 };
   readonly #onReady: (thread: Thread) => void;
 
   constructor(

@@ -8,6 +8,8 @@ import { E, Refusal } from "../linux/errors.ts";
 
 /** The unit of a `timespec`. */
 export const nsPerSecond = 1e9;
+/** The unit of times(2), and of the times in /proc. */
+export const nsPerTick = 1e7;
 /** The wall clock of a machine counts from this second. */
 export const firstWallSeconds = firstWallUs / 1e6;
 /** The timeline counts exactly for only 104 days, so a longer time never ends. */
@@ -59,13 +61,20 @@ export function whenDue({ timeline, clock }: Machine, deadline: Deadline, work: 
 
 /** A timer of setitimer(2), timer_create(2) or timerfd_create(2). */
 export class Timer {
-  readonly clock: number;
   everyNs = 0;
+  /** The expirations that its last signal stands for, less one. */
+  overruns = 0;
+  /** The id of a clock of the machine, or a function that reads a CPU time. */
+  readonly clock: number | (() => number);
   readonly #machine: Machine;
   readonly #fire: (expirations: number) => void;
   #deadline: Deadline | undefined;
+  /** The time from the deadline to the next expiration. */
+  #periodsNs = 0;
+  /** Only the last event that it has put on the timeline counts. */
+  #events = 0;
 
-  constructor(machine: Machine, clock: number, fire: (expirations: number) => void) {
+  constructor(machine: Machine, clock: Timer["clock"], fire: (expirations: number) => void) {
     this.#machine = machine;
     this.clock = clock;
     this.#fire = fire;
@@ -73,20 +82,41 @@ export class Timer {
 
   /** 0 only if it is stopped. */
   get leftNs(): number {
-    return this.#deadline === undefined ? 0 : Math.max(1_000, this.#deadline());
+    return this.#deadline === undefined ? 0 : Math.max(1_000, this.#next());
   }
 
   /** Without a deadline, it stops. */
   set(deadline?: Deadline, everyNs = 0): void {
+    const { clock, version } = this.#machine;
     this.#deadline = deadline;
+    this.#periodsNs = 0;
     this.everyNs = everyNs;
-    if (deadline === undefined) return;
-    whenDue(this.#machine, deadline, () => {
-      if (this.#deadline !== deadline) return;
-      const lateNs = -deadline();
-      if (lateNs < 0) return this.set(deadline, everyNs);
-      this.set(everyNs > 0 ? after(this.#machine, everyNs - (lateNs % everyNs)) : undefined, everyNs);
-      this.#fire(everyNs > 0 ? 1 + Math.floor(lateNs / everyNs) : 1);
-    });
+    if (deadline !== undefined && version >= 3) clock.jumpWatchers.add(this.#schedule);
+    else clock.jumpWatchers.delete(this.#schedule);
+    this.#schedule();
+  }
+
+  /** Call it when its process has used CPU time. */
+  afterStep(): void {
+    if (typeof this.clock === "function") this.#check();
+  }
+
+  readonly #next: Deadline = () => (this.#deadline ?? never)() + this.#periodsNs;
+
+  readonly #schedule = (): void => {
+    const event = ++this.#events;
+    if (typeof this.clock === "number")
+      whenDue(this.#machine, this.#next, () => event === this.#events && this.#check());
+  };
+
+  #check(): void {
+    const [lateNs, { everyNs }] = [-this.#next(), this];
+    if (lateNs < 0) return void this.#schedule();
+    const expirations = everyNs > 0 ? 1 + Math.floor(lateNs / everyNs) : 1;
+    this.#periodsNs += expirations * everyNs;
+    if (everyNs === 0) this.set();
+    else if (this.#machine.version >= 3 || typeof this.clock === "function") this.#schedule();
+    else this.set(after(this.#machine, everyNs - (lateNs % everyNs)), everyNs);
+    this.#fire(expirations);
   }
 }

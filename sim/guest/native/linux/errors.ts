@@ -13,6 +13,10 @@ export const E = {
   ...{ PROTOTYPE: -91, NOPROTOOPT: -92, PROTONOSUPPORT: -93, OPNOTSUPP: -95, AFNOSUPPORT: -97, ADDRINUSE: -98 },
   ...{ ADDRNOTAVAIL: -99, NETUNREACH: -101, CONNRESET: -104, ISCONN: -106, NOTCONN: -107, TIMEDOUT: -110 },
   ...{ CONNREFUSED: -111, ALREADY: -114, INPROGRESS: -115, DEADLK: -35 },
+  TOOBIG: -7,
+  NOMSG: -42,
+  IDRM: -43,
+  CANCELED: -125,
   /** Never reaches a guest. The call starts again after a handler with SA_RESTART, and else fails with EINTR. */
   RESTART: -512,
 };
@@ -53,7 +57,9 @@ export class Obstacle {
 
 /** Ends the run for something that Linux has and the simulator lacks. A guess would look like a bug of the server. */
 export function lack(what: string): never {
-  throw new Obstacle(`needs ${what}, which the simulator lacks`);
+  throw new Obstacle(
+    `needs ${what}, which the simulator lacks; switch that off in the settings of the server, or test it with faultline drill`,
+  );
 }
 
 /** Thrown through a call whose process has ended meanwhile. */

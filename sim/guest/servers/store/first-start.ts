@@ -141,13 +141,15 @@ function withProjectPaths(file: DataFile, { project }: Programs): DataFile {
 function initialize(node: PreparedNode, { machine, run }: ReturnType<typeof runOnNode>, fileName: string) {
   const sources: string[] = [];
   for (const command of node.initialize) {
-    const { exitCode, obstacle, lines, files } = run([command], initializeMsMax);
+    const { exitCode, obstacle, lines, files, refusals } = run([command], initializeMsMax);
     sources.push(...(files?.host.sources ?? []));
     if (exitCode === 0) continue;
     const end =
       exitCode === undefined ? `does not end within ${initializeMsMax} ms` : `ends with exit code ${exitCode}`;
     const problem = obstacle ?? `${command.map(shellWord).join(" ")} ${end} on ${machine.name}`;
-    throw new BuildError([`${fileName}: initialize: ${problem}`, ...lines.slice(-shownLinesMax)].join("\n"));
+    throw new BuildError(
+      [`${fileName}: initialize: ${problem}`, ...lines.slice(-shownLinesMax), ...refusals].join("\n"),
+    );
   }
   const data = machine.disk.tree.root.entries.get(dataDirectory.slice(1));
   return { value: data?.type === "directory" ? filesBelow(data, "") : [], sources };

@@ -2,6 +2,7 @@
  * The nodes of a store file on simulated machines.
  */
 
+import { assert } from "../../../../core/index.ts";
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
@@ -84,10 +85,11 @@ export class GuestStore extends StoreServer implements GuestServer {
     const wait = { problem: () => undefined, ...pause };
     const late = yield* isTrial(this.#stage.plan) ? this.measureStart(wait) : this.untilReady(wait);
     if (late !== undefined) {
-      const lines = this.nodes[this.names.indexOf(late.node)]?.lines.slice(-shownLinesMax) ?? [];
-      return [late.problem, `the log of ${late.node} ${lines.length > 0 ? "ends with:" : "is empty"}`, ...lines].join(
-        "\n",
-      );
+      const node = this.nodes[this.names.indexOf(late.node)];
+      assert(node !== undefined, "a node that is not ready exists", late.node);
+      const lines = node.lines.slice(-shownLinesMax);
+      const heading = `the log of ${late.node} ${lines.length > 0 ? "ends with:" : "is empty"}`;
+      return [late.problem, ...node.reportRefusals(), heading, ...lines].join("\n");
     }
     // A kernel would write the files of a first start within half a minute, and many servers rely on that.
     for (const { machine } of this.nodes) machine.disk.tree.syncAll();

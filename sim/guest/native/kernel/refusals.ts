@@ -1,0 +1,65 @@
+/*
+ * Remembers the calls that have failed in the simulator, but may work on the user's Linux. Most programs do without them,
+ * so they are shown only when a node fails.
+ */
+import { posix } from "node:path";
+import { E, resultText } from "../linux/errors.ts";
+import { callName } from "../linux/x86-64.ts";
+
+/** The errors for a missing feature or privilege. */
+const featureErrors = [E.NOSYS, E.PERM, E.OPNOTSUPP, E.AFNOSUPPORT, E.PROTONOSUPPORT, E.NOPROTOOPT];
+/** The C library tries these in each program. */
+const routineCalls = ["rseq", "clone3"];
+/** The guest's own permissions apply there. Python does without its cache. */
+const unremarkablePath = /^\/data(?:\/|$)|\/__pycache__/;
+const systemPath = /^\/(?:proc|sys|dev(?!\/shm))\//;
+/** For each heading. The last ones are kept, because they are closest to the failure. */
+const shownMax = 6;
+
+const headings = {
+  call: "the simulator has refused these calls, which Linux may offer",
+  write:
+    "a guest can change only the files in its node's directory, /tmp, /run and /dev/shm, so these calls have failed",
+  file: "the simulated machine lacks these files, which Linux may have",
+} as const;
+
+/** Where a call has looked for its file. */
+interface Lookup {
+  readonly lastPath: string | undefined;
+  readonly lastStart: { readonly path: string };
+}
+
+/** Of all processes of one start. */
+export class Refusals {
+  readonly #noted = new Map<string, Set<string>>(Object.values(headings).map((heading) => [heading, new Set()]));
+
+  /** One line for each kind that has occurred. */
+  get lines(): readonly string[] {
+    return [...this.#noted].flatMap(([heading, texts]) =>
+      texts.size === 0 ? [] : `${heading}: ${[...texts].join(", ")}`,
+    );
+  }
+
+  /** Takes each call that has failed. */
+  noteFailure(number: number, error: number, { lastPath, lastStart }: Lookup): void {
+    if (error === E.NOENT && lastPath !== undefined && systemPath.test(lastPath)) this.#add(headings.file, lastPath);
+    const isWrite = error === E.ROFS || (error === E.ACCES && lastPath !== undefined);
+    if (!(isWrite || featureErrors.includes(error)) || routineCalls.includes(callName(number))) return;
+    const paths = lastPath === undefined ? [] : [posix.resolve("/", lastStart.path, lastPath)];
+    const what = [callName(number), ...paths].join(" ");
+    if (!isWrite) this.refuse(what, error);
+    else if (!paths.some((path) => unremarkablePath.test(path)))
+      this.#add(headings.write, `${what} (${resultText(error)})`);
+  }
+
+  /** For a refusal whose error also has ordinary reasons, such as EINVAL. Returns that error. */
+  refuse(what: string, error: number): number {
+    this.#add(headings.call, `${what} (${resultText(error)})`);
+    return error;
+  }
+
+  #add(heading: string, text: string): void {
+    const others = [...(this.#noted.get(heading) ?? [])].filter((each) => each !== text);
+    this.#noted.set(heading, new Set([...others, text].slice(-shownMax)));
+  }
+}

@@ -1,0 +1,295 @@
+/*
+ * The rarer system calls. The topics up to `system_files` print the same on Linux, for an ordinary user in an empty working
+ * directory, and leave nothing behind. The later ones need the faults of the simulator.
+ */
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/inotify.h>
+#include <sys/mman.h>
+#include <sys/msg.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/sem.h>
+#include <sys/shm.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
+#include <sys/timex.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <utime.h>
+
+static void show(const char *what, long result) {
+  if (result < 0) printf("%s: %s\n", what, strerrorname_np(errno));
+  else printf("%s: %ld\n", what, result);
+}
+#define SHOW(call) show(#call, (long)(call))
+
+static char bytes[4096] __attribute__((aligned(8)));
+static char **words;
+static volatile int caught;
+static void on_signal(int number) { caught = number; }
+
+static sigset_t blocked(int number) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, number);
+  sigprocmask(SIG_BLOCK, &set, 0);
+  return set;
+}
+
+static void show_events(int instance, const char *what) {
+  printf("%s:", what);
+  for (int count = read(instance, bytes, sizeof bytes), at = 0; at < count;) {
+    struct inotify_event *event = (void *)(bytes + at);
+    printf(" [%d %x %d %d %s]", event->wd, event->mask, event->cookie != 0, event->len, event->len ? event->name : "");
+    at += sizeof *event + event->len;
+  }
+  puts("");
+}
+#define EVENTS(call) (call, show_events(instance, #call))
+
+static void watches(void) {
+  int instance = inotify_init1(IN_NONBLOCK), file;
+  SHOW(inotify_add_watch(instance, ".", IN_ALL_EVENTS));
+  EVENTS(file = open("a", O_CREAT | O_RDWR, 0600));
+  EVENTS((write(file, "x", 1), write(file, "y", 1)));
+  SHOW(inotify_add_watch(instance, "a", IN_OPEN | IN_ONLYDIR));
+  SHOW(inotify_add_watch(instance, "a", IN_ALL_EVENTS));
+  SHOW(inotify_add_watch(instance, "a", IN_OPEN | IN_MASK_CREATE));
+  SHOW(inotify_add_watch(instance, "a", IN_OPEN | IN_MASK_ADD));
+  EVENTS(pread(file, bytes, 1, 0));
+  EVENTS(read(file, bytes, 1));
+  EVENTS(ftruncate(file, 1));
+  EVENTS(truncate("a", 0));
+  EVENTS(close(dup(file)));
+  EVENTS(close(file));
+  EVENTS(chmod("a", 0640));
+  EVENTS(utime("a", 0));
+  EVENTS(rename("a", "b"));
+  EVENTS(close(open("b", O_RDONLY)));
+  EVENTS(link("b", "c"));
+  EVENTS(unlink("c"));
+  EVENTS(symlink("x", "c"));
+  EVENTS(rename("c", "b"));
+  EVENTS(mkdir("d", 0700));
+  SHOW(inotify_add_watch(instance, "d", IN_ALL_EVENTS));
+  EVENTS(rmdir("d"));
+  SHOW(inotify_add_watch(instance, ".", IN_DELETE | IN_ONESHOT));
+  fcntl(instance, F_SETFL, 0);
+  if (fork() == 0) _exit(usleep(1000) + unlink("b"));
+  SHOW(read(instance, bytes, 16));
+  EVENTS(wait(0));
+  SHOW(inotify_rm_watch(instance, 1));
+}
+
+static void semaphores(void) {
+  int set = semget(IPC_PRIVATE, 2, 0600);
+  struct sembuf both[] = {{0, -1, SEM_UNDO}, {1, -1, IPC_NOWAIT}}, give = {0, 1, 0}, outside = {2, 1, 0};
+  struct semid_ds status;
+  SHOW(semctl(set, 0, SETVAL, 40000));
+  SHOW(semctl(set, 0, SETALL, (short[2]){1}));
+  SHOW(semop(set, both, 2));
+  SHOW(semop(set, &outside, 1));
+  if (fork() == 0) _exit(semop(set, both, 1) + semop(set, both, 1));
+  while (semctl(set, 0, GETNCNT) == 0) usleep(1000);
+  SHOW(semtimedop(set, both, 1, &(struct timespec){.tv_nsec = 1000}));
+  semop(set, &give, 1);
+  SHOW(wait(0) > 0 ? semctl(set, 0, GETVAL) : -1);
+  SHOW(semctl(set, 0, IPC_STAT, &status) ?: status.sem_nsems + status.sem_perm.mode + (status.sem_otime > 0));
+  if (fork() == 0) SHOW(semop(set, &(struct sembuf){0}, 1)), _exit(0);
+  while (semctl(set, 0, GETZCNT) == 0) usleep(1000);
+  semctl(set, 0, IPC_RMID);
+  wait(0);
+  SHOW(semop(set, &give, 1));
+}
+
+static void messages(void) {
+  int queue = msgget(IPC_PRIVATE, 0600);
+  struct { long type; char text[8]; } message = {3, "text"};
+  struct msqid_ds status;
+  for (; message.type >= 0; message.type--) SHOW(msgsnd(queue, &message, 4 + message.type, 0));
+  SHOW(msgctl(queue, IPC_STAT, &status) ?: status.msg_qnum);
+  SHOW(msgrcv(queue, &message, 8, -2, 0));
+  SHOW(msgrcv(queue, &message, 8, 3, MSG_EXCEPT));
+  SHOW(msgrcv(queue, &message, 2, 0, 0));
+  SHOW(msgrcv(queue, &message, 2, 3, MSG_NOERROR));
+  SHOW(msgrcv(queue, &message, 8, 0, IPC_NOWAIT));
+  SHOW(msgctl(queue, IPC_RMID, 0));
+}
+
+static void memory(void) {
+  int segment = shmget(IPC_PRIVATE, 100, 0600);
+  struct shmid_ds status;
+  char *first = shmat(segment, 0, 0);
+  SHOW(shmctl(segment, IPC_RMID, 0));
+  char *second = shmat(segment, 0, 0);
+  SHOW((*first = 7, *second));
+  SHOW(shmctl(segment, IPC_STAT, &status) ?: status.shm_nattch + status.shm_segsz);
+  SHOW(mincore(first, 1, (void *)bytes));
+  SHOW(shmdt(first) + shmdt(second));
+  SHOW(shmctl(segment, IPC_STAT, &status));
+  SHOW(mincore(first, 1, (void *)bytes));
+  SHOW(mincore(first + 1, 1, (void *)bytes));
+  SHOW(msync(first, 1, MS_ASYNC));
+  for (int count = 0; count < 2; count++) SHOW((long)mmap(0, 1, PROT_READ, MAP_PRIVATE | MAP_ANON | MAP_32BIT, -1, 0) >> 31);
+}
+
+static pthread_mutex_t mutex;
+static volatile int holders;
+
+static void *hold(void *keeps) {
+  pthread_mutex_lock(&mutex);
+  SHOW(++holders);
+  usleep(1000);
+  if (!keeps) holders--, pthread_mutex_unlock(&mutex);
+  return 0;
+}
+
+static void inheritance(void) {
+  pthread_mutexattr_t kind;
+  pthread_t threads[3];
+  pthread_mutexattr_init(&kind);
+  pthread_mutexattr_setprotocol(&kind, PTHREAD_PRIO_INHERIT);
+  pthread_mutexattr_setrobust(&kind, PTHREAD_MUTEX_ROBUST);
+  SHOW(pthread_mutex_init(&mutex, &kind));
+  sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_signal}, 0);
+  pthread_mutex_lock(&mutex);
+  for (int each = 0; each < 3; each++) pthread_create(threads + each, 0, hold, 0);
+  usleep(1000);
+  pthread_kill(*threads, SIGUSR1);
+  while (!caught) usleep(1000);
+  SHOW(holders);
+  pthread_mutex_unlock(&mutex);
+  for (int each = 0; each < 3; each++) pthread_join(threads[each], 0);
+  pthread_create(threads, 0, hold, "keeps");
+  while (!holders) usleep(100);
+  SHOW(pthread_mutex_lock(&mutex));
+}
+
+static void timers(void) {
+  timer_t timer;
+  signal(SIGPROF, on_signal);
+  signal(SIGALRM, on_signal);
+  setitimer(ITIMER_PROF, &(struct itimerval){.it_value.tv_usec = 500}, 0);
+  while (!caught) getppid();
+  SHOW(caught);
+  SHOW(timer_create(CLOCK_THREAD_CPUTIME_ID, 0, &timer));
+  timer_settime(timer, 0, &(struct itimerspec){.it_value.tv_nsec = 500000}, 0);
+  while (caught != SIGALRM) getppid();
+  sigset_t set = blocked(SIGALRM);
+  timer_create(CLOCK_MONOTONIC, 0, &timer);
+  timer_settime(timer, 0, &(struct itimerspec){{0, 1000000}, {0, 1}}, 0);
+  usleep(5000);
+  SHOW(sigwaitinfo(&set, 0));
+  SHOW(timer_getoverrun(timer) >= 3);
+  SHOW(getitimer(3, (void *)bytes));
+  struct timex state = {0};
+  SHOW(adjtimex(&state) >= 0 && labs(state.time.tv_sec - time(0)) < 1000);
+}
+
+static void options(void) {
+  int attributes[14], header[2] = {0}, status;
+  SHOW(setpriority(PRIO_PROCESS, 0, 30) ?: getpriority(PRIO_PROCESS, 0));
+  SHOW(sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0}) ?: sched_getscheduler(0));
+  SHOW(sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){0}));
+  SHOW(sched_get_priority_max(SCHED_RR));
+  SHOW(syscall(SYS_sched_getattr, 0, attributes, 48, 0) ?: 100 * attributes[1] + attributes[4]);
+  SHOW(syscall(SYS_capget, header, 0) ?: *header);
+  SHOW(syscall(SYS_capset, header, bytes));
+  SHOW(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) ?: prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0));
+  SHOW(prctl(PR_SET_PDEATHSIG, 99));
+  SHOW(prctl(PR_CAPBSET_READ, 99));
+  SHOW(prctl(PR_SET_CHILD_SUBREAPER, 1));
+  if (fork() == 0) _exit(fork() ? 3 : usleep(1000) + 3);
+  for (int count = 0; count < 3; count++) SHOW(wait(&status) < 0 ? -1 : status);
+  fexecve(open("/bin/echo", O_RDONLY), (char *[]){"echo", "executed", 0}, environ);
+}
+
+static void descriptors(void) {
+  int ends[2];
+  struct stat status;
+  sigset_t set = blocked(SIGIO);
+  SHOW(pipe2(ends, O_APPEND));
+  pipe(ends);
+  SHOW(fcntl(*ends, 999));
+  SHOW(fcntl(*ends, F_SETOWN, getpid()) ?: fcntl(*ends, F_GETOWN) == getpid());
+  SHOW(fcntl(*ends, F_SETFL, O_ASYNC));
+  SHOW(vmsplice(ends[1], &(struct iovec){bytes, 3}, 1, 0));
+  SHOW(sigwaitinfo(&set, 0));
+  SHOW(syscall(SYS_getdents, open(".", O_RDONLY), bytes, sizeof bytes));
+  SHOW(100 * bytes[18] + bytes[23]);
+  SHOW(syscall(SYS_utime, ".", &(struct utimbuf){5, 6}) ?: stat(".", &status) ?: 10 * status.st_atime + status.st_mtime);
+}
+
+static void *rest(void *unused) { return pause(), unused; }
+
+static void system_files(void) {
+  pthread_t thread;
+  pthread_create(&thread, 0, rest, 0);
+  SHOW(pthread_setname_np(thread, "worker") + pthread_getname_np(thread, bytes, 16));
+  puts(bytes);
+  system("ulimit -n 99; cut -c1-26 /proc/self/limits; grep 'open files' /proc/self/limits | cut -c27-73;"
+         "head -2 /proc/net/dev; echo 1000 >/proc/$$/oom_score_adj; cat /proc/$$/oom_score_adj /proc/sys/kernel/ostype;"
+         "wc -w </proc/self/stat; ls /proc/sys/fs/inotify");
+}
+
+/** Counts its starts in a segment and in a file in memory, and holds a semaphore and a lock until it is killed. */
+static void leftovers(void) {
+  int *starts = shmat(shmget(1, 4, IPC_CREAT | 0600), 0, 0), set = semget(1, 2, IPC_CREAT | 0600);
+  int file = open("/dev/shm/starts", O_CREAT | O_WRONLY | O_APPEND, 0600);
+  semop(set, (struct sembuf[]){{0, 1, 0}, {1, 1, SEM_UNDO}}, 2);
+  write(file, "x", flock(file, LOCK_EX | LOCK_NB) + 1);
+  printf("%d %ld %d %d\n", ++*starts, lseek(file, 0, SEEK_END), semctl(set, 0, GETVAL), semctl(set, 1, GETVAL));
+  pause();
+}
+
+/** Waits for ten seconds in the given way, and prints how many have passed. */
+static void deadline(void) {
+  struct itimerspec setting = {.it_value.tv_sec = time(0) + 10};
+  struct timespec from, to;
+  sigset_t set = blocked(SIGALRM);
+  int file = timerfd_create(CLOCK_REALTIME, 0);
+  timer_t timer;
+  sem_t empty;
+  timer_create(CLOCK_REALTIME, 0, &timer);
+  sem_init(&empty, 0, 0);
+  clock_gettime(CLOCK_MONOTONIC, &from);
+#define WAY(name) if (strcmp(words[2], name) == 0)
+  WAY("duration") sleep(10);
+  WAY("sleep") clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, &setting.it_value, 0);
+  WAY("futex") sem_timedwait(&empty, &setting.it_value);
+  WAY("timer") timer_settime(timer, TIMER_ABSTIME, &setting, 0), sigwaitinfo(&set, 0);
+  WAY("timerfd") timerfd_settime(file, TFD_TIMER_ABSTIME, &setting, 0), read(file, bytes, 8);
+  WAY("cancel") timerfd_settime(file, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &setting, 0), show("read", read(file, bytes, 8));
+  clock_gettime(CLOCK_MONOTONIC, &to);
+  printf("%ld\n", to.tv_sec - from.tv_sec);
+}
+
+static void refused(void) {
+  syscall(SYS_mq_open, "name", 0);
+  mkdirat(open("/var", O_RDONLY), "kv", 0700);
+  open("/etc/hosts", O_WRONLY);
+  open("/proc/slabinfo", O_RDONLY);
+  // Linux refuses these too.
+  open("missing", O_RDONLY);
+  creat("own", 0), creat("own", 0);
+}
+
+#define TOPIC(name) if (strcmp(words[1], #name) == 0) return name(), 0
+
+int main(int count, char **given) {
+  words = given;
+  setvbuf(stdout, 0, _IOLBF, 0);
+  TOPIC(watches); TOPIC(semaphores); TOPIC(messages); TOPIC(memory); TOPIC(inheritance); TOPIC(timers); TOPIC(options);
+  TOPIC(descriptors); TOPIC(system_files); TOPIC(leftovers); TOPIC(deadline); TOPIC(refused);
+  return 2;
+}

@@ -1,0 +1,128 @@
+/*
+ * The rarer system calls, what a restart keeps, and the invariants of the kernel.
+ */
+import { execFileSync } from "node:child_process";
+import { chmodSync, existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { at } from "../../../core/assert.ts";
+import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
+import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
+import { callTable } from "../../../sim/guest/native/calls/table.ts";
+import { NativeGuest, type Start } from "../../../sim/guest/native/guest.ts";
+import type { Kernel } from "../../../sim/guest/native/kernel/kernel.ts";
+import { callName, callNumber } from "../../../sim/guest/native/linux/x86-64.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { compiledC, whyNotNative } from "./native.ts";
+
+const reason = whyNotNative();
+const folder = mkdtempSync(join(tmpdir(), "faultline-calls-"));
+const ordinaryUser = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
+let probe = "";
+
+beforeAll(() => {
+  chmodSync(folder, 0o1777);
+  if (reason === undefined) probe = compiledC("calls", folder);
+});
+beforeEach(({ skip }) => skip(reason !== undefined, reason));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const run = (words: readonly string[], machine = machineWithData(), seed = 0) =>
+  runAlone(
+    machine,
+    (start) => new NativeGuest({ ...start, random: new SimRandom(seed), commands: [{ words }] }),
+    60_000,
+  );
+
+test("each system call of Linux has an answer", () => {
+  const numbers = [...Array(callNumber("mseal") + 1).keys()].filter((number) => number <= 334 || number >= 424);
+  expect(numbers).toHaveLength(374);
+  const unhandled = numbers.filter((number) => callTable(newestMachine)[number] === undefined);
+  // The real kernel answers these.
+  expect(unhandled.map(callName)).toEqual(["mprotect", "munmap"]);
+});
+
+test.for([
+  "watches",
+  "semaphores",
+  "messages",
+  "memory",
+  "inheritance",
+  "timers",
+  "options",
+  "descriptors",
+  "system_files",
+])("a guest gets the results of Linux for %s", (topic) => {
+  const words = ["-c", 'mkdir $1 && cd $1 && exec "$0" $1', probe, topic];
+  const real = execFileSync("sh", words, { cwd: folder, encoding: "utf8", ...ordinaryUser });
+  expect(run([probe, topic])).toMatchObject({ exitCode: 0, obstacle: undefined, lines: real.trimEnd().split("\n") });
+});
+
+test.for([
+  ...["sleep", "futex", "timer", "timerfd"].flatMap((way) => [
+    { way, byMs: 3_600_000, lines: ["1"] },
+    { way, byMs: -5_000, lines: ["15"] },
+  ]),
+  { way: "duration", byMs: 3_600_000, lines: ["10"] },
+  { way: "cancel", byMs: -5_000, lines: ["read: ECANCELED", "1"] },
+])("a jump of $byMs ms moves only deadlines on the wall clock: $way", ({ way, byMs, lines }) => {
+  const machine = machineWithData();
+  machine.timeline.later(1_000, () => machine.clock.jump(byMs));
+  expect(run([probe, "deadline", way], machine).lines).toEqual(lines);
+  expect(machine.clock.jumpWatchers.size).toBe(0);
+});
+
+test.for([
+  [3, "2 2 2 1"],
+  [2, "1 1 1 1"],
+] as const)("on version %i, a start after a kill finds %s in memory, and a boot clears it", ([version, afterKill]) => {
+  const machine = machineWithData(undefined, version);
+  const start = () => run([probe, "leftovers"], machine).lines;
+  expect([...start(), ...start()]).toEqual(["1 1 1 1", afterKill]);
+  machine.clock.beginBoot(new SimRandom(1));
+  expect(start()).toEqual(["1 1 1 1"]);
+});
+
+test("a boot has a new id and a shorter uptime, and only a boot repeats the id of a process", () => {
+  const machine = machineWithData();
+  const start = (seed: number) =>
+    run(["sh", "-c", "echo $$; cat /proc/sys/kernel/random/boot_id; cut -d. -f1 /proc/uptime"], machine, seed).lines;
+  const boots = [1, 2, 3, 4, 5, 6].map((seed) => {
+    machine.clock.beginBoot(new SimRandom(seed));
+    const [[processId, id, uptime], again] = [start(seed), start(seed)];
+    expect(Number(again[0])).toBeGreaterThan(Number(processId));
+    expect(again[1]).toBe(id);
+    return { processId, id, uptime: Number(uptime) };
+  });
+  expect(new Set(boots.map(({ id }) => id)).size).toBe(boots.length);
+  expect(new Set(boots.map(({ processId }) => processId)).size).toBeLessThan(boots.length);
+  expect(at(boots, 1).uptime).toBeLessThan(at(boots, 0).uptime);
+});
+
+test("a guest lists only the failures that Linux may not have", () => {
+  expect(run([probe, "refused"]).refusals.map((line) => line.split(": ")[1])).toEqual([
+    "mq_open (ENOSYS)",
+    "mkdirat /var/kv (EROFS), openat /etc/hosts (EACCES)",
+    "/proc/slabinfo",
+  ]);
+});
+
+test.for<[string, (kernel: Kernel) => unknown]>([
+  ["each descriptor holds a reference", ({ current }) => current?.process.descriptors.slot(1).file.release()],
+  ["no thread blocks SIGKILL or SIGSTOP", ({ threads }) => Object.assign(at(threads, 0), { mask: -1n })],
+])("a broken invariant is an error without an exit, and leaves no process: %s", ([text, damage]) => {
+  let realIds: readonly number[] = [];
+  const launch = (start: Start): NativeGuest => {
+    const commands = [{ words: ["sh", "-c", "sleep 999 & sleep 999"] }];
+    const guest = new NativeGuest({ ...start, commands, onExit: () => expect.unreachable() });
+    start.machine.timeline.later(1_000, () => {
+      realIds = guest.kernel.threads.map(({ tracee }) => tracee.realId);
+      damage(guest.kernel);
+    });
+    return guest;
+  };
+  expect(() => runAlone(machineWithData(), launch, 2_000)).toThrow(text);
+  expect(realIds.length).toBeGreaterThan(1);
+  expect(realIds.filter((id) => existsSync(`/proc/${id}`))).toEqual([]);
+});
