@@ -19,6 +19,7 @@ const long = "test/**/*.long.test.ts";
 const isolated = [
   "test/sim/program/*",
   "test/sim/guest/{branches,causes,client-sandbox,ends,go-packages,stores}",
+  "test/sim/native/projects",
   "test/sim/native/stores",
   "test/harness/languages/matrix",
   "test/harness/checks/simulated",

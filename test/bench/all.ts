@@ -145,6 +145,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "Go server": versusGoals("go-server.ts"),
   "search of a Go server": versusGoals("go-search.ts"),
   "native servers": versusGoals("native-servers.ts"),
+  "cost of native runs": versusGoals("native-cost.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),
   "cost of a request": only(/: total/, versusGoals("cost/request.ts")),

@@ -1,27 +1,22 @@
 /*
  * Members of the last release and of this version work in one cluster. The release is built from the history of Git.
  */
-import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Answer, Request } from "../../../core/index.ts";
 import { catchUp, missWrites } from "../../bench/returning-follower.ts";
 import { BenchClient, healthy, leaderOf, ours, putOf, root, type Server, startCluster } from "../../bench/servers.ts";
+import { buildRelease } from "../../kit/release.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
 
 const release = "9586b32";
 const shortLog = ["--snapshot-count", "20", "--snapshot-catchup-entries", "5"];
 
 /** @returns the command that starts a member */
-function buildRelease(): readonly string[] {
-  const directory = mkdtempSync(join(tmpdir(), "faultline-release-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  execFileSync("git", ["archive", "--output", join(directory, "sources.tar"), release], { cwd: root });
-  execFileSync("tar", ["-xf", "sources.tar"], { cwd: directory });
-  symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
-  // The types of today's dependencies may differ.
-  execFileSync(process.execPath, ["node_modules/typescript/bin/tsc", "-b", "--noCheck"], { cwd: directory });
+function releasedCommand(): readonly string[] {
+  const directory = buildRelease(release, temporaryFolder());
   return [process.execPath, join(directory, "dist/faultline.js"), "etcd"];
 }
 
@@ -54,7 +49,7 @@ async function expectAgreement(servers: readonly Server[]): Promise<void> {
 test("each version catches up from the other by a snapshot, and opens the other's directory", async ({ skip }) => {
   const hasRelease = spawnSync("git", ["cat-file", "-e", release], { cwd: root }).status === 0;
   skip(!hasRelease, `the history of this checkout lacks commit ${release}`);
-  const released = buildRelease();
+  const released = releasedCommand();
   // A member runs the command that the target has at its start.
   const target = { name: "mixed", command: released };
   // The test relies on a stable leader, also on a busy machine.
