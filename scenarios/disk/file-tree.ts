@@ -193,6 +193,20 @@ export class FileTree {
     return undefined;
   }
 
+  /** Swaps two names in one step. Unlike a rename, it writes no content back on ext4. */
+  exchange({ from, to }: { readonly from: Place; readonly to: Place }): TreeError | undefined {
+    const [node, other] = [nodeAt(from), nodeAt(to)];
+    if (node === undefined || other === undefined) return "ENOENT";
+    if (isWithin(to.directory, node) || isWithin(from.directory, other)) return "EINVAL";
+    this.#changeNames({
+      names: [
+        { ...from, node: other },
+        { ...to, node },
+      ],
+    });
+    return undefined;
+  }
+
   #changeNames(made: Omit<NameChange, "time">): void {
     const change = { ...made, time: ++this.#journal.now };
     for (const { node } of change.names) if (node !== undefined) node.links += 1;

@@ -82,6 +82,7 @@ static void watches(void) {
   EVENTS(rename("c", "b"));
   EVENTS(mkdir("d", 0700));
   SHOW(inotify_add_watch(instance, "d", IN_ALL_EVENTS));
+  for (int count = 0; count < 2; count++) EVENTS(renameat2(AT_FDCWD, "b", AT_FDCWD, "d", RENAME_EXCHANGE));
   EVENTS(rmdir("d"));
   SHOW(inotify_add_watch(instance, ".", IN_DELETE | IN_ONESHOT));
   fcntl(instance, F_SETFL, 0);
@@ -215,7 +216,7 @@ static void options(void) {
 }
 
 static void descriptors(void) {
-  int ends[2];
+  int ends[2], others[2];
   struct stat status;
   sigset_t set = blocked(SIGIO);
   SHOW(pipe2(ends, O_APPEND));
@@ -225,6 +226,8 @@ static void descriptors(void) {
   SHOW(fcntl(*ends, F_SETFL, O_ASYNC));
   SHOW(vmsplice(ends[1], &(struct iovec){bytes, 3}, 1, 0));
   SHOW(sigwaitinfo(&set, 0));
+  SHOW(pipe(others) ?: tee(*ends, others[1], 2, 0));
+  SHOW(10 * read(*ends, bytes, 9) + read(*others, bytes, 9));
   SHOW(syscall(SYS_getdents, open(".", O_RDONLY), bytes, sizeof bytes));
   SHOW(100 * bytes[18] + bytes[23]);
   SHOW(syscall(SYS_utime, ".", &(struct utimbuf){5, 6}) ?: stat(".", &status) ?: 10 * status.st_atime + status.st_mtime);

@@ -1,11 +1,14 @@
 /*
  * Store files whose nodes are native guests, under `faultline sim` and `faultline replay`.
  */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { InvariantViolation } from "../../../core/index.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
+import { Futexes } from "../../../sim/guest/native/kernel/futexes.ts";
 import { guestScope } from "../../../sim/guest/scope.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { whyNoRedis } from "../../kit/redis.ts";
@@ -60,6 +63,22 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     expect(await logOf({ ...plan, machine: 2 })).toContain("sdk=");
   });
 
+  test("only a power loss gives a node a new boot", async () => {
+    const faults = [at(100).kill("n1"), at(150).restart("n1"), at(300).powerLoss("n1"), at(350).restart("n1")];
+    const file = redisWith(`start: after("echo boot=$(cat /proc/sys/kernel/random/boot_id)")`);
+    const ids = (await logOf(await shortPlan(file, faults))).filter((line) => line.startsWith("boot="));
+    expect(ids.slice(0, 3).map((id) => ids.indexOf(id))).toEqual([0, 0, 2]);
+  });
+
+  test("a broken invariant of the kernel is an error, and no verdict", async () => {
+    const [plan, error] = [await shortPlan("redis"), new InvariantViolation("broken")];
+    const spy = vi.spyOn(Futexes.prototype, "add").mockImplementation(() => {
+      throw error;
+    });
+    onTestFinished(() => spy.mockRestore());
+    await expect(guestScope.run(plan)).rejects.toBe(error);
+  });
+
   test("a new certificate is valid, and each run gets the same one", async () => {
     const file = redisWith(`
       prepare: ({ directory }) => execFileSync("openssl", "req -x509 -newkey ed25519 -nodes -subj /CN=n1 -days 1 -keyout key -out own.pem".split(" "), { cwd: directory, stdio: "ignore" }),
@@ -92,11 +111,7 @@ describe.skipIf(reason)(`with Redis${reason ? ` (${reason})` : ""}`, () => {
     ['prepare: () => execFileSync("no-such-server")', [], /ENOENT\nto install the server, run: apt-get install redis/],
     ['logs: ["/var/log/a"]', [], /store.logs.*names no files in a node's directory; give a relative path/],
     ['version: ["false"]', [], /the command of version failed; to install the server, run: apt-get install redis/],
-    [
-      'start: after("ipcs -q")',
-      [],
-      /ipcs on n1 needs the command \d+ for an object of System V, which the simulator lacks/,
-    ],
+    [`start: after("perl -e 'syscall 216'")`, [], /perl on n1 needs remap_file_pages, which the simulator lacks/],
     [
       'start: () => ["mkdir", "/var/lib/kv"]',
       [],

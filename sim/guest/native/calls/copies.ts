@@ -5,7 +5,7 @@
 import { DiskFile } from "../files/disk-files.ts";
 import { NamedFile } from "../files/entry.ts";
 import { fileType, O, ready } from "../files/open-file.ts";
-import { Output, PipeEnd } from "../files/pipes.ts";
+import { Output, type Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
 import { get64, longs } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
@@ -59,7 +59,8 @@ function copyRange(caller: Caller, copy: Copy, flags: number): number | Waiting 
   return source.node === target.node && Math.abs(start - targetStart) < length ? E.INVAL : sendFile(caller, copy);
 }
 
-function* splice(caller: Caller, copy: Copy, flags: number): Waiting {
+/** @param keptPipe the source of tee(2), which keeps its bytes */
+function* splice(caller: Caller, copy: Copy, flags: number, keptPipe?: Pipe): Waiting {
   const { from, to } = copy;
   const pipes = [from, to].filter(({ file }) => file instanceof PipeEnd || file instanceof Output);
   if (copy.length === 0) return 0;
@@ -75,6 +76,7 @@ function* splice(caller: Caller, copy: Copy, flags: number): Waiting {
   // A full pipe has passed the wait only if it has no reader. The write of one byte reports that.
   const room =
     to.file instanceof PipeEnd ? Math.max(1, to.file.pipe.capacityBytes - to.file.unreadBytes) : readBytesMax;
+  if (keptPipe) return yield* deliver(caller, copy, keptPipe.bytes.subarray(0, Math.min(copy.length, room)));
   const bytes = yield* readBytes(caller, from.file, Math.min(copy.length, room), from);
   if (typeof bytes === "number") return bytes;
   const count = yield* deliver(caller, copy, bytes);
@@ -99,4 +101,10 @@ export const copyCalls = withOldAnswers({
     sendFile(caller, { to: sideOf(caller, target, 0), from: sideOf(caller, source, offsetAt), length }),
   copy_file_range: between(copyRange),
   splice: between(splice),
+  tee(caller, source, target, length, flags) {
+    const [from, to] = [sideOf(caller, source, 0), sideOf(caller, target, 0)];
+    if (!(from.file instanceof PipeEnd && to.file instanceof PipeEnd) || from.file.pipe === to.file.pipe)
+      return E.INVAL;
+    return splice(caller, { from, to, length: length >>> 0 }, flags | 0, from.file.pipe);
+  },
 });

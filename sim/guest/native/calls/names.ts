@@ -15,7 +15,7 @@ import { E, Refusal, resultOf } from "../linux/errors.ts";
 
 /** The flags of the calls whose names end with "at". */
 export const atFlags = { noFollow: 0x100, removeDirectory: 0x200, follow: 0x400, emptyPath: 0x1000 } as const;
-const noReplace = 1;
+const [noReplace, exchanges] = [1, 2];
 
 /** The place of a name that the guest may add or remove. @throws Refusal */
 function placeOf({ directory, name, entry }: Found): Place & { readonly volume: Volume } {
@@ -57,7 +57,10 @@ function* openAt(caller: Caller, from: number, pathAt: number, flags: number, mo
   const file = opened.open(flags);
   if (typeof file === "number") return file;
   const error = flags & O.truncate ? truncate(caller, file) : 0;
-  if (error !== 0) return error;
+  if (error !== 0) {
+    file.drop();
+    return error;
+  }
   const descriptor = caller.process.add(file, flags);
   if (!(flags & O.path) && file.references === 1) {
     const { watches } = caller.kernel;
@@ -158,9 +161,7 @@ function rename(
   flags: number,
 ): number | Waiting {
   const [source, target] = [caller.lookUp(fromDirectory, fromAt), caller.lookUp(toDirectory, toAt)];
-  // Some file systems of Linux cannot exchange names either.
-  if (flags & ~noReplace)
-    return caller.kernel.refusals.refuse("renameat2 with RENAME_EXCHANGE or RENAME_WHITEOUT", E.INVAL);
+  if (![0, noReplace, exchanges].includes(flags | 0)) return E.INVAL;
   if (source.entry === undefined) return E.NOENT;
   if (source.name === "" || target.name === "") return E.BUSY;
   if (target.wantsDirectory && source.entry.type !== fileType.directory) return E.NOTDIR;
@@ -171,10 +172,13 @@ function rename(
     call: "rename",
     path: pathOf({ place: to }),
     apply() {
-      const [node, replaced, error] = [nodeAt(from), nodeAt(to), volume.disk.tree.rename({ from, to })];
-      if (node !== undefined && node !== replaced && error === undefined)
-        caller.kernel.watches.moved({ from, to }, node, replaced);
-      return error;
+      const [{ tree }, { watches }] = [volume.disk, caller.kernel];
+      const [node, replaced] = [nodeAt(from), nodeAt(to)];
+      const error = flags & exchanges ? tree.exchange({ from, to }) : tree.rename({ from, to });
+      if (error !== undefined || node === undefined || node === replaced) return error;
+      watches.moved({ from, to }, node, flags & exchanges ? undefined : replaced);
+      if (flags & exchanges && replaced !== undefined) watches.moved({ from: to, to: from }, replaced);
+      return undefined;
     },
   });
 }

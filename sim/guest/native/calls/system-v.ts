@@ -10,7 +10,7 @@ import type { Kernel } from "../kernel/kernel.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { type Deadline, never } from "../kernel/time.ts";
 import { get64, ints, longs, padded, shorts } from "../linux/bytes.ts";
-import { E, lack, Refusal } from "../linux/errors.ts";
+import { E, Refusal } from "../linux/errors.ts";
 import { mapFile } from "./memory.ts";
 
 const ipcFlags = {
@@ -85,7 +85,7 @@ function control(caller: Caller, object: IpcObject, command: number, at: number,
       return caller.write(at, Buffer.concat([rights, status]));
     }
     default:
-      return lack(`the command ${command} for an object of System V`);
+      return E.INVAL;
   }
 }
 

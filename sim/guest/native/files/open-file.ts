@@ -96,6 +96,12 @@ export class OpenFile extends Watched {
     this.notify();
   }
 
+  /** Closes a file that has not got its descriptor, unless it has another reference. */
+  drop(): void {
+    this.references += 1;
+    this.release();
+  }
+
   /** Runs the work when the last reference has ended. */
   afterClose(work: () => void): void {
     const watcher = (): void => {

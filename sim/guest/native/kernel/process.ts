@@ -120,8 +120,7 @@ export class Process {
   add(file: OpenFile, flags: number, from = 0): number {
     const number = this.descriptors.lowestFree(from);
     if (number < this.descriptorsMax) return this.descriptors.set(number, file, (flags & O.closeOnExec) !== 0);
-    file.references += 1;
-    file.release();
+    file.drop();
     throw new Refusal(E.MFILE);
   }
 

@@ -8,8 +8,8 @@ import { callName } from "../linux/x86-64.ts";
 
 /** The errors for a missing feature or privilege. */
 const featureErrors = [E.NOSYS, E.PERM, E.OPNOTSUPP, E.AFNOSUPPORT, E.PROTONOSUPPORT, E.NOPROTOOPT];
-/** The C library tries these in each program. */
-const routineCalls = ["rseq", "clone3"];
+/** The C library tries the first two in each program. The others have these errors only where Linux has them too. */
+const routineCalls = ["rseq", "clone3", "epoll_ctl", "futex", "kill", "setpgid", "setsid", "sigaltstack"];
 /** The guest's own permissions apply there. Python does without its cache. */
 const unremarkablePath = /^\/data(?:\/|$)|\/__pycache__/;
 const systemPath = /^\/(?:proc|sys|dev(?!\/shm))\//;

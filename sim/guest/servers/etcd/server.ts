@@ -73,7 +73,9 @@ export class EtcdServer implements GuestServer {
     for (const member of initial) member.initialCluster = initial;
     for (const member of initial) member.start();
     for (; !(yield* this.allServe()); yield* sleep(timeline.later, 10)) {
-      if (timeline.nowMs >= startsWithinMs) return `the cluster does not serve within ${startsWithinMs} virtual ms`;
+      if (timeline.nowMs < startsWithinMs) continue;
+      const refusals = new Set(initial.flatMap((member) => member.reportRefusals()));
+      return [`the cluster does not serve within ${startsWithinMs} virtual ms`, ...refusals].join("\n");
     }
     return undefined;
   }
