@@ -2,6 +2,7 @@
  * Checks the rules of scenarios/disk/README.md. The oracle keeps a plain copy of all files and names after each call,
  * and asks which of these copies can explain what a power loss has left.
  */
+import { repetitions } from "../../kit/repetitions.ts";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { assert } from "../../../core/index.ts";
@@ -185,7 +186,7 @@ forAll(
     fc.constantFrom(...lossKinds),
     fc.nat(),
   ],
-  { numRuns: 1_000 },
+  { numRuns: repetitions({ short: 500, full: 10_000 }) },
 )(
   "a power loss leaves a state that the file system allows, and reports each changed file",
   (system, made, kind, seed) => {

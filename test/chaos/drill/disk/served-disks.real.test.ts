@@ -1,4 +1,4 @@
-import { closeSync, existsSync, readFileSync, readlinkSync } from "node:fs";
+import { closeSync, constants, existsSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -26,22 +26,46 @@ describe.skipIf(whyNoFuse !== undefined)(`a served disk ${whyNoFuse ?? ""}`, () 
     await file.sync().finally(() => file.close());
   }
 
-  const losesBytes = async () => /unsynced bytes of \S*\/kept\b/.test(await disks.losePower("n1", random));
-
   test("keeps what was synced in a power loss, and the kernel's cache hides no loss", async () => {
     await writeFile(join(data, "kept"), "synced");
     await sync(join(data, "kept"));
     await sync(data);
-    // A power loss may keep a part of the unsynced changes.
-    do {
-      await writeFile(join(data, "kept"), " and more", { flag: "a" });
-      await writeFile(join(data, "new"), "");
-      await readFile(join(data, "kept"));
-    } while (!(await losesBytes()));
-    expect(await readFile(join(data, "kept"), "utf8")).toMatch(/^synced( and more)*$/);
-    await writeFile(join(data, "kept"), "!", { flag: "a" });
-    const hasLost = await losesBytes();
-    expect((await readFile(join(data, "kept"), "utf8")).endsWith("!")).toBe(!hasLost);
+    await writeFile(join(data, "kept"), " and more", { flag: "a" });
+    await writeFile(join(data, "new"), "");
+    await readFile(join(data, "kept"));
+    expect(await disks.losePower("n1", random, "all")).toBe(
+      "9 unsynced bytes of /data/kept and the unsynced changes of the names /data/new are lost",
+    );
+    expect([await readdir(data), await readFile(join(data, "kept"), "utf8")]).toEqual([["kept"], "synced"]);
+  });
+
+  test.each([
+    ["only its own page", false, "Ra"],
+    ["the whole file if a sync follows", true, "RD"],
+  ])("a write with O_SYNC saves %s", async (_what, syncs, letters) => {
+    const path = join(data, "db");
+    await disks.access("n1", () => writeFile(path, "a".repeat(8_192)));
+    await writeFile(path, "D".repeat(8_192), { flag: "r+" });
+    writeFileSync(path, Buffer.from("R"), { flag: "rs+", flush: syncs });
+    await disks.losePower("n1", random, "all");
+    const text = await readFile(path, "utf8");
+    expect(`${text[0]}${text[4_096]}`).toBe(letters);
+  });
+
+  test("reports a failed sync once to each open file, and O_DIRECT then reads the old bytes", async () => {
+    const path = join(data, "file");
+    await disks.access("n1", () => writeFile(path, "old"));
+    const other = await open(path, "r+");
+    try {
+      await other.write("new");
+      await disks.failSyncs("n1", { persistent: false });
+      await expect(sync(path)).rejects.toThrow("EIO");
+      await expect(other.sync()).rejects.toThrow("EIO");
+      await other.sync();
+    } finally {
+      await other.close();
+    }
+    expect(await readFile(path, { encoding: "utf8", flag: constants.O_DIRECT })).toBe("old");
   });
 
   test("loses the same bytes in each power loss with the same seed", async () => {
