@@ -14,6 +14,7 @@ import {
   around,
   backlog,
   beforeRepair,
+  committing,
   compared,
   eachSide,
   flood,
@@ -94,6 +95,12 @@ export const onEachSide = aimed((moments, context, shape) => {
 export const backlogs = aimed((moments, context, shape) => [
   ...moments.flatMap((moment) => backlog(moment, context, shape)),
   ...moments.flatMap((moment) => meetingWrites(moment, context, shape).slice(0, 1)),
+  ...probesOf(context),
+]);
+
+/** All calls of a run whose power losses interrupt commits. */
+export const commits = aimed((moments, context, shape) => [
+  ...moments.flatMap((moment) => committing(moment, context, shape)),
   ...probesOf(context),
 ]);
 

@@ -81,6 +81,16 @@ export const eachSide: Aim = ({ atMs, nextMs, faults }, context) => {
   return [...early, ...more.flat(), ...someOf(random, early, 2).map((volley) => ({ ...volley, fromMs: lateMs }))];
 };
 
+/** Writes that follow each other, so that one of them waits for its sync when a node crashes. */
+export const committing: Aim = ({ atMs, faults }, { random }) =>
+  faults.some(({ fault }) => fault.fault === "kill")
+    ? several(2, () => ({
+        fromMs: atMs - between(random, { min: 10, max: 40 }),
+        calls: 3,
+        sources: [newKeys(1), writes(1)],
+      }))
+    : [];
+
 /** A few calls that a node misses. */
 export const missed: Aim = ({ atMs, nextMs }, context, { sources }) => {
   const { random } = context;

@@ -22,6 +22,7 @@ import {
   type AimedLoad,
   backlogs,
   besideSteady,
+  commits,
   contention,
   floods,
   nearFaults,
@@ -49,6 +50,7 @@ const loads = {
   light: [opening, nearFaults],
   sides: [opening, onEachSide],
   backlogs: [opening, backlogs],
+  commits: [opening, commits],
   steady: [steadily, besideSteady],
   heavy: [opening, nearFaults, floods],
 } as const;

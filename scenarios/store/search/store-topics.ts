@@ -86,8 +86,11 @@ const sharesOfRelatives: { readonly [name: string]: number } = { operations: 5, 
 export interface StoreTopic extends MainTopic {
   /** Its runs in each round of a search. */
   readonly share: number;
-  /** Absent: a light load. "sides": calls at each node at each fault. "backlogs": many writes during each outage. */
-  readonly load?: "sides" | "backlogs";
+  /**
+   * Absent: a light load. "sides": calls at each node at each fault. "backlogs": many writes during each outage.
+   * "commits": writes just before each power loss.
+   */
+  readonly load?: "sides" | "backlogs" | "commits";
   /** Its runs have time for so many elections. Absent: the usual number. */
   readonly elections?: number;
   /** True: a length factor below 1 does not shorten its runs, because its episodes need the whole time. */
@@ -127,6 +130,7 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
     topic("any-faults", 3, () => classesOf(rows, profile)),
     topic("pairs", 3, pairOf),
     ...(outage && store.nodes > 1 ? ofReplicas({ outages: [outage, ...outages], operations, has }) : []),
+    ...(has("slowDisk") && rows.some((row) => row.outage === "powerLoss") ? [tornCommits] : []),
     ...Object.entries(relatives).flatMap(([name, kinds]) => {
       const classes = classesOf(
         rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)),
@@ -136,6 +140,33 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
     }),
   ];
 }
+
+/** About so many nodes start again in one run, which is most of its cost. */
+const restartsMax = 8;
+
+/**
+ * All nodes lose their power again and again, while slow syncs keep writes in flight. Only some power losses let a commit
+ * record overtake its data, so one would rarely show a missing sync between the two.
+ */
+const tornCommits: StoreTopic = {
+  name: "torn-commits",
+  share: 4,
+  load: "commits",
+  isLong: true,
+  generate: () => ({
+    faults: (context) => {
+      const { random, members, safetyMs } = context;
+      // A sole node needs no election after its start.
+      const recoveryMs = members.length === 1 ? electionMsOf(context) >> 1 : 2 * electionMsOf(context);
+      const count = Math.max(1, Math.min(Math.ceil(restartsMax / members.length), Math.floor(safetyMs / recoveryMs)));
+      const timesMs = Array.from({ length: count }, (_, turn) => Math.floor(((turn + 0.5) * safetyMs) / count));
+      return [
+        ...members.map((name) => at(0).slowDisk(name, between(random, { min: 8, max: 16 }))),
+        ...timesMs.flatMap((ms) => [...members.map((name) => at(ms).powerLoss(name)), at(ms + 1).restart("all")]),
+      ];
+    },
+  }),
+};
 
 /** The topic of a search's first run. The commonest faults come first, so that simple mistakes depend less on the seed. */
 export function broadTopic(store: StoreFacts, profile: WorldProfile): Omit<StoreTopic, "share"> {
