@@ -2,7 +2,7 @@
  * Checks the rules of scenarios/disk/README.md. The oracle keeps a plain copy of all files and names after each call,
  * and asks which of these copies can explain what a power loss has left.
  */
-import { repetitions } from "../../kit/repetitions.ts";
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { assert } from "../../../core/index.ts";
@@ -12,6 +12,7 @@ import { describeLoss, type LossKind, lossKinds } from "../../../scenarios/disk/
 import { type FileSystemKind, fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { forAll } from "../../kit/for-all.ts";
+import { repetitions } from "../../kit/repetitions.ts";
 
 const [sector, page, pagesMax] = [512, 4_096, 6];
 const upTo = (count: number): number[] => [...Array(count).keys()];

@@ -26,7 +26,8 @@ beforeAll(() => {
 beforeEach(({ skip }) => skip(reason !== undefined, reason));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const realLines = (topic: string, cwd: string) => execFileSync(probe, [topic], { cwd, encoding: "utf8" }).trimEnd().split("\n");
+const realLines = (topic: string, cwd: string) =>
+  execFileSync(probe, [topic], { cwd, encoding: "utf8" }).trimEnd().split("\n");
 
 /** A machine whose syncs take time, and which makes the faults for which the probe asks. */
 function newMachine() {
@@ -51,10 +52,13 @@ function newMachine() {
   return { tree, run };
 }
 
-test.for(["holes", "moves", "flags", "copies", "removed", "aio"])("a guest gets the results of ext4 for %s", (topic, { skip }) => {
-  skip(statfsSync(folder).type !== ext4, `${tmpdir()} does not lie on ext4`);
-  expect(newMachine().run(topic)).toEqual(realLines(topic, mkdtempSync(join(folder, "real-"))));
-});
+test.for(["holes", "moves", "flags", "copies", "removed", "aio"])(
+  "a guest gets the results of ext4 for %s",
+  (topic, { skip }) => {
+    skip(statfsSync(folder).type !== ext4, `${tmpdir()} does not lie on ext4`);
+    expect(newMachine().run(topic)).toEqual(realLines(topic, mkdtempSync(join(folder, "real-"))));
+  },
+);
 
 test("msync and each kind of synchronous write make only their own pages durable", () => {
   const { tree, run } = newMachine();
@@ -66,14 +70,29 @@ test("msync and each kind of synchronous write make only their own pages durable
 
 test("a failed sync reaches each open file once, and only the cache keeps its bytes", () => {
   expect(newMachine().run("failures")).toEqual([
-    "fsync(first): EIO", "fsync(second): EIO", "fsync(dup(second)): 0", "sync_file_range(third, 0, 0, 7): EIO",
-    "syncfs(first): EIO", "syncfs(first): 0", "direct: a in 1 blocks", "cached: X in 1 blocks", "evicted: a in 1 blocks", "aio: EIO",
+    "fsync(first): EIO",
+    "fsync(second): EIO",
+    "fsync(dup(second)): 0",
+    "sync_file_range(third, 0, 0, 7): EIO",
+    "syncfs(first): EIO",
+    "syncfs(first): 0",
+    "direct: a in 1 blocks",
+    "cached: X in 1 blocks",
+    "evicted: a in 1 blocks",
+    "aio: EIO",
   ]);
 });
 
 test("a full disk refuses exactly the calls that need a new block", () => {
   expect(newMachine().run("full")).toEqual([
-    "reserved: 4096", "grow: 0", "hole: ENOSPC", "mkdir: ENOSPC", "reserve: ENOSPC", "removed: ENOSPC", "closed: 4096", "punched: 4096",
+    "reserved: 4096",
+    "grow: 0",
+    "hole: ENOSPC",
+    "mkdir: ENOSPC",
+    "reserve: ENOSPC",
+    "removed: ENOSPC",
+    "closed: 4096",
+    "punched: 4096",
   ]);
 });
 
