@@ -9,9 +9,8 @@ import { writeCore } from "./core-file.ts";
 import type { Kernel } from "./kernel/kernel.ts";
 import { realMappingsOf } from "./kernel/system-files.ts";
 import { get64, ints, longs } from "./linux/bytes.ts";
-import { must, supervisor } from "./linux/supervisor.ts";
+import { must } from "./linux/supervisor.ts";
 import { Tracee } from "./linux/tracee.ts";
-import { layout } from "./linux/x86-64.ts";
 
 /** Writes one core file for each running process into that directory. Returns the commands that open them. */
 export function writeCoreFiles(kernel: Kernel, directory: string): readonly string[] {
@@ -66,9 +65,9 @@ const ifGo = (program: string, command: string): string =>
 /** A debugger finds the program and its libraries through /proc/PID/auxv, which would still describe the launcher. */
 function showAuxiliaryVector(tracee: Tracee, vector: Buffer): void {
   const [setMemory, wholeMap, mapBytes, sameProgram] = [35, 14, 104, -1];
-  const vectorAt = supervisor().share(Buffer.alloc(0)) + mapBytes;
+  const vectorAt = tracee.share(Buffer.alloc(0)) + mapBytes;
   // `struct prctl_mm_map` also has the bounds of the code, the data, the heap, the stack and the arguments. Only ps shows them.
-  const bounds = longs(layout.codeAt, ...Array.from({ length: 10 }, () => layout.codeAt + 1));
+  const bounds = longs(tracee.addresses.codeAt, ...Array.from({ length: 10 }, () => tracee.addresses.codeAt + 1));
   const map = Buffer.concat([bounds, longs(vectorAt), ints(vector.length, sameProgram), vector]);
-  must(tracee.call("prctl", setMemory, wholeMap, supervisor().share(map), mapBytes), "PR_SET_MM_MAP");
+  must(tracee.call("prctl", setMemory, wholeMap, tracee.share(map), mapBytes), "PR_SET_MM_MAP");
 }

@@ -1,11 +1,17 @@
 /*
  * Checks whether this system can run native guests.
  */
+import { newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import { HostError } from "../../../scenarios/program/run-errors.ts";
+import { Obstacle } from "./linux/errors.ts";
 import { Tracee } from "./linux/tracee.ts";
-import { processor } from "./linux/x86-64.ts";
+import { addressesOf, processor } from "./linux/x86-64.ts";
 
-/** Returns undefined if it can. It starts and ends one empty guest to find out. */
+const remedy =
+  "use a system that lets a process trace its children, such as a container with the default seccomp profile of Docker " +
+  "or Podman. Yama's ptrace_scope must be below 2, /proc must be mounted, and no emulator or `strace -f` may run Faultline";
+
+/** Returns undefined if it can, and else the reason with a remedy. It starts and ends one empty guest to find out. */
 export function whyNoNativeGuests({
   platform,
   arch,
@@ -13,10 +19,22 @@ export function whyNoNativeGuests({
   if (platform !== "linux" || arch !== processor.node)
     return `that needs Linux on x86-64, and this is ${platform} on ${arch}`;
   try {
-    Tracee.kill([Tracee.launch()]);
+    tryEmptyGuest();
     return undefined;
   } catch (error) {
-    if (!(error instanceof HostError)) throw error;
-    return error.message;
+    if (error instanceof Obstacle) return `an empty guest ${error.text}; ${remedy}`;
+    if (error instanceof HostError) return `${error.message}; ${remedy}`;
+    throw error;
+  }
+}
+
+function tryEmptyGuest(): void {
+  const tracee = Tracee.launch(addressesOf(newestMachine));
+  try {
+    const at = tracee.share(Buffer.of(1));
+    tracee.write(at, tracee.read(at, 1));
+    Tracee.kill([tracee.clone("copy")]);
+  } finally {
+    Tracee.kill([tracee]);
   }
 }

@@ -6,9 +6,9 @@ import type { MachineVersion } from "../../../../scenarios/plan/machine-version.
 import type { MappedSource, NamedFile } from "../files/entry.ts";
 import { cText, roundUp } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
-import { must, supervisor } from "../linux/supervisor.ts";
+import { must } from "../linux/supervisor.ts";
 import { noBreakpoints, type Tracee } from "../linux/tracee.ts";
-import { layout } from "../linux/x86-64.ts";
+import { type Addresses, addressesOf } from "../linux/x86-64.ts";
 import { trapRandomInstructions } from "../processor/random-traps.ts";
 
 /** The rights of a mapping. */
@@ -48,12 +48,13 @@ interface SharedRegion {
 export class AddressSpace {
   /** The id of the process that has created it. */
   readonly id: number;
+  readonly addresses: Addresses;
   /** The instructions at which each of its threads must stop. */
   breakpoints = noBreakpoints;
   readonly #version: MachineVersion;
   /** No address is used twice, so the supervisor need not see munmap(2). */
-  #lowest: number = layout.mappingsBelow;
-  #heapEnd: number = layout.heapAt;
+  #lowest: number;
+  #heapEnd: number;
   #shared: readonly SharedRegion[] = [];
   /** The only real descriptor. A loader maps each file several times. */
   #opened: { readonly key: string; readonly descriptor: number } | undefined;
@@ -62,6 +63,9 @@ export class AddressSpace {
   constructor(id: number, version: MachineVersion, original?: AddressSpace) {
     this.id = id;
     this.#version = version;
+    this.addresses = addressesOf(version);
+    this.#lowest = this.addresses.mappingsBelow;
+    this.#heapEnd = this.addresses.heapAt;
     if (original === undefined) return;
     this.breakpoints = original.breakpoints;
     this.#lowest = original.#lowest;
@@ -102,7 +106,8 @@ export class AddressSpace {
     let result = E.EXIST;
     if (flags & (mapFlags.fixed | mapFlags.noReplace)) result = mapAt(hint, 0);
     else {
-      if (hint >= 2 ** 16 && hint + sizeBytes <= layout.randomFrom) result = mapAt(roundUp(hint), mapFlags.noReplace);
+      if (hint >= 2 ** 16 && hint + sizeBytes <= this.addresses.randomFrom)
+        result = mapAt(roundUp(hint), mapFlags.noReplace);
       if (result === E.EXIST) result = this.#place(sizeBytes, (at) => mapAt(at, mapFlags.noReplace));
     }
     if (result < 0) return result;
@@ -137,7 +142,7 @@ export class AddressSpace {
 
   /** brk(2). */
   setHeapEnd(tracee: Tracee, end: number): number {
-    if (end < layout.heapAt || end > layout.heapAt + heapBytesMax) return this.#heapEnd;
+    if (end < this.addresses.heapAt || end > this.addresses.heapAt + heapBytesMax) return this.#heapEnd;
     const [from, to] = [roundUp(this.#heapEnd), roundUp(end)];
     const request = {
       ...{ at: Math.min(from, to), sizeBytes: Math.abs(to - from), flags: privateMemory | mapFlags.fixed },
@@ -169,10 +174,7 @@ export class AddressSpace {
     const key = `${isWritable} ${path} ${identity}`;
     if (this.#opened?.key === key) return this.#opened.descriptor;
     if (this.#opened !== undefined) tracee.call("close", this.#opened.descriptor);
-    const descriptor = must(
-      tracee.call("open", supervisor().share(cText(path)), isWritable ? 2 : 0),
-      `opening ${path}`,
-    );
+    const descriptor = must(tracee.call("open", tracee.share(cText(path)), isWritable ? 2 : 0), `opening ${path}`);
     this.#opened = { key, descriptor };
     return descriptor;
   }

@@ -134,7 +134,7 @@ export class Kernel {
     const id = this.newId();
     const process = new Process(id, new AddressSpace(id, this.machine.version), { directory, image });
     for (const stream of streams) process.add(stream, 0);
-    this.#load(process, this.addProcess(process, Tracee.launch()));
+    this.#load(process, this.addProcess(process, Tracee.launch(process.space.addresses)));
     return process;
   }
 
@@ -166,7 +166,7 @@ export class Kernel {
     this.#endThreads(process, false);
     process.image = image;
     process.space = new AddressSpace(this.newId(), this.machine.version);
-    const thread = this.addThread(process, Tracee.launch(), process.id);
+    const thread = this.addThread(process, Tracee.launch(process.space.addresses), process.id);
     thread.mask = caller.mask;
     thread.pending.push(...caller.pending);
     this.#load(process, thread);

@@ -31,7 +31,7 @@ export interface Image {
 
 const segmentTypes = { load: 1, interpreter: 3 } as const;
 const [headerBytes, scriptsMax] = [56, 4];
-const interpreterAt = layout.programAt + 2 ** 36;
+const interpreterOffset = 2 ** 36;
 const pageOf = (at: number): number => at - (at % pageBytes);
 
 function withOpen<Result>(entry: Entry, use: (file: NamedFile) => Result): Result {
@@ -95,15 +95,17 @@ function elfOf(entry: Entry): Elf {
  */
 export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBytes: Buffer): Buffer {
   const { program, interpreter } = image;
-  const shift = mapSegments(program, layout.programAt, tracee, space);
-  const interpreterShift = interpreter === undefined ? 0 : mapSegments(interpreter, interpreterAt, tracee, space);
-  const stack = { at: layout.stackAt, sizeBytes: layout.stackBytes, protection: protection.read | protection.write };
+  const { addresses } = space;
+  const shift = mapSegments(program, addresses.programAt, tracee, space);
+  const interpreterShift =
+    interpreter === undefined ? 0 : mapSegments(interpreter, addresses.programAt + interpreterOffset, tracee, space);
+  const stack = { at: addresses.stackAt, sizeBytes: layout.stackBytes, protection: protection.read | protection.write };
   must(space.map(tracee, { ...stack, flags: privateMemory | mapFlags.fixed }), "mapping the stack");
 
   // The texts are in ascending order and without gaps, because programs that set their title rely on that.
   const parts = [randomBytes, ...[processor.name, ...image.words, ...image.variables, image.path].map(cText)];
   const texts = Buffer.concat([...parts, longs(0)]);
-  const textsAt = layout.stackAt + layout.stackBytes - texts.length;
+  const textsAt = addresses.stackAt + layout.stackBytes - texts.length;
   let next = textsAt;
   const [randomAt = 0, platformAt = 0, ...pointers] = parts.map(({ length }) => {
     next += length;
@@ -114,7 +116,7 @@ export function load(image: Image, tracee: Tracee, space: AddressSpace, randomBy
   const facts = [
     ...[3, headersAt, 4, headerBytes, 5, program.segments.length, 6, pageBytes, 7, interpreterShift, 8, 0],
     ...[9, shift + program.entryAt, ...[11, 12, 13, 14].flatMap((key) => [key, guestUser]), 15, platformAt, 17, 100],
-    ...[23, 0, 25, randomAt, 31, pointers.pop() ?? 0, 33, layout.codeAt, ...processorFacts, 0, 0],
+    ...[23, 0, 25, randomAt, 31, pointers.pop() ?? 0, 33, addresses.codeAt, ...processorFacts, 0, 0],
   ];
   const count = image.words.length;
   const table = Buffer.concat(

@@ -1,7 +1,7 @@
 /*
  * The one virtual processor of a machine. Like a WebAssembly guest, it computes in slices of virtual time.
  */
-import type { Random } from "../../../../core/index.ts";
+import { assert, type Random } from "../../../../core/index.ts";
 import { nsPerUs, type Timeline } from "../../machine/timeline.ts";
 import type { Thread } from "./thread.ts";
 
@@ -47,12 +47,14 @@ export class Scheduler {
   }
 
   readonly add = (thread: Thread): void => {
+    assert(thread.state === "ready", "only a ready thread joins the queue", thread.id);
     if (!this.#ready.includes(thread)) this.#ready.push(thread);
     this.#schedule();
   };
 
   /** Call it when the thread is no longer ready. */
   remove(thread: Thread): void {
+    assert(thread.state !== "ready", "a ready thread stays in the queue", thread.id);
     const position = this.#ready.indexOf(thread);
     if (position >= 0) this.#ready.splice(position, 1);
   }
@@ -79,7 +81,8 @@ export class Scheduler {
         this.#yielder = undefined;
       }
       this.#busySteps += 1;
-      if (thread !== undefined) this.#step(thread);
+      assert(thread !== undefined, "a queue that is not empty has a next thread");
+      this.#step(thread);
     }
     if (ready.length === 0) this.#busySteps = 0;
     this.#ownNs = timeline.nowNs;

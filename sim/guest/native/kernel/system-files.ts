@@ -133,7 +133,7 @@ const stateOf = ({ endStatus }: Process): string => (endStatus === undefined ? "
 function statOf(process: Process, { id, name }: Pick<Thread, "id" | "name">, isFull: boolean): string {
   const { parent, group, session, liveThreads } = process;
   const relatives = `${id} (${name}) ${stateOf(process)} ${parent?.id ?? 1} ${group} ${session} 0 -1`;
-  const memory = `${pageBytes * residentPages} ${residentPages} 0 0 0 ${layout.stackAt + layout.stackBytes - pageBytes}`;
+  const memory = `${pageBytes * residentPages} ${residentPages} 0 0 0 ${process.space.addresses.stackAt + layout.stackBytes - pageBytes}`;
   // The time of the start tells a process from an earlier one with the same id.
   const [used, started] = [process.cpuNs, process.startedNs].map((ns) => (isFull ? Math.floor(ns / nsPerTick) : 0));
   return `${relatives} 0 0 0 0 0 ${used} 0 0 0 20 0 ${liveThreads.length} 0 ${started} ${memory}${" 0".repeat(24)}\n`;
@@ -226,7 +226,7 @@ export function realMappingsOf({ tracee }: Thread): readonly RealMapping[] {
       inode: Number(inode),
       path,
     }))
-    .filter(({ end, path }) => end <= layout.randomFrom && !path.startsWith("["));
+    .filter(({ end, path }) => end <= tracee.addresses.randomFrom && !path.startsWith("["));
 }
 
 /** glibc finds the stack of the first thread there. Neighbours are joined, because kernels differ in when they do so. */
@@ -238,6 +238,6 @@ function mapsOf(thread: Thread): string {
   const ends = all.filter((each, position) => !joins(each, all[position + 1]));
   const hex = (at = 0): string => at.toString(16).padStart(8, "0");
   const lineOf = ({ at, rights }: RealMapping, position: number): string =>
-    `${hex(at)}-${hex(ends[position]?.end)} ${rights} 00000000 00:00 0 ${at === layout.stackAt ? "[stack]" : ""}\n`;
+    `${hex(at)}-${hex(ends[position]?.end)} ${rights} 00000000 00:00 0 ${at === thread.tracee.addresses.stackAt ? "[stack]" : ""}\n`;
   return starts.map(lineOf).join("");
 }

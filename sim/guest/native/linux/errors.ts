@@ -46,11 +46,12 @@ export class Refusal {
 }
 
 /** Thrown when the simulator cannot go on with a guest. Its run ends without a verdict. */
-export class Obstacle {
+export class Obstacle extends Error {
   /** Follows the name of the program: "needs …". */
   readonly text: string;
 
   constructor(text: string) {
+    super(`a native guest ${text}`);
     this.text = text;
   }
 }

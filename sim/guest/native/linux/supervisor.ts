@@ -7,7 +7,7 @@ import type Koffi from "koffi";
 import { HostError } from "../../../../scenarios/program/run-errors.ts";
 import { cText, longs, pageBytes } from "./bytes.ts";
 import { resultText } from "./errors.ts";
-import { callNumber, launcher, shared, sharedAt } from "./x86-64.ts";
+import { type Addresses, callNumber, launcher, shared, sharedPageAt } from "./x86-64.ts";
 
 /** Memory of the supervisor whose address is known, so that a call can take it as a number. */
 export interface Area {
@@ -42,7 +42,8 @@ class Supervisor {
   readonly #spawn = this.#libc.func("int posix_spawn(long, const char *, long, long, long, long)");
   readonly #shared: Area;
   readonly #clocks: BigInt64Array;
-  readonly #launcher: MemoryFile;
+  readonly #sharedPath: string;
+  readonly #launchers = new Map<Addresses, MemoryFile>();
   #allowedCores: Buffer | undefined;
   #pins = 0;
 
@@ -51,7 +52,7 @@ class Supervisor {
     const page = this.memoryFile(Buffer.alloc(pageBytes));
     this.#shared = this.allocate(pageBytes, page.descriptor);
     this.#clocks = new BigInt64Array(this.#shared.bytes.buffer);
-    this.#launcher = this.memoryFile(launcher(page.path, ownId));
+    this.#sharedPath = page.path;
   }
 
   /** The readings of clocks that a guest has made since `showTime`. */
@@ -87,18 +88,20 @@ class Supervisor {
   }
 
   /** Returns the address at which each guest sees these bytes, until the next use. */
-  share(bytes: Uint8Array): number {
+  share(addresses: Addresses, bytes: Uint8Array): number {
     this.#shared.bytes.set(bytes, shared.scratch);
-    return sharedAt + shared.scratch;
+    return sharedPageAt(addresses) + shared.scratch;
   }
 
   /** Returns the real id of a new launcher. */
-  spawn(): number {
+  spawn(addresses: Addresses): number {
+    const program = this.#launchers.get(addresses) ?? this.memoryFile(launcher(addresses, this.#sharedPath, ownId));
+    this.#launchers.set(addresses, program);
     this.#muteStops();
     const { at, bytes } = this.scratch;
     // The id, a list with one empty argument, and an empty environment.
     longs(0, at + 24, 0, 0).copy(bytes);
-    must(-this.#spawn(at, this.#launcher.path, 0, 0, at + 8, at + 16), "posix_spawn");
+    must(-this.#spawn(at, program.path, 0, 0, at + 8, at + 16), "posix_spawn");
     return bytes.readInt32LE();
   }
 

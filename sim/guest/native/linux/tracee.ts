@@ -1,16 +1,24 @@
 /*
  * One real thread under ptrace. It is stopped, except inside `run` and `call`. The kernel never delivers a signal to it,
  * and it has no real descriptor but that of the file which it has mapped last.
+ *
+ * The guest's own filter of seccomp stops it at a call. But in a container, another filter may refuse that call first.
+ * There PTRACE_SYSEMU stops the thread, which comes before all filters. So a guest sees the same in both places.
  */
+
 import { HostError } from "../../../../scenarios/program/run-errors.ts";
-import { get64, longs, pageBytes, set64 } from "./bytes.ts";
+import { get64, longs, pageBytes } from "./bytes.ts";
 import { E, ended, Obstacle, Refusal } from "./errors.ts";
+import { type Direction, DirectMemory, forgetMappings, hasDirectMemory, type Memory, ProcMemory } from "./memory.ts";
 import { type Area, must, supervisor } from "./supervisor.ts";
 import {
+  type Addresses,
+  callName,
   callNumber,
   debugRegisters,
   extendedRegisterSet,
   gateEnd,
+  isFreeCall,
   launcherSteps,
   Registers,
   registerBytes,
@@ -48,70 +56,102 @@ const request = {
   getRegisterSet: 0x4204,
   setRegisterSet: 0x4205,
 };
-/** Follows fork, vfork, clone and seccomp. The last option kills the guests when the supervisor ends. */
-const traceOptions = 0x2 | 0x4 | 0x8 | 0x80 | 0x10_0000;
+/** PTRACE_SYSEMU and PTRACE_SYSEMU_SINGLESTEP. They also stop at the free calls, so they are slower. */
+const earlyRequest = { resume: 31, step: 32 };
+/** Marks an early stop, and follows fork, vfork, clone and seccomp. The last option kills the guests with the supervisor. */
+const traceOptions = 0x1 | 0x2 | 0x4 | 0x8 | 0x80 | 0x10_0000;
+const [earlyCallStatus, getSeccomp] = [0x85, 21];
 const [callEvent, allChildren, stepCode] = [7, 0x4000_0000, 2];
 const [sigtrap, sigkill, sigstop, alarmSignal, virtualTimer] = [5, 9, 19, 26, 1];
 /** SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV. */
 const faultSignals = [4, sigtrap, 7, 8, 11];
 const cloneFlags = { thread: 0x1_0f00, sharesMemory: 0x8511, copy: 0x8011 } as const;
 const [ptrace, wait4] = [callNumber("ptrace"), callNumber("wait4")];
-const [readMemory, writeMemory] = [callNumber("process_vm_readv"), callNumber("process_vm_writev")];
 const transferBytes = 1 << 20;
 const textBytesMax = 128 << 10;
 
 let transfer: Area | undefined;
+
+/** What a thread has in common with all that descend from the same launcher. */
+interface Setting {
+  readonly addresses: Addresses;
+  readonly stopsEarly: boolean;
+  readonly memoryOf: (realId: number) => Memory;
+}
+
+function settingOf(addresses: Addresses): Setting {
+  const [isDirect, isFiltered] = [hasDirectMemory(), supervisor().call(callNumber("prctl"), getSeccomp) !== 0];
+  return {
+    addresses,
+    // `ProcMemory` must learn of each change of a mapping.
+    stopsEarly: isFiltered || !isDirect,
+    memoryOf: (realId) => (isDirect ? new DirectMemory(realId) : new ProcMemory(realId)),
+  };
+}
 
 /** Its methods throw `ended` when the thread is gone. */
 export class Tracee {
   readonly registers = new Registers();
   readonly realId: number;
   readonly #supervisor = supervisor();
+  readonly #setting: Setting;
+  readonly #memory: Memory;
   readonly #gate = new Registers();
   /** As wait(2) has given it. Undefined while the thread is traced. */
   #endStatus: number | undefined;
   #breakpoints = noBreakpoints;
 
-  private constructor(realId: number) {
+  private constructor(realId: number, setting: Setting, memory = setting.memoryOf(realId)) {
     this.realId = realId;
+    this.#setting = setting;
+    this.#memory = memory;
   }
 
   /** Returns the only thread of a process without a program. @throws HostError */
-  static launch(): Tracee {
-    const tracee = new Tracee(supervisor().spawn());
-    if (tracee.#nextStop() !== undefined) {
-      tracee.#ptrace(request.setOptions, 0, traceOptions);
-      tracee.#ptrace(request.resume, 0, 0);
-      tracee.#nextStop();
+  static launch(addresses: Addresses): Tracee {
+    const tracee = new Tracee(supervisor().spawn(addresses), settingOf(addresses));
+    try {
+      tracee.#awaitLauncher();
+      tracee.#load(tracee.registers);
+      tracee.#startAlarms();
+      return tracee;
+    } catch (error) {
+      Tracee.kill([tracee]);
+      throw error;
     }
-    const status = tracee.#endStatus;
-    if (status !== undefined) {
-      // A filter of seccomp may also kill a process that calls ptrace.
-      const step = status & 0x7f ? "ptrace" : launcherSteps[status >> 8];
-      throw new HostError(step === "start" ? "a child process cannot use /proc here" : `${step} is forbidden here`);
-    }
-    tracee.#load(tracee.registers);
-    tracee.#startAlarms();
-    return tracee;
+  }
+
+  get addresses(): Addresses {
+    return this.#setting.addresses;
   }
 
   /** Runs the guest's code up to the next stop. The kernel skips the call at which it stood. */
   run(mode: "resume" | "step" = "resume"): Stop {
+    const requests = this.#setting.stopsEarly ? earlyRequest : request;
     this.#store(this.registers);
     for (;;) {
-      this.#ptrace(request[mode], 0, 0);
-      const stop = this.#describe(this.#nextStop(), mode);
+      this.#ptrace(requests[mode], 0, 0);
+      const status = this.#nextStop();
+      const stop = this.#describe(status, mode);
       if (stop === undefined) continue;
       this.#load(this.registers);
-      return stop;
+      if (status !== earlyCallStatus || !this.#actAsFilter()) return stop;
+      if (mode === "step") return "step";
+      this.#store(this.registers);
     }
+  }
+
+  /** Returns the address at which this thread sees these bytes, until the next use. */
+  share(bytes: Uint8Array): number {
+    return this.#supervisor.share(this.addresses, bytes);
   }
 
   /** Makes a real call in this thread. The filter allows only a few. */
   call(name: string, ...values: readonly number[]): number {
     const gate = this.#gate;
     gate.words.set(this.registers.words);
-    gate.enterGate(callNumber(name), values);
+    forgetMappings();
+    gate.enterGate(this.addresses, callNumber(name), values);
     this.#store(gate);
     for (;;) {
       this.#ptrace(request.resume, 0, 0);
@@ -128,7 +168,8 @@ export class Tracee {
 
   /** Returns a stopped copy with the same registers. Each new process is a child of the supervisor. */
   clone(kind: keyof typeof cloneFlags): Tracee {
-    const child = new Tracee(must(this.call("clone", cloneFlags[kind]), "clone"));
+    const realId = must(this.call("clone", cloneFlags[kind]), "clone");
+    const child = new Tracee(realId, this.#setting, kind === "thread" ? this.#memory : undefined);
     child.#nextStop();
     child.registers.words.set(this.registers.words);
     if (kind !== "thread") child.#startAlarms();
@@ -142,6 +183,7 @@ export class Tracee {
       first.#supervisor.call(callNumber("kill"), first.realId, sigkill);
     }
     for (const thread of threads.toReversed()) while (thread.#endStatus === undefined) thread.#nextStop();
+    if (first !== undefined) first.#memory.close();
   }
 
   /**
@@ -156,7 +198,7 @@ export class Tracee {
       must(thread.call("prctl", deathSignal, sigkill), "prctl");
       // Yama would allow only an ancestor to attach. A kernel without Yama refuses this call.
       thread.call("prctl", allowedTracer, anyTracer);
-      thread.call("setitimer", virtualTimer, thread.#supervisor.share(longs(0, 0, 0, 0)));
+      thread.call("setitimer", virtualTimer, thread.share(longs(0, 0, 0, 0)));
       thread.breakAt(noBreakpoints);
       thread.#store(thread.registers);
     }
@@ -187,7 +229,7 @@ export class Tracee {
     const bytes = Buffer.allocUnsafe(length);
     for (let done = 0; done < length; done += transferBytes) {
       const count = Math.min(transferBytes, length - done);
-      this.#move(readMemory, at + done, count).bytes.copy(bytes, done, 0, count);
+      this.#move("read", at + done, count).bytes.copy(bytes, done, 0, count);
     }
     return bytes;
   }
@@ -197,7 +239,7 @@ export class Tracee {
     for (let done = 0; done < bytes.length; done += transferBytes) {
       const part = bytes.length > transferBytes ? bytes.subarray(done, done + transferBytes) : bytes;
       this.#transfer.bytes.set(part);
-      this.#move(writeMemory, at + done, part.length);
+      this.#move("write", at + done, part.length);
     }
   }
 
@@ -239,22 +281,41 @@ export class Tracee {
     return transfer;
   }
 
-  #move(call: number, at: number, length: number): Area {
+  #move(direction: Direction, at: number, length: number): Area {
     if (this.#endStatus !== undefined) throw ended;
-    const [area, vectors] = [this.#transfer, this.#supervisor.scratch];
-    set64(vectors.bytes, 0, area.at);
-    set64(vectors.bytes, 8, length);
-    set64(vectors.bytes, 16, at);
-    set64(vectors.bytes, 24, length);
-    const moved = this.#supervisor.call(call, this.realId, vectors.at, 1, vectors.at + 16, 1);
+    const area = this.#transfer;
+    const moved = this.#memory.move(direction, area.at, at, length);
     if (moved === length) return area;
-    if (moved !== E.FAULT) this.#check(moved, "process_vm_readv");
+    if (moved !== E.FAULT) this.#check(moved, "the access to the memory");
     throw new Refusal(E.FAULT);
+  }
+
+  #awaitLauncher(): void {
+    if (this.#nextStop() !== undefined) {
+      this.#ptrace(request.setOptions, 0, traceOptions);
+      this.#ptrace(request.resume, 0, 0);
+      const stop = this.#nextStop();
+      if (stop !== undefined && stop >> 8 !== callEvent) throw new HostError("seccomp stops no system call here");
+    }
+    const status = this.#endStatus;
+    if (status === undefined) return;
+    // A filter of seccomp may also kill a process that calls ptrace.
+    const step = status & 0x7f ? "ptrace" : launcherSteps[status >> 8];
+    throw new HostError(step === "start" ? "a child process cannot use /proc here" : `${step} is forbidden here`);
+  }
+
+  /** Answers a call at which the guest's own filter would not have stopped. Returns whether it is such a call. */
+  #actAsFilter(): boolean {
+    const { registers } = this;
+    if (registers.isCallOf32Bits) registers.setResult(E.NOSYS);
+    else if (!isFreeCall(registers)) return false;
+    else registers.setResult(this.call(callName(registers.call), ...[0, 1, 2].map((it) => registers.argument(it))));
+    return true;
   }
 
   #startAlarms(): void {
     const alarmUs = 1_000 * alarmMs;
-    this.call("setitimer", virtualTimer, this.#supervisor.share(longs(0, alarmUs, 0, alarmUs)));
+    must(this.call("setitimer", virtualTimer, this.share(longs(0, alarmUs, 0, alarmUs))), "setitimer");
   }
 
   #ptrace(what: number, address: number, data: number | bigint): void {
@@ -295,7 +356,7 @@ export class Tracee {
   /** Returns undefined for the event of a clone, and for a signal that another process has sent. */
   #describe(status: number | undefined, mode: "resume" | "step"): Stop | undefined {
     if (status === undefined) throw killedFromOutside();
-    if (status >> 8 === callEvent) return "call";
+    if (status >> 8 === callEvent || status === earlyCallStatus) return "call";
     if (status === alarmSignal) return "alarm";
     if (!faultSignals.includes(status)) return undefined;
     const { at, bytes } = this.#supervisor.scratch;

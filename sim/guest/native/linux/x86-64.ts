@@ -3,7 +3,9 @@
  * differs between processors, and the machine code that each guest gets. No compiler is needed.
  * Source: the System V ABI for AMD64, and arch/x86 of Linux.
  */
+
 import { assert } from "../../../../core/index.ts";
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { cText, get64, ints, joinHalves, longs, padded, pageBytes, roundUp, set64 } from "./bytes.ts";
 
 /** As Node, uname(2) and ELF call this processor. */
@@ -68,23 +70,49 @@ export function callNumber(name: string): number {
  * The addresses of a guest. The kernel's random addresses lie above `randomFrom`, and all that the simulator chooses below
  * it. So they are fixed without personality(2), which Docker's default profile refuses.
  */
-export const layout = {
+export interface Addresses {
+  readonly mappingsBelow: number;
+  readonly programAt: number;
+  readonly heapAt: number;
+  readonly stackAt: number;
+  /** One page of code, and then one page that all guests share with the supervisor. */
+  readonly codeAt: number;
+  readonly randomFrom: number;
+}
+
+/** Each release of ASan, MSan and TSan leaves the range from 0x5500… to 0x5680… to the program, as Linux loads it there. */
+const addresses: Addresses = {
+  mappingsBelow: 0x5630_0000_0000,
+  programAt: 0x5640_0000_0000,
+  heapAt: 0x5660_0000_0000,
+  stackAt: 0x5678_0000_0000,
+  codeAt: 0x567c_0000_0000,
+  randomFrom: 0x5680_0000_0000,
+};
+
+const addressesBeforeVersion3: Addresses = {
   mappingsBelow: 0x4c00_0000_0000,
   programAt: 0x4d00_0000_0000,
   heapAt: 0x4e00_0000_0000,
   stackAt: 0x4f00_0000_0000,
+  codeAt: 0x5000_0000_0000,
+  randomFrom: 0x5500_0000_0000,
+};
+
+/** Returns the same object for each guest of that version. */
+export const addressesOf = (version: MachineVersion): Addresses => (version >= 3 ? addresses : addressesBeforeVersion3);
+
+/** The stack of a program's first thread. */
+export const layout = {
   stackBytes: 8 << 20,
   /** The first frames of all stacks of one kind have the same remainder by this, also those of goroutines. */
   stackAlignment: 2_048,
-  /** One page of code, and then one page that all guests share with the supervisor. */
-  codeAt: 0x5000_0000_0000,
-  randomFrom: 0x5500_0000_0000,
 } as const;
 
 /** The offsets in the shared page. `scratch` takes the arguments of real calls. */
 export const shared = { monotonicNs: 0, wallNs: 8, readings: 16, scratch: 64 } as const;
 /** The address of the shared page in each guest. */
-export const sharedAt = layout.codeAt + pageBytes;
+export const sharedPageAt = ({ codeAt }: Addresses): number => codeAt + pageBytes;
 
 /** The positions in `user_regs_struct`. */
 const reg = {
@@ -144,6 +172,11 @@ export class Registers {
   /** The number of the system call at which it has stopped. */
   get call(): number {
     return this.#get(reg.call) | 0;
+  }
+
+  /** Whether that call comes from `int 0x80`. Only `syscall` copies the address of the next instruction. */
+  get isCallOf32Bits(): boolean {
+    return this.#get(reg.rcx) !== this.instructionAt;
   }
 
   get instructionAt(): number {
@@ -218,10 +251,10 @@ export class Registers {
   }
 
   /** Prepares a real call. The thread then stops at the call `gateEnd`, whose first argument is the result. */
-  enterGate(number: number, values: readonly number[]): void {
+  enterGate({ codeAt }: Addresses, number: number, values: readonly number[]): void {
     for (const [position, register] of argumentRegisters.entries()) this.#set(register, values[position] ?? 0);
     this.#set(reg.rbx, number);
-    this.#set(reg.rip, gateAt);
+    this.#set(reg.rip, codeAt + code.gate);
   }
 
   /** Sets the state in which a new program begins. */
@@ -345,8 +378,9 @@ const code = { clocks: 0x400, gate: 0x500, path: 0x520, launcher: 0x600, filter:
 export const clockReadingNs = 100;
 /** After this many readings without a call, `clockCode` yields. */
 export const clockReadingsMax = 500;
-const clockCode = hex(`
-  49b8 0010000000500000              ; 00 now: r8 = the shared page. rcx selects the clock
+const clockCode = (sharedAt: number): Buffer =>
+  hex(`
+  49b8 ${longs(sharedAt).toString("hex")} ; 00 now: r8 = the shared page. rcx selects the clock
   418b4010 3df4010000 720b           ;    after 500 readings:
   b818000000 51 0f05 59 ebe0         ;      sched_yield, so a loop that watches the clock lets others run
   ffc0 41894010 6bc064 490304c8      ;    count the reading. rax = the clock + 100 ns for each
@@ -361,17 +395,26 @@ const clockCode = hex(`
 `);
 const clockFunctions = { __vdso_clock_gettime: 0x38, __vdso_gettimeofday: 0x6b, __vdso_time: 0x8f };
 
+/** It only stops the thread. Each container allows this call, and a refusal would outrank the stop (seccomp(2)). */
+export const gateEnd = callNumber("getpid");
 /** Makes the call in rbx, and then the call `gateEnd` with its result. */
-const gateCode = hex("89d8 0f05 4889c7 b8ff030000 0f05");
-const gateAt = layout.codeAt + code.gate;
-/** No kernel has this call. It only stops the thread. */
-export const gateEnd = 1_023;
+const gateCode = Buffer.concat([hex("89d8 0f05 4889c7 b8"), ints(gateEnd), hex("0f05")]);
+
+/** These calls and MADV_DONTNEED change only the memory of their caller, and depend on nothing else. */
+const freeCalls = ["munmap", "mprotect"];
+const dontNeed = 4;
+
+/** Whether the real kernel answers the call at which a thread stands. The simulated machine never sees such a call. */
+export function isFreeCall(registers: Registers): boolean {
+  const name = callName(registers.call);
+  return freeCalls.includes(name) || (name === "madvise" && (registers.argument(2) | 0) === dontNeed);
+}
 
 /** The only real calls that a guest can make. None opens a socket, changes a name, or reaches another process. */
 const gateCalls = ["mmap", "mremap", "madvise", "open", "close", "clone", "exit", "setitimer", "prctl"];
 
 /** A program for seccomp. Each other call stops the thread, and the supervisor answers it. */
-function filter(): Buffer {
+function filter(gateAt: number): Buffer {
   const step = (operation: number, value: number, ifTrue = 0, ifFalse = 0): Buffer =>
     Buffer.concat([Buffer.of(operation, 0, ifTrue, ifFalse), ints(value)]);
   const load = (offset: number): Buffer => step(0x20, offset);
@@ -379,12 +422,11 @@ function filter(): Buffer {
   const ifEqual = (value: number, ...steps: Buffer[]): Buffer[] => [step(0x15, value, 0, steps.length), ...steps];
   const [allow, trace] = [give(0x7fff_0000), give(0x7ff0_0000)];
   const onCall = (name: string, ...steps: Buffer[]): Buffer[] => ifEqual(callNumber(name), ...steps);
-  const [number, architecture, lowAddress, highAddress, thirdArgument, dontNeed] = [0, 4, 8, 12, 32, 4];
+  const [number, architecture, lowAddress, highAddress, thirdArgument] = [0, 4, 8, 12, 32];
   const inGate = [load(number), ...gateCalls.flatMap((name) => onCall(name, allow))];
   const steps = [
     load(number),
-    // These change only the memory of their caller, and depend on nothing else. So they need no stop.
-    ...["munmap", "mprotect"].flatMap((name) => onCall(name, allow)),
+    ...freeCalls.flatMap((name) => onCall(name, allow)),
     ...onCall("madvise", load(thirdArgument), ...ifEqual(dontNeed, allow)),
     load(lowAddress),
     ...ifEqual((gateAt + 4) % 2 ** 32, load(highAddress), ...ifEqual(Math.floor(gateAt / 2 ** 32), ...inGate)),
@@ -422,7 +464,7 @@ export const segmentOf = (bytes: Buffer): Segment => ({
 });
 
 /** A shared library whose clocks show the time in the shared page. */
-function vdso(): Buffer {
+function vdso(sharedAt: number): Buffer {
   const [dynamicAt, hashAt, versionAt, versionsAt, symbolsAt, namesAt] = [0x100, 0x1a0, 0x1c0, 0x1e0, 0x200, 0x300];
   const header = elfHeader(3, 0, [
     { type: 1, flags: 5, offset: 0, at: 0, fileBytes: pageBytes, sizeBytes: pageBytes },
@@ -443,12 +485,12 @@ function vdso(): Buffer {
   ints(0x2_0000, 0x2_0002).copy(page, versionsAt);
   const versions = [0x6fff_fff0, versionsAt, 0x6fff_fffc, versionAt, 0x6fff_fffd, 1];
   longs(4, hashAt, 5, namesAt, 6, symbolsAt, 10, names.length, 11, 24, 14, 1, ...versions).copy(page, dynamicAt);
-  clockCode.copy(page, code.clocks);
+  clockCode(sharedAt).copy(page, code.clocks);
   return page;
 }
 
 /** What the launcher could not do. Its exit code is the position in this list. */
-export const launcherSteps = ["start", "ptrace", "seccomp"] as const;
+export const launcherSteps = ["start", "ptrace", "seccomp", "prctl"] as const;
 
 /**
  * The program with which each guest begins. It asks to be traced, installs the filter, and stops at the call `gateEnd`.
@@ -456,7 +498,8 @@ export const launcherSteps = ["start", "ptrace", "seccomp"] as const;
  *
  * @param sharedPath opens the shared page
  */
-export function launcher(sharedPath: string, supervisorId: number): Buffer {
+export function launcher(placed: Addresses, sharedPath: string, supervisorId: number): Buffer {
+  const sharedAt = sharedPageAt(placed);
   const moves = ["48b8", "48bf", "48be", "48ba", "49ba", "49b8", "49b9"];
   const call = (name: string, ...values: number[]): Buffer[] => [
     ...[callNumber(name), ...values].flatMap((value, position) => [hex(moves[position] ?? ""), longs(value)]),
@@ -466,7 +509,7 @@ export function launcher(sharedPath: string, supervisorId: number): Buffer {
     const exit = Buffer.concat(call("exit_group", launcherSteps.indexOf(step)));
     return [hex("3d"), ints(result), Buffer.of(0x74, exit.length), exit];
   };
-  const at = (offset: number): number => layout.codeAt + offset;
+  const at = (offset: number): number => placed.codeAt + offset;
   const [parentDeathSignal, noNewPrivileges, setCounter, zerosAt] = [1, 38, 26, at(code.launcher - 8)];
   const steps = [
     // Until ptrace ties it to the supervisor, only these two steps keep it from outliving a killed one.
@@ -477,14 +520,16 @@ export function launcher(sharedPath: string, supervisorId: number): Buffer {
     ...[...call("mmap", sharedAt, pageBytes, 3, 0x11, 0, 0), ...call("close", 0)],
     // rdtsc raises SIGSEGV from now on.
     ...call("prctl", setCounter, 2),
+    ...expect(0, "prctl"),
     ...[...call("ptrace", 0, 0, 0, 0), ...expect(0, "ptrace"), hex("cc")],
     ...call("prctl", noNewPrivileges, 1, 0, 0, 0),
     ...[...call("seccomp", 1, 0, at(code.filter)), ...expect(0, "seccomp"), hex("b8"), ints(gateEnd), hex("0f05")],
   ];
-  const [page, program] = [vdso(), filter()];
+  const [page, program] = [vdso(sharedAt), filter(at(code.gate))];
   gateCode.copy(page, code.gate);
   cText(sharedPath).copy(page, code.path);
-  Buffer.concat(steps).copy(page, code.launcher);
+  const stepBytes = Buffer.concat(steps).copy(page, code.launcher);
+  assert(code.launcher + stepBytes <= code.filter, "the launcher ends before the filter");
   Buffer.concat([longs(program.length / 8, at(code.filter + 16)), program]).copy(page, code.filter);
   const segment = { type: 1, flags: 5, offset: pageBytes, at: at(0), fileBytes: pageBytes, sizeBytes: pageBytes };
   const stack = { type: 0x6474_e551, flags: 6, offset: 0, at: 0, fileBytes: 0, sizeBytes: 0 };

@@ -110,7 +110,7 @@ function effectOf(instruction: Instruction): Effect<Place | Reference> {
     .map(({ where }) => where)
     .filter((where) => !(instruction.isStackInstruction && "at" in where && where.at === stackPointer.at));
   const name = Mnemonic[instruction.mnemonic];
-  const isOpaque = instruction.isVsib || /^(?:Rd|Xbegin)/.test(name) || memory.some((it) => it.sizeBytes === 0);
+  const isOpaque = instruction.isVsib || /^(?:Rd|Xbegin|Syscall)/.test(name) || memory.some((it) => it.sizeBytes === 0);
   const steers = instruction.flowControl !== FlowControl.Next || instruction.isStringInstruction;
   const [operation] = operations.find(([, names]) => names.test(name)) ?? [];
   return {
