@@ -55,9 +55,8 @@ export const allCells: readonly Cell[] = [
   cellsOf({ world: worlds, language: ["C", "C++"], mistake: ["int-overflow"] }),
   cellsOf({ world: ["drill"], language: languages, place: places, moment: ["stop"] }),
   cellsOf({ world: ["drill"], language: ["Python"], place: ["handler"], log: ["namedFile"] }),
-  // These sanitizers do not run in the simulator.
-  cellsOf({ world: ["drill"], moment: ["stop"], mistake: ["heap-overflow", "leak"] }),
-  cellsOf({ world: ["drill"], language: ["C", "Go"], place: ["thread"], mistake: ["race"] }),
+  cellsOf({ world: worlds, moment: ["stop"], mistake: ["heap-overflow", "leak"] }),
+  cellsOf({ world: worlds, language: ["C", "Go"], place: ["thread"], mistake: ["race"] }),
   // An error of a worker ends Node.
   cellsOf({ language: except("JavaScript"), place: ["thread"], moment: ["fault", "stop"], mistake: ["none"] }),
   cellsOf({ world: worlds, language: languages, place: ["child"], mistake: ["none"] }),

@@ -34,7 +34,7 @@ describe.for(["-O0", "-O2"])("a loop that is compiled with %s", (level) => {
 test.for(["yield", "clock", "poll"])("a second of polling takes few calls, and ends in time: %s", (shape) => {
   const { exitCode, calls, endMs } = runGuest([build("loops", "-O2"), shape, "1000"]);
   expect(exitCode).toBe(0);
-  expect(calls).toBeLessThan(1_500);
+  expect(calls).toBeLessThan(3_000);
   expect(endMs).toBeLessThan(1_010);
 });
 

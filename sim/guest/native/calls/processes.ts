@@ -13,20 +13,31 @@ import { get64, ints } from "../linux/bytes.ts";
 import { E, lack, Refusal } from "../linux/errors.ts";
 
 const cloneFlags = {
-  ...{
-    memory: 0x100,
-    directory: 0x200,
-    descriptors: 0x400,
-    actions: 0x800,
-    pidfd: 0x1000,
-    waits: 0x4000,
-    sibling: 0x8000,
-  },
-  ...{ thread: 0x1_0000, threadPointer: 0x8_0000, tellsParent: 0x10_0000, clearsId: 0x20_0000, tellsChild: 0x100_0000 },
+  exitSignal: 0xff,
+  memory: 0x100,
+  directory: 0x200,
+  descriptors: 0x400,
+  actions: 0x800,
+  pidfd: 0x1000,
+  waits: 0x4000,
+  sibling: 0x8000,
+  thread: 0x1_0000,
+  threadPointer: 0x8_0000,
+  tellsParent: 0x10_0000,
+  clearsId: 0x20_0000,
+  tellsChild: 0x100_0000,
   namespaces: 0x7e02_0000,
 };
 const sharedByThreads = cloneFlags.directory | cloneFlags.descriptors | cloneFlags.actions;
-const waitFlags = { noHang: 1, stopped: 2, exited: 4, continued: 8, keeps: 0x100_0000 } as const;
+const waitFlags = {
+  noHang: 1,
+  stopped: 2,
+  exited: 4,
+  continued: 8,
+  keeps: 0x100_0000,
+  all: 1 << 30,
+  clones: 1 << 31,
+} as const;
 /** The size of `struct rusage`. */
 export const usageBytes = 144;
 
@@ -43,8 +54,9 @@ function* clone(
   if (flags & cloneFlags.namespaces) return E.PERM;
   if (flags & cloneFlags.pidfd) return E.INVAL;
   const isThread = (flags & cloneFlags.thread) !== 0;
-  if ((flags & (sharedByThreads | cloneFlags.sibling)) !== (isThread ? sharedByThreads : 0))
-    lack(`clone with the flags 0x${flags.toString(16)}`);
+  if (flags & cloneFlags.actions ? !(flags & cloneFlags.memory) : isThread) return E.INVAL;
+  if (isThread && (flags & sharedByThreads) !== sharedByThreads)
+    lack("a thread with descriptors or a working directory of its own");
   const child = isThread
     ? caller.kernel.addThread(process, thread.tracee.clone("thread"), caller.kernel.newId())
     : fork(caller, flags);
@@ -57,7 +69,9 @@ function* clone(
   if (flags & cloneFlags.tellsChild) child.tracee.write(childIdAt, ints(child.id));
   if (flags & cloneFlags.clearsId) child.idAt = childIdAt;
   const made = caller.kernel.processes.get(child.id);
-  return yield* caller.until<number>(() => (made?.isBorrowing ? E.AGAIN : child.id), { on: [process.changes] });
+  return yield* caller.until<number>(() => (made?.isBorrowing ? E.AGAIN : child.id), {
+    on: [made?.returned ?? process.changes, process.changes],
+  });
 }
 
 function fork({ kernel, process, thread }: Caller, flags: number): Thread {
@@ -67,7 +81,14 @@ function fork({ kernel, process, thread }: Caller, flags: number): Thread {
     id,
     sharesMemory ? process.space : new AddressSpace(id, kernel.machine.version, process.space),
     process,
+    {
+      directory: (flags & cloneFlags.directory) !== 0,
+      descriptors: (flags & cloneFlags.descriptors) !== 0,
+      actions: (flags & cloneFlags.actions) !== 0,
+    },
   );
+  if (flags & cloneFlags.sibling) [made.parent, made.exitSignal] = [process.parent, process.exitSignal];
+  else if (kernel.machine.version >= 3) made.exitSignal = flags & cloneFlags.exitSignal;
   made.isBorrowing = (flags & cloneFlags.waits) !== 0;
   const child = kernel.addProcess(made, tracee);
   child.alternateStack = thread.alternateStack;
@@ -128,8 +149,15 @@ function awaitChild(
       ? unseenStatus
       : undefined;
   };
+  // A child that ends with another signal than SIGCHLD needs a flag.
+  const isOfKind = ({ exitSignal }: Process): boolean =>
+    kernel.machine.version < 3 ||
+    (flags & waitFlags.all) !== 0 ||
+    (exitSignal === signals.child) === !(flags & waitFlags.clones);
   const attempt = (): readonly [number, number] | number => {
-    const children = [...kernel.processes.values()].filter((each) => each.parent === process && isWanted(each));
+    const children = [...kernel.processes.values()].filter(
+      (each) => each.parent === process && isWanted(each) && isOfKind(each),
+    );
     for (const child of children) {
       const status = statusToReport(child);
       if (status === undefined) continue;
@@ -171,6 +199,8 @@ export const processCalls: Calls = {
   exit: exitThread,
   exit_group: ({ kernel, process }, code) => void kernel.end(process, statusOf.exit(code)),
   *wait4(caller, id, statusAt, flags, usageAt) {
+    if (caller.process.traced.has(id | 0))
+      return caller.writeIfAsked(statusAt, ints(statusOf.stop(signals.stop))) || id | 0;
     const found = yield* awaitChild(caller, selectorOf(caller, id | 0), flags | waitFlags.exited);
     if (typeof found === "number") return found;
     return (
@@ -213,6 +243,11 @@ export const processCalls: Calls = {
   set_tid_address({ thread }, at) {
     thread.idAt = at;
     return thread.id;
+  },
+  personality({ process, machine }, given) {
+    const { persona } = process;
+    if ((given | 0) !== -1 && machine.version >= 3) process.persona = given >>> 0;
+    return persona;
   },
   sched_yield({ kernel, thread }) {
     kernel.scheduler.yield(thread);

@@ -70,7 +70,6 @@ export const systemCalls: Calls = {
 
   sched_getaffinity: (caller, _id, room, at) => (room >>> 0 < 8 ? E.INVAL : caller.write(at, longs(1)) || 8),
   getcpu: (caller, coreAt, nodeAt) => caller.writeIfAsked(coreAt, ints(0)) || caller.writeIfAsked(nodeAt, ints(0)),
-  personality: () => 0,
 
   ...each("getuid geteuid getgid getegid setfsuid setfsgid", () => guestUser),
   ...each("getresuid getresgid", (caller, ...places) =>

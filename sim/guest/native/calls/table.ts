@@ -26,6 +26,7 @@ import { socketCalls } from "./sockets.ts";
 import { systemCalls } from "./system.ts";
 import { systemVCalls } from "./system-v.ts";
 import { timeCalls } from "./time.ts";
+import { tracingCalls } from "./tracing.ts";
 import { transferCalls } from "./transfers.ts";
 import { watchCalls, withEvents } from "./watches.ts";
 
@@ -52,6 +53,7 @@ const groups = [
   systemCalls,
   systemVCalls,
   timeCalls,
+  tracingCalls,
   transferCalls,
   watchCalls,
 ];

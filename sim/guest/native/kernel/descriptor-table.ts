@@ -13,6 +13,8 @@ interface Slot {
 
 /** Each descriptor holds one reference of its file. */
 export class DescriptorTable {
+  /** The processes that share it. */
+  users = 1;
   readonly #slots: (Slot | undefined)[] = [];
 
   /** In ascending order. */

@@ -97,7 +97,7 @@ export class Execution {
   step(): void {
     const { thread, process } = this.#caller;
     assert(thread.state === "ready", "only a ready thread runs", thread.id);
-    if (process.isStopped) this.#suspend();
+    if (process.isStopped || thread.isHeld) this.#suspend();
     else if (this.#waiting !== undefined) this.#handle();
     if (thread.state === "ready" && !process.isStopped && this.#runToCall()) this.#handle();
   }
@@ -192,7 +192,7 @@ export class Execution {
     assert(this.#made !== undefined, "a result belongs to a call");
     if (result < 0) caller.kernel.refusals.noteFailure(this.#made.number, result, caller);
     Object.assign(this.#made, { result, path: caller.lastPath });
-    this.#restFor(this.#patience?.afterCall(this.#made.number, result, supervisor().readings >= clockReadingsMax));
+    this.#restFor(this.#patience?.afterCall(this.#made, result, supervisor().readings >= clockReadingsMax));
   }
 
   #begin(): ReturnType<Call> {

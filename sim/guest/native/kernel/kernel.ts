@@ -165,6 +165,8 @@ export class Kernel {
   exec(process: Process, caller: Thread, image: Image): void {
     this.#endThreads(process, false);
     process.image = image;
+    process.exitSignal = signals.child;
+    process.unshare();
     process.space = new AddressSpace(this.newId(), this.machine.version);
     const thread = this.addThread(process, Tracee.launch(process.space.addresses), process.id);
     thread.mask = caller.mask;
@@ -178,6 +180,7 @@ export class Kernel {
     for (const number of descriptors.numbers) if (descriptors.slot(number).closesOnExec) descriptors.close(number);
     process.isBorrowing = false;
     process.parent?.changes.notify();
+    process.returned.notify();
   }
 
   /** @param thread undefined: any thread may take the signal */
@@ -221,10 +224,12 @@ export class Kernel {
     for (const child of this.processes.values()) {
       if (child.parent !== process) continue;
       child.parent = reaper;
+      child.exitSignal = signals.child;
       if (child.endStatus !== undefined) this.#announceEnd(child, child.endStatus);
       else this.signal(child, { signal: child.parentDeathSignal, code: origin.user });
     }
     this.#announceEnd(process, status);
+    process.returned.notify();
     this.observer.onEnd(process);
   }
 
@@ -275,7 +280,8 @@ export class Kernel {
   #announceEnd(process: Process, status: number): void {
     assert(process.threads.length === 0, "an ended process has no threads", process.id);
     const { handler, flags } = process.parent?.actionOf(signals.child) ?? { handler: handlers.ignore, flags: 0 };
-    if (handler === handlers.ignore || flags & actionFlags.noZombies) this.processes.delete(process.id);
+    const isUnwanted = handler === handlers.ignore || flags & actionFlags.noZombies;
+    if (isUnwanted && process.exitSignal === signals.child) this.processes.delete(process.id);
     this.#tellParent(process, status);
   }
 
@@ -286,6 +292,8 @@ export class Kernel {
 
   #remove(process: Process, status: number, isSilent: boolean): void {
     process.endStatus = status;
+    process.unshare();
+    for (const thread of process.traced.values()) thread.release();
     process.isBorrowing = false;
     this.#endThreads(process, isSilent);
     for (const timer of process.timers.values()) timer.set();
@@ -313,10 +321,11 @@ export class Kernel {
     this.#tellParent(process, statusOf.resume);
   }
 
-  #tellParent({ id, parent, endStatus }: Process, status: number): void {
+  #tellParent({ id, parent, endStatus, exitSignal }: Process, status: number): void {
     if (parent === undefined) return;
     const isMuted = endStatus === undefined && parent.actionOf(signals.child).flags & actionFlags.noChildStops;
-    if (!isMuted) this.signal(parent, childInfo(id, status));
+    const signal = endStatus === undefined ? signals.child : exitSignal;
+    if (!isMuted && signal <= signals.last) this.signal(parent, { ...childInfo(id, status), signal });
     parent.changes.notify();
   }
 }

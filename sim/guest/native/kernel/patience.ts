@@ -7,9 +7,9 @@ import { E } from "../linux/errors.ts";
 import { callNumber } from "../linux/x86-64.ts";
 
 /** By how much each poll in a row lengthens the sleep. A thread that works also reads clocks, so those count little. */
-const growthNs = { poll: 4 * nsPerUs, manyReadings: nsPerUs, reading: 20 } as const;
-/** A shorter sleep is left out. The longest is about one slice of Linux's scheduler. */
-const sleepNs = { min: 200 * nsPerUs, max: 5 * nsPerMs } as const;
+const growthNs = { poll: 1_000, manyReadings: 250, reading: 10 } as const;
+/** A shorter sleep is left out. A longer one would slow down a thread that works between its polls. */
+const sleepNs = { min: 200 * nsPerUs, max: nsPerMs } as const;
 
 const numbersOf = (names: string): ReadonlySet<number> => new Set(names.split(" ").map(callNumber));
 const yieldCall = callNumber("sched_yield");
@@ -19,31 +19,50 @@ const askingCalls = numbersOf(
   "poll ppoll select pselect6 epoll_wait epoll_pwait epoll_pwait2 wait4 io_getevents nanosleep clock_nanosleep",
 );
 
+interface Asked {
+  readonly number: number;
+  readonly firstArguments: readonly number[];
+}
+
 /** One for each thread. The methods return how long it sleeps now, which is mostly 0. */
 export class Patience {
-  #nextNs = 0;
+  /** The calls since the last one that was a repetition. */
+  readonly #round = new Set<string>();
+  /** Each kind counts by itself, so that a long wait does not slow down the readings of the work after it. */
+  #counts: Record<keyof typeof growthNs, number> | undefined;
 
   /** @param isOfClock the vDSO has made the call, after many readings of a clock */
-  afterCall(number: number, result: number, isOfClock: boolean): number {
-    if (number === yieldCall) return this.#grow(isOfClock ? growthNs.manyReadings : growthNs.poll);
-    if (result === E.AGAIN || (result === 0 && askingCalls.has(number))) return this.#grow(growthNs.poll);
+  afterCall({ number, firstArguments }: Asked, result: number, isOfClock: boolean): number {
+    if (number === yieldCall) return this.#count(isOfClock ? "manyReadings" : "poll");
     if (clockCalls.has(number)) return this.afterReading();
+    if (result === E.AGAIN || (result === 0 && askingCalls.has(number)))
+      return this.#beginsRound(`${number} ${firstArguments[0]}`) ? this.#count("poll") : 0;
     this.reset();
     return 0;
   }
 
   /** For a single reading of a clock that has stopped the thread. */
   afterReading(): number {
-    return this.#grow(growthNs.reading);
+    return this.#count("reading");
   }
 
   /** Call it when the thread waits of its own accord. */
   reset(): void {
-    this.#nextNs = 0;
+    this.#counts = undefined;
+    if (this.#round.size > 0) this.#round.clear();
   }
 
-  #grow(byNs: number): number {
-    this.#nextNs = Math.min(sleepNs.max, this.#nextNs + byNs);
-    return this.#nextNs < sleepNs.min ? 0 : this.#nextNs;
+  /** One pass over many sockets is one poll. */
+  #beginsRound(call: string): boolean {
+    const isRepetition = this.#round.has(call);
+    if (isRepetition) this.#round.clear();
+    this.#round.add(call);
+    return isRepetition;
+  }
+
+  #count(kind: keyof typeof growthNs): number {
+    this.#counts ??= { poll: 0, manyReadings: 0, reading: 0 };
+    const durationNs = Math.min(sleepNs.max, ++this.#counts[kind] * growthNs[kind]);
+    return durationNs < sleepNs.min ? 0 : durationNs;
   }
 }

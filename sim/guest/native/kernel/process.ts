@@ -12,7 +12,7 @@ import type { AddressSpace } from "./address-space.ts";
 import type { Segment } from "./boot.ts";
 import { DescriptorTable } from "./descriptor-table.ts";
 import type { Image } from "./loader.ts";
-import { type Action, bitOf, defaultAction, effectOf, type SignalInfo } from "./signals.ts";
+import { type Action, bitOf, defaultAction, effectOf, type SignalInfo, signals } from "./signals.ts";
 import type { Thread } from "./thread.ts";
 import type { Timer } from "./time.ts";
 
@@ -26,6 +26,9 @@ const firstLimits: readonly (readonly [number, Buffer])[] = [
 
 /** The parent of a fork, or what a command of the node starts with. */
 type Origin = Process | Pick<Process, "directory" | "image">;
+
+/** What a child of clone(2) uses together with its parent. It gets a copy of the rest. */
+type Sharing = { readonly [Part in "directory" | "descriptors" | "actions"]?: boolean };
 
 /** The kernel starts, signals and ends it. */
 export class Process {
@@ -43,11 +46,9 @@ export class Process {
   /** The image before its first exec. A child shares it with its parent. */
   readonly firstImage: Image;
   auxiliaryVector: Buffer = noBytes;
-  directory: Entry;
-  umask: number;
-  readonly descriptors = new DescriptorTable();
+  descriptors = new DescriptorTable();
   readonly limits: Map<number, Buffer>;
-  readonly actions: Map<number, Action>;
+  actions: Map<number, Action>;
   /** The signals that all threads block. */
   readonly pending: SignalInfo[] = [];
   /** Notifies for each signal, and for each change of a child. */
@@ -55,6 +56,12 @@ export class Process {
   /** By their ids. Those of setitimer(2) have negative ones. */
   readonly timers = new Map<number, Timer>();
   parentDeathSignal = 0;
+  /** Its parent gets this signal at its end. */
+  exitSignal: number = signals.child;
+  /** The value of personality(2), which has no effect. */
+  persona = 0;
+  /** The threads that it holds with ptrace(2), by their ids. */
+  readonly traced = new Map<number, Thread>();
   /** The segments of System V, by their addresses. */
   readonly attached: Map<number, Segment>;
   /** What prctl(2) has set, by the option that reads it. */
@@ -72,11 +79,14 @@ export class Process {
   stops = 0;
   /** Its parent waits in vfork(2). */
   isBorrowing = false;
+  /** Notifies when that wait ends. */
+  readonly returned = new Watched();
   /** As wait(2) gives them: its end, and a stop or a continuation that its parent has not seen. */
   endStatus: number | undefined;
   unseenStatus: number | undefined;
+  readonly #paths: { directory: Entry; umask: number };
 
-  constructor(id: number, space: AddressSpace, origin: Origin) {
+  constructor(id: number, space: AddressSpace, origin: Origin, shares: Sharing = {}) {
     const parent = origin instanceof Process ? origin : undefined;
     this.id = id;
     this.space = space;
@@ -86,15 +96,35 @@ export class Process {
     this.session = parent?.session ?? 1;
     this.image = origin.image;
     this.firstImage = origin.image;
-    this.directory = origin.directory;
-    this.umask = parent?.umask ?? 0o022;
+    this.#paths =
+      parent && shares.directory ? parent.#paths : { directory: origin.directory, umask: parent?.umask ?? 0o022 };
     this.limits = new Map(parent?.limits ?? firstLimits);
-    this.actions = new Map(parent?.actions);
+    this.actions = parent && shares.actions ? parent.actions : new Map(parent?.actions);
     this.attached = new Map(parent?.attached);
     this.settings = new Map(parent?.settings);
     if (parent === undefined) return;
     this.auxiliaryVector = parent.auxiliaryVector;
-    this.descriptors.copyFrom(parent.descriptors);
+    this.persona = parent.persona;
+    if (shares.descriptors) {
+      this.descriptors = parent.descriptors;
+      this.descriptors.users += 1;
+    } else this.descriptors.copyFrom(parent.descriptors);
+  }
+
+  get directory(): Entry {
+    return this.#paths.directory;
+  }
+
+  set directory(directory: Entry) {
+    this.#paths.directory = directory;
+  }
+
+  get umask(): number {
+    return this.#paths.umask;
+  }
+
+  set umask(umask: number) {
+    this.#paths.umask = umask;
   }
 
   /** The name of its program's file. */
@@ -122,6 +152,16 @@ export class Process {
     if (number < this.descriptorsMax) return this.descriptors.set(number, file, (flags & O.closeOnExec) !== 0);
     file.drop();
     throw new Refusal(E.MFILE);
+  }
+
+  /** Gives it descriptors and handlers of its own, so that its exec or its end leaves those of others alone. */
+  unshare(): void {
+    const shared = this.descriptors;
+    this.actions = new Map(this.actions);
+    if (shared.users === 1) return;
+    shared.users -= 1;
+    this.descriptors = new DescriptorTable();
+    this.descriptors.copyFrom(shared);
   }
 
   actionOf(signal: number): Action {

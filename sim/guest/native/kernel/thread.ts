@@ -24,6 +24,8 @@ export class Thread {
   /** The head of its list of robust mutexes, or 0. */
   robustListAt = 0;
   cpuNs = 0;
+  /** Another process has stopped it with ptrace(2). */
+  isHeld = false;
   /** It has no effect. */
   priority: Readonly<Record<"nice" | "policy" | "io", number>> = { nice: 0, policy: 0, io: 0 };
   readonly #onReady: (thread: Thread) => void;
@@ -43,6 +45,12 @@ export class Thread {
   get isOnAlternateStack(): boolean {
     const [stack, { stackAt }] = [this.alternateStack, this.tracee.registers];
     return stack !== undefined && stackAt > stack.at && stackAt <= stack.at + stack.sizeBytes;
+  }
+
+  /** Its tracer lets it go on. */
+  release(): void {
+    this.isHeld = false;
+    this.wake();
   }
 
   /** Its call then checks again whether it can end. */
