@@ -5,13 +5,19 @@ import { setting, store, type TransactionStep } from "faultline";
 import { Client, DatabaseError } from "pg";
 
 const level = setting("level", ["serializable", "repeatable-read", "read-committed"]);
-const hasStandby = setting("standby", ["no", "yes"]) === "yes";
+/** With "mixed", half of the transactions wait at their commit until the standby has applied them. */
+const standby = setting("standby", ["no", "yes", "mixed"]);
+const hasStandby = standby !== "no";
 /** The folder of the programs. Default: `PATH`, and then Debian's newest release. */
 const bin = setting("bin", "");
 
 /** A standby cannot run serializable transactions. PostgreSQL's repeatable read is snapshot isolation. */
 const standbyLevel = level === "serializable" ? "repeatable-read" : level;
-const weakest = hasStandby ? standbyLevel : level;
+/**
+ * A standby shows commits in the order of the log, and the primary in the order in which their sessions finish. This known
+ * long fork breaks snapshot isolation across the two nodes.
+ */
+const weakest = hasStandby ? "read-committed" : level;
 const promise = setting("promise", [
   weakest === "repeatable-read" ? "snapshot-isolation" : weakest,
   ...(["read-committed", "snapshot-isolation", "serializable", "strict-serializable"] as const),
@@ -41,6 +47,7 @@ const upsert =
 async function run(client: Client, steps: AsyncIterable<TransactionStep>): Promise<string[][]> {
   const reads: string[][] = [];
   await client.query("begin");
+  if (standby === "mixed" && Math.random() < 0.5) await client.query("set local synchronous_commit = remote_apply");
   for await (const step of steps) {
     if (step.op === "append") await client.query(upsert, [step.key, step.item]);
     else reads.push((await client.query("select items from lists where key = $1", [step.key])).rows[0]?.items ?? []);
@@ -74,6 +81,9 @@ export default store({
        data=$1/pg; shift 2
        # A power loss during a start can leave an empty lock file, which PostgreSQL expects its operator to remove.
        if [ -e "$data/postmaster.pid" ] && [ ! -s "$data/postmaster.pid" ]; then rm "$data/postmaster.pid"; fi
+       # From release 14 on, one syncfs can replace a sync of each file. Only the simulator's disk, at /data, obeys that call.
+       read -r release <"$data/PG_VERSION"
+       [ "$data" = /data/pg ] && [ "$release" -ge 14 ] && set -- "$@" --recovery_init_sync_method=syncfs
        exec $user postgres -D "$data" $memory "$@"`,
       ...[
         directory,
@@ -86,6 +96,9 @@ export default store({
         "",
       ],
       ...["--shared_buffers=8MB", "--deadlock_timeout=20ms", "--wal_retrieve_retry_interval=200ms"],
+      // Each start opens this many descriptors to find its limit.
+      "--max_files_per_process=64",
+      ...(standby === "mixed" ? ["--synchronous_standby_names=*", "--synchronous_commit=local"] : []),
       // A server notices only late that a client has gone behind a cut, and keeps its locks until then.
       "--idle_in_transaction_session_timeout=3s",
       `--default_transaction_isolation=${(id === 1 ? level : standbyLevel).replace("-", " ")}`,
@@ -101,6 +114,12 @@ export default store({
   close: (client) => client.end(),
   setUp: (client) => client.query("create table if not exists lists (key text primary key, items text[] not null)"),
   isLeader: async (client) => (await client.query("select pg_is_in_recovery() as standby")).rows[0]?.standby === false,
+
+  // A run is too short for the server's own checkpoints and vacuums.
+  operations: {
+    checkpoint: (client) => client.query("checkpoint"),
+    vacuum: (client, { id }) => id === 1 && client.query("vacuum (freeze) lists"),
+  },
 
   transact: (client, steps) =>
     run(client, steps).catch(async (error: unknown) => {
