@@ -13,6 +13,7 @@ const sockets: readonly Edit[] = [
     ["net/net_fake.go", "net/fd_fake.go", "net/fd_wasip1.go", "net/file_wasip1.go", "net/sockopt_fake.go"],
     "ignore",
   ),
+  ...constrain(["net/tcpsockopt_stub.go"], "ignore"),
   // The numbers of two options would be equal.
   { file: "syscall/net_fake.go", pattern: /^\tSO_ERROR$/m, replacement: "$& = 4" },
   { file: "net/sockoptip_stub.go", pattern: /syscall.ENOPROTOOPT/g, replacement: 'syscall.SimMissing("multicast")' },

@@ -52,6 +52,16 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, () => {
     expect(guest.run().at(-1)).toBe("off: false true");
   });
 
+  test("behind a cut, Go's default keep-alive gives up after 150 seconds", () => {
+    const [first, { network, ip, timeline }] = twoMachines();
+    network.listen(ip, { ip: 0, port: 80 });
+    const guest = start("reads with and without keep-alive", first);
+    guest.run("connected:");
+    network.link({ from: first.ip, to: ip }).block("cut");
+    guest.run("default: false false");
+    expect(Math.round(timeline.nowMs / 1_000)).toBe(150);
+  });
+
   test("a listener accepts at the addresses that it has bound", () => {
     expect(start("wildcards").run()).toEqual([
       "tcp :0 at 127.9.8.7: [127.0.0.1:P 127.9.8.7:P 127.0.0.1:P]",

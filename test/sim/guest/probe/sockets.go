@@ -175,6 +175,14 @@ func localSockets() {
 	io.WriteString(value(net.Dial("unix", "moved")), "x")
 	show("a listener follows its file", value(value(old.Accept()).Read(make([]byte, 9))))
 
+	home := value(os.Getwd())
+	must(os.Mkdir("elsewhere", 0o755))
+	must(os.Chdir("elsewhere"))
+	absolute := value(net.Listen("unix", home+"/absolute"))
+	must(os.Chdir(home))
+	show("an absolute name", value(os.Lstat("absolute")).Mode().Type(), errorOf(net.Dial("unix", "absolute")))
+	absolute.Close()
+
 	notified := value(net.ListenPacket("unixgram", "notify"))
 	sender := value(net.Dial("unixgram", "notify"))
 	io.WriteString(sender, "READY=1")

@@ -5,6 +5,7 @@ package net
 import (
 	"os"
 	"syscall"
+	"time"
 )
 
 func sysSocket(family, kind, _ int) (int, error) {
@@ -33,6 +34,30 @@ func setKeepAlive(fd *netFD, isOn bool) error {
 		value = 1
 	}
 	return syscall.SetsockoptInt(fd.pfd.Sysfd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, value)
+}
+
+func setNoDelay(*netFD, bool) error { return nil }
+
+func setKeepAliveIdle(fd *netFD, idle time.Duration) error {
+	return fd.simSetProbes(syscall.TCP_KEEPIDLE, int64(idle), int64(defaultTCPKeepAliveIdle), int64(time.Second))
+}
+
+func setKeepAliveInterval(fd *netFD, interval time.Duration) error {
+	return fd.simSetProbes(syscall.TCP_KEEPINTVL, int64(interval), int64(defaultTCPKeepAliveInterval), int64(time.Second))
+}
+
+func setKeepAliveCount(fd *netFD, count int) error {
+	return fd.simSetProbes(syscall.TCP_KEEPCNT, int64(count), defaultTCPKeepAliveCount, 1)
+}
+
+// A negative value keeps the option, and zero chooses Go's default. Like setKeepAlive, it neither allocates nor locks.
+func (fd *netFD) simSetProbes(option int, value, byDefault, unit int64) error {
+	if value < 0 {
+		return nil
+	} else if value == 0 {
+		value = byDefault
+	}
+	return syscall.SetsockoptInt(fd.pfd.Sysfd, syscall.SOL_TCP, option, int((value+unit-1)/unit))
 }
 
 func (fd *netFD) simSetOption(option, value int) error {

@@ -29,7 +29,11 @@ func simAddressOf(of Sockaddr, foreign Errno) (address simAddress, err error) {
 	case *SockaddrUnix:
 		name := of.Name
 		if simIsPath(name) {
-			name = joinPath(cwd, name)
+			start := cwd
+			if isAbs(name) {
+				start = "/"
+			}
+			name = joinPath(start, name)
 		}
 		address.port = simUnixNumber(name)
 	case *SockaddrInet4:
@@ -77,7 +81,7 @@ func (address simAddress) sockaddr() Sockaddr {
 // An abstract name has no file.
 func simIsPath(name string) bool { return name != "" && name[0] != '@' && name[0] != 0 }
 
-// The file outlives its process, as on Linux. It is a regular one here.
+// The file outlives its process, as on Linux. The host turns it into a socket.
 func simCreateSocketFile(name string) error {
 	if !simIsPath(name) {
 		return nil
