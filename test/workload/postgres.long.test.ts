@@ -51,6 +51,32 @@ describe.skipIf(reason)(`PostgreSQL${reason ? ` (${reason})` : ""}`, () => {
     expect([verdict, strict?.violations[0]?.levels?.breaks[0]]).toEqual(["holds", broken]);
   });
 
+  test("has a long fork while a commit waits for its standby", async () => {
+    const trial = await trialOf("postgres:level=repeatable-read,standby=mixed,promise=snapshot-isolation");
+    // In some round, only the append to x waits. The standby then shows x without y, and the primary y without x.
+    const roles = [{ home: 0, appendsTo: "x" }, { home: 1 }, { home: 0, appendsTo: "y" }, { home: 0 }];
+    const clients = roles.map(({ home, appendsTo }, position) => ({
+      client: position + 1,
+      home,
+      timeoutMs: 2_000,
+      failover: false,
+      calls: Array.from({ length: 20 }, (_, round) => {
+        const reads = ["x", "y"].map((key) => ({ op: "read", key: `${key}${round}` }) as const);
+        const steps =
+          appendsTo === undefined ? reads : [{ op: "append", key: `${appendsTo}${round}`, item: "a" } as const];
+        const operation = { op: "transact", level: "snapshot-isolation", steps } as const;
+        return { id: 1 + 4 * round + position, atMs: 100 + 1_000 * round + 100 * position, operation };
+      }),
+    }));
+    const { history } = await guestScope.run({
+      ...trial,
+      clients,
+      faults: [{ atMs: 0, fault: { fault: "delayLink", from: "n2", to: "n1", delayMs: 500 } }],
+      phases: { ...trial.phases, safetyMs: 20_000 },
+    });
+    expect(checkRun(history, { ...trial, checks: ["transactions"] })[0]?.violations[0]?.rule).toBe("long-fork");
+  });
+
   test("starts although a power loss has left an empty lock file", async () => {
     const example = join(import.meta.dirname, "../../chaos/drill/targets/store/examples/postgres.ts");
     const file = join(temporaryFolder(), "empty-lock.ts");
