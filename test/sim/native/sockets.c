@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/sem.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -182,6 +183,7 @@ static void requests(void) {
   SHOW(ioctl(fd, SIOCSIFMTU, &none));
   SHOW(ioctl(fd, SIOCGSTAMP_OLD, bytes));
   SHOW(ioctl(fd, 0x89d0, &none));
+  SHOW(ioctl(fd, FIOSETOWN, &(int){getpid()}) ?: ioctl(fd, SIOCGPGRP, settings) ?: settings[0] == getpid());
   SHOW(ask(RTM_GETLINK, 0, 1));
   SHOW(ask(RTM_GETLINK, 0, 1 << 30));
   SHOW(ask(RTM_SETLINK, 0, 1 << 30));
@@ -267,11 +269,18 @@ static void multicast(void) {
   SHOW(read(second, bytes, 9));
 }
 
+static int wait_for_semaphore(void) {
+  int id = semget(IPC_PRIVATE, 1, 0600), result = semop(id, &(struct sembuf){0, -1}, 1);
+  semctl(id, 0, IPC_RMID);
+  return result;
+}
+
 static int wait_in(int call) {
   sigset_t none = {};
   if (call == 0) return epoll_wait(epoll_create1(0), (void *)bytes, 1, -1);
   if (call == 1) return sigwaitinfo(&none, 0);
   if (call == 2) return poll(0, 0, 50);
+  if (call == 3) return wait_for_semaphore();
   connect_pair(0);
   setsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){1000}, sizeof(struct timeval));
   return read(client, bytes, 1);
@@ -279,7 +288,7 @@ static int wait_in(int call) {
 
 /* Stops a child again and again, until its call has returned. */
 static void stops(void) {
-  for (int call = 0; call < 4; call++) {
+  for (int call = 0; call < 5; call++) {
     int child = fork(), status;
     if (child == 0) SHOW(wait_in(call)), _exit(0);
     do {

@@ -1,7 +1,9 @@
 /*
  * The requests of ioctl(2) that only a socket answers. Source: socket(7), tcp(7) and netdevice(7).
  */
+
 import type { Caller } from "../kernel/caller.ts";
+import { ownerOf, setOwner } from "../kernel/io-signals.ts";
 import { get64, ints } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { describeInterface, interfaceList, isAboutInterface, requestBytes } from "../sockets/interfaces.ts";
@@ -34,12 +36,13 @@ export function socketIoctl(caller: Caller, socket: SocketFile, request: number,
   switch (request) {
     case requests.unacknowledgedBytes:
     case requests.unsentBytes:
+      return caller.write(at, ints(0));
     case requests.getOwner:
     case requests.getGroup:
-      return caller.write(at, ints(0));
+      return caller.write(at, ints(ownerOf(socket)));
     case requests.setOwner:
     case requests.setGroup:
-      return 0;
+      return setOwner(caller.kernel, socket, caller.read(at, 4).readInt32LE());
     case requests.atUrgentMark:
       return caller.write(at, ints(Number(socket.isAtUrgentMark)));
     case requests.lastArrival:

@@ -215,7 +215,7 @@ function* operate(caller: Caller, id: number, at: number, count: number, deadlin
     return 0;
   };
   try {
-    return yield* until(caller, set, attempt, { deadline });
+    return yield* until(caller, set, attempt, { deadline, failsAfterStop: true });
   } finally {
     blockers.delete(thread);
   }
