@@ -48,6 +48,8 @@ int main(int count, char **words) {
   SHAPE(ticket, while (!UNDER(lock_ticket(), served_ticket++)) rounds++)
   SHAPE(backoff, for (int pauses = 1; !done; rounds++) { for (int i = 0; i < pauses; i++) _mm_pause(); if (pauses < 16) pauses *= 2; })
   SHAPE(threshold, int spins = 0; while (!done) if (++spins > 100) _mm_pause(); rounds = spins)
+  SHAPE(checked, int spins = 0; while (!done) if (__builtin_add_overflow(spins, 1, &spins)) abort(); rounds = spins)
+  SHAPE(copied, volatile long last; for (unsigned spins = 0; !done; spins++) last = spins; rounds = last)
   SHAPE(queues, while (!queues[rounds % 4]) rounds++)
   SHAPE(allocation, for (; !done; rounds++) { void *volatile block = malloc(40); free(block); })
 

@@ -17,6 +17,8 @@ describe.for(["-O0", "-O2"])("a loop that is compiled with %s", (level) => {
     "ticket",
     "backoff",
     "threshold",
+    "copied",
+    "checked",
     "queues",
     "allocation",
   ])("lets the other thread run, and counts the same rounds in each run: %s", (shape) => {

@@ -28,27 +28,33 @@ const skippedRounds = 2n ** 40n;
  * Returns the counters with the values at which all runs go on, or undefined if the loop may end by itself.
  * All that the loop derives from them is right again after one further round.
  */
-export function settledCounters(round: Round): readonly Counter[] | undefined {
+export const settledCounters = (round: Round): readonly Counter[] | undefined =>
+  // The second attempt is for code that checks each addition, such as a debug build of Rust.
+  settle(round, false) ?? settle(round, true);
+
+function settle(round: Round, excludesOverflow: boolean): readonly Counter[] | undefined {
   const { before, after, places } = round;
-  const changed = [...after.keys()].filter((at) => before.get(at) !== after.get(at));
+  const varying = new Set([...after.keys()].filter((at) => before.get(at) !== after.get(at)));
+  const flowThrough = (counters: readonly Counter[]): DataFlow => {
+    const flow = new DataFlow(excludesOverflow);
+    for (const at of varying) flow.trends.set(at, "unknown");
+    for (const counter of counters) flow.set(counter, trendsOfCounter(counter.step, counter.sizeBytes));
+    for (const each of round.executed) flow.follow(each);
+    return flow;
+  };
   const widestFirst = places.filter(isInteger).sort((a, b) => b.sizeBytes - a.sizeBytes || a.at - b.at);
-  // The first pass takes each changed integer for a counter, and shows which of them are.
-  const guesses = apart(widestFirst.flatMap((place) => counterAt(place, round)));
-  const trial = flowThrough(round, guesses, changed);
-  const counters = guesses.flatMap(({ at, sizeBytes: widest }) =>
-    [8, 4, 2, 1]
-      .flatMap((sizeBytes) => (sizeBytes <= widest ? counterAt({ at, sizeBytes }, round) : []))
-      .filter((counter) => trial.stepOf(counter) === counter.step)
-      .slice(0, 1),
-  );
-  // The second pass is the induction: what it assumes before a round must be true after it.
-  const varying = new Set([...changed, ...trial.trends.keys()]);
-  const flow = flowThrough(round, counters, varying);
-  const repeats =
-    flow.keepsPath &&
-    counters.every((counter) => flow.stepOf(counter) === counter.step) &&
-    [...flow.trends].every(([at, trend]) => trend !== "unknown" && varying.has(at));
-  if (!repeats) return undefined;
+  // Each pass assumes trends before a round, and weakens those that are not true after it. The last pass is the induction.
+  let counters = apart(widestFirst.flatMap((place) => counterAt(place, round)));
+  let flow = flowThrough(counters);
+  const holds = (counter: Counter): boolean => flow.stepOf(counter) === counter.step;
+  while (!counters.every(holds) || [...flow.trends.keys()].some((at) => !varying.has(at))) {
+    // Weaker assumptions cannot repair that.
+    if (counters.length === 0 && !flow.keepsPath) return undefined;
+    counters = counters.flatMap((counter) => lowerPartsOf(counter, round).find(holds) ?? []);
+    for (const at of flow.trends.keys()) varying.add(at);
+    flow = flowThrough(counters);
+  }
+  if (!flow.keepsPath || [...flow.trends.values()].includes("unknown")) return undefined;
   const rounds = roundsToSkip(counters);
   if (flow.passedLimits.some(({ bits, value, step, limit }) => BigInt.asIntN(bits, value + rounds * step) <= limit))
     return undefined;
@@ -62,19 +68,15 @@ function counterAt(place: Place, { before, after }: Round): Counter[] {
   return step === 0n ? [] : [{ ...place, value: valueIn(after), step }];
 }
 
+/** The counter itself comes first. A narrow counter is often copied as a part of a wider integer. */
+const lowerPartsOf = ({ at, sizeBytes: widest }: Counter, round: Round): Counter[] =>
+  [8, 4, 2, 1].flatMap((sizeBytes) => (sizeBytes <= widest ? counterAt({ at, sizeBytes }, round) : []));
+
 /** Drops each counter that overlaps an earlier one. */
 const apart = (counters: readonly Counter[]): Counter[] =>
   counters.filter(
     (it) => it === counters.find(({ at, sizeBytes }) => at < it.at + it.sizeBytes && it.at < at + sizeBytes),
   );
-
-function flowThrough({ executed }: Round, counters: readonly Counter[], varying: Iterable<number>): DataFlow {
-  const flow = new DataFlow();
-  for (const at of varying) flow.trends.set(at, "unknown");
-  for (const counter of counters) flow.set(counter, trendsOfCounter(counter.step, counter.sizeBytes));
-  for (const each of executed) flow.follow(each);
-  return flow;
-}
 
 /** The rounds after which a counter has the same value again. */
 const periodOf = ({ sizeBytes, step }: Counter): bigint => 2n ** BigInt(8 * sizeBytes) / (step & -step);

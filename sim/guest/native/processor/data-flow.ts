@@ -11,7 +11,7 @@ import { bytesIn, flagPlaces, type Place } from "./places.ts";
  */
 export type Trend = { readonly position: number; readonly step: bigint } | "derived" | "unknown";
 
-/** An instruction of a round. A comparison also has the values of its operands. */
+/** An instruction of a round. A comparison and an addition also have the values of its operands. */
 export interface Executed extends Effect {
   readonly values: readonly bigint[];
 }
@@ -47,6 +47,12 @@ export class DataFlow {
   readonly passedLimits: PassedLimit[] = [];
   /** The next round executes the same instructions on the same addresses. */
   keepsPath = true;
+  readonly #excludesOverflow: boolean;
+
+  /** @param excludesOverflow each counter must stay positive, so that checks for its overflow never fire */
+  constructor(excludesOverflow: boolean) {
+    this.#excludesOverflow = excludesOverflow;
+  }
 
   set({ at }: Place, trends: Trends): void {
     for (const [offset, trend] of trends.entries()) {
@@ -90,7 +96,7 @@ export class DataFlow {
     if (operation === "exchange" && typeof second === "object")
       return { operands: [this.#of(second), this.#of(first)] };
     const { sizeBytes } = first;
-    if (operation === "add") return this.#sumOf(operands, sizeBytes, joined);
+    if (operation === "add" && !this.#excludesOverflow) return this.#sumOf(operands, sizeBytes, joined);
     if (operation === "address") return this.#sumOf(operands.slice(1), sizeBytes, joined);
     const steps = this.#stepsOf(operands, sizeBytes);
     if (steps === undefined) return undefined;
@@ -98,7 +104,18 @@ export class DataFlow {
     const growing = (...all: bigint[]): Results => ({ operands: all.map((step) => trendsOfCounter(step, sizeBytes)) });
     const { OF, SF, ZF, CF } = iced().RflagsBits;
     const steadyOrder: Results = { operands: [], steadyFlags: OF | SF | ZF | CF };
+    const staysPositive = (): boolean =>
+      this.#excludesOverflow &&
+      values.every(
+        (value, at) => steps[at] === 0n || this.#notePassedLimit(8 * sizeBytes, [left || right, 0n], [value, 1n]),
+      );
     switch (operation) {
+      case "add":
+        // A narrower counter can really reach zero, and so end its loop.
+        return {
+          ...growing(left + right),
+          steadyFlags: staysPositive() ? OF | CF | (sizeBytes === 8 ? SF | ZF : 0) : 0,
+        };
       case "subtract":
         return growing(left - right);
       case "exchangeAdd":
@@ -106,11 +123,12 @@ export class DataFlow {
       case "compareExchange":
         return steps.every((step) => step === left) ? { ...growing(...steps), steadyFlags: ZF } : undefined;
       case "compare":
-        if (left === right) return { operands: [], steadyFlags: ZF };
+        if (left === right) return staysPositive() ? steadyOrder : { operands: [], steadyFlags: ZF };
         return this.#notePassedLimit(8 * sizeBytes, steps, values) ? steadyOrder : undefined;
       case "mask":
         return typeof second === "bigint" && second < (left & -left) ? steadyOrder : undefined;
       default:
+        // Every other operation derives its results from all that it reads.
         return undefined;
     }
   }
@@ -135,6 +153,8 @@ export class DataFlow {
     const [limit, value, step] = [values[ofLimit], values[1 - ofLimit], steps[1 - ofLimit]];
     // A narrow counter soon wraps around, and passes its limit again.
     if (limit === undefined || value === undefined || step === undefined || bits < 32) return false;
+    // Such a loop passes through all values, and then ends.
+    if (bits === 32 && limit === 0n) return false;
     if (BigInt.asIntN(bits, step) < 0n || BigInt.asIntN(bits, value) <= limit) return false;
     this.passedLimits.push({ bits, value, step, limit });
     return true;

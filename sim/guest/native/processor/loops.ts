@@ -123,8 +123,8 @@ function* findLoop(tracee: Tracee, effects: Effects, steps: number): Stepping<Lo
   ];
   const executed = yield* record(length, () => {
     const effect = effects.next();
-    const compared = effect.operation === "compare" ? effect.operands : [];
-    const values = compared.map((it) => (typeof it === "bigint" ? it : readInteger(tracee, it)));
+    const inputs = effect.operation === "compare" || effect.operation === "add" ? effect.operands : [];
+    const values = inputs.map((it) => (typeof it === "bigint" ? it : readInteger(tracee, it)));
     return { ...effect, values, path: pathOf(tracee, effect) };
   });
   const isRound =

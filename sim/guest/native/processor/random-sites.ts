@@ -47,10 +47,12 @@ function search(path: string): readonly RandomSite[] {
       const offset = likelyStartOf(opcodeOffset, read);
       if (offset === undefined) return [];
       const around = functionAround(offset, segment, frames);
-      const certain =
-        around && instructionsOf(read(around.offset, around.sizeBytes), around.offset).find(covering(opcodeOffset));
-      if (certain === undefined) return { offset, opcodeOffset, isCertain: false };
-      return certain.isRandom ? { offset: certain.offset, opcodeOffset, isCertain: true } : [];
+      if (around === undefined) return { offset, opcodeOffset, isCertain: false };
+      const code = read(around.offset, around.sizeBytes);
+      const reached = instructionsOf(code, around.offset).find(covering(opcodeOffset));
+      // Only a table leads to the cases of a switch, and to the handlers of exceptions.
+      const found = reached ?? sweep(code, around.offset).find(covering(opcodeOffset));
+      return found?.isRandom ? { offset: found.offset, opcodeOffset, isCertain: found === reached } : [];
     });
   try {
     return tables.loadedSegments.filter(({ flags }) => flags & executable).flatMap(sitesIn);
