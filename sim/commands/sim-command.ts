@@ -82,9 +82,10 @@ export function run(argv: readonly string[]): Promise<number> {
       ).choices(guestKinds),
     )
     .addOption(
-      new Option("--file-system <kind>", "on another server: which sync makes a name durable (default: ext4)").choices(
-        fileSystemKinds,
-      ),
+      new Option(
+        "--file-system <kind>",
+        "on another server: which sync makes a name durable (default: ext4; for faultline-native, posix)",
+      ).choices(fileSystemKinds),
     )
     .option(
       "--drills <n>",

@@ -19,8 +19,8 @@ import { defaultJobs } from "../../../sim/campaign/default-jobs.ts";
 import { scenarioScope, scopes } from "../../../sim/scopes.ts";
 import { exploreExhaustively, noSeeds, searchSeeds, writeBugReport } from "./bug-search.ts";
 import { type BugReport, markdownOf } from "./bugs-report.ts";
-import { drillBugs } from "./drilled-bugs.ts";
 import { bugsNamed, searchEach } from "./each-bug.ts";
+import { searchMemberBugs } from "./member-bugs.ts";
 import { type PlantedBug, readBugs, readMemberBugs } from "./planted-bugs.ts";
 import type { SearchOrder } from "./search-process.ts";
 
@@ -32,7 +32,9 @@ interface Flags {
   readonly seed: number;
   readonly unguided?: true;
   readonly jobs?: number;
-  readonly by?: "seeds" | "exhaustive" | "drills";
+  readonly by?: "seeds" | "exhaustive" | "drills" | "native";
+  readonly searchRuns?: number;
+  readonly topics?: readonly string[];
   readonly withoutInvariants?: true;
   readonly out?: string;
   readonly report?: string;
@@ -68,8 +70,14 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       new Option(
         "--by <search>",
-        "one kind of search (default: seeds and exhaustive); drills: the bugs of the real member",
-      ).choices(["seeds", "exhaustive", "drills"]),
+        "one kind of search (default: seeds and exhaustive); drills and native: the bugs of the real member, on real processes and in the simulator",
+      ).choices(["seeds", "exhaustive", "drills", "native"]),
+    )
+    .addOption(flag("--search-runs", "for each bug of the real member, in place of --budget-s"))
+    .option(
+      "--topics <names>",
+      "for the bugs of the real member: run only these scenarios, separated by commas",
+      (text) => text.split(","),
     )
     .addOption(flag("--without-invariants", "implies --by seeds"))
     .addOption(flag("--out", "it gets bugs.md"))
@@ -83,10 +91,13 @@ export function run(argv: readonly string[]): Promise<number> {
 }
 
 async function search(names: readonly string[], given: Flags, argv: readonly string[]): Promise<number> {
-  if (given.by === "drills" || readMemberBugs().some(({ name }) => names.includes(name))) {
-    checkDrilled(given);
-    return drillBugs(names, given);
+  if (given.by === "drills" || given.by === "native" || readMemberBugs().some(({ name }) => names.includes(name))) {
+    checkMemberSearch(given);
+    return searchMemberBugs(names, given);
   }
+  const ofMember = given.searchRuns === undefined ? given.topics && "--topics" : "--search-runs";
+  if (ofMember !== undefined)
+    throw new UsageError(`${ofMember} applies to the bugs of the real member: add --by native, or leave it out`);
   const bugs = bugsNamed(
     names,
     readBugs().filter(({ isSimulated }) => isSimulated),
@@ -116,9 +127,9 @@ async function search(names: readonly string[], given: Flags, argv: readonly str
   return reports.every(({ found }) => found) ? exitCodes.passed : exitCodes.failed;
 }
 
-function checkDrilled({ by = "drills", budgetCpuS, scope, unguided, withoutInvariants, report }: Flags): void {
+function checkMemberSearch({ by = "drills", budgetCpuS, scope, unguided, withoutInvariants, report }: Flags): void {
   const ofSimulator = {
-    [`--by ${by}`]: by === "drills" ? undefined : by,
+    [`--by ${by}`]: by === "drills" || by === "native" ? undefined : by,
     "--budget-cpu-s": budgetCpuS,
     "--scope": scope,
     "--unguided": unguided,
@@ -127,7 +138,9 @@ function checkDrilled({ by = "drills", budgetCpuS, scope, unguided, withoutInvar
   };
   const [given] = Object.entries(ofSimulator).find(([, value]) => value !== undefined) ?? [];
   if (given !== undefined)
-    throw new UsageError(`${given} applies to the simulator, but these bugs need drills: leave it out`);
+    throw new UsageError(
+      `${given} applies to the simulator of the core, but these bugs are in the real member: leave it out`,
+    );
 }
 
 function checkCombination(bugs: readonly PlantedBug[], { withoutInvariants, by, scope = scenarioScope }: Flags): void {

@@ -2,30 +2,12 @@
  * Searches for one planted bug of the real member: `faultline drill --search-s` runs with members that have the bug, until
  * its first finding. The plan of that finding then runs without the bug, because the finding could be a false alarm.
  */
-import { type ChildProcessByStdio, spawn } from "node:child_process";
-import { once } from "node:events";
+
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import type { Readable } from "node:stream";
-import { text } from "node:stream/consumers";
 import type { RunSummary } from "../../../scenarios/run.ts";
-import { cleaningUp } from "./clean-ups.ts";
+import { argumentsOf, endOf, type MemberSearch, type SearchedBug, startCommand } from "./member-command.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
-
-export interface DrilledBug {
-  readonly bug: string;
-  readonly found: boolean;
-  /** Time until the end of the failed run, or of the search. */
-  readonly seconds: number;
-  readonly runs: number;
-  /** Runs without a verdict, for example on a busy machine. */
-  readonly undecided: number;
-  /** The first finding, with its scenario and run directory; null if there is none. */
-  readonly cause: string | null;
-  readonly scenario: string | null;
-  readonly run: string | null;
-}
 
 /** The part of search.json that is used here. */
 interface SearchSummary {
@@ -44,18 +26,14 @@ interface SearchSummary {
  * @param member the script of a member that has the bug
  * @throws Error when the search ends without a result, or when its finding does not need the bug
  */
-export async function searchByDrills(
-  bug: PlantedBug,
-  member: string,
-  order: { readonly budgetS: number; readonly seed: number },
-): Promise<DrilledBug> {
+export async function searchByDrills(bug: PlantedBug, member: string, order: MemberSearch): Promise<SearchedBug> {
   const out = join(checkout, "reports", "out", `bug-${bug.name}`);
   const summaryPath = join(out, "search.json");
   const causesPath = join(out, "causes");
   rmSync(out, { recursive: true, force: true });
   mkdirSync(causesPath, { recursive: true });
-  const flags = [`--search-s=${order.budgetS}`, `--seed=${order.seed}`, "--shrink-s=0", `--excuse=${causesPath}`];
-  const search = startDrill([...flags, `--out=${out}`], member);
+  const flags = [...argumentsOf(order), "--shrink-s=0", `--excuse=${causesPath}`];
+  const search = startCommand(["drill", ...flags, `--out=${out}`], member);
   // The search stores each new cause at once, in a directory of its own.
   const watcher = watch(causesPath, () => {
     if (!search.killed && readdirSync(causesPath, { withFileTypes: true }).some((entry) => entry.isDirectory()))
@@ -65,7 +43,8 @@ export async function searchByDrills(
   if (!existsSync(summaryPath)) throw new Error(`the search ends with exit code ${search.exitCode}: ${lastLine}`);
   const { seconds, runs, undecided, causes }: SearchSummary = JSON.parse(readFileSync(summaryPath, "utf8"));
   const [first] = causes;
-  if (first === undefined && seconds < order.budgetS) throw new Error(`the search was interrupted after ${seconds} s`);
+  const isComplete = order.searchRuns === undefined ? seconds >= order.budgetS : runs >= order.searchRuns;
+  if (first === undefined && !isComplete) throw new Error(`the search was interrupted after ${seconds} s`);
   if (first !== undefined) await requireNeedsBug(first, join(out, "without-bug"));
   return {
     bug: bug.name,
@@ -85,7 +64,7 @@ const controlRunsMax = 3;
 async function requireNeedsBug({ cause, run }: SearchSummary["causes"][number], out: string): Promise<void> {
   for (let attempt = 1; attempt <= controlRunsMax; attempt++) {
     const { output, lastLine } = await endOf(
-      startDrill([`--plan=${join(run, "plan.json")}`, `--out=${out}`, "--json"]),
+      startCommand(["drill", `--plan=${join(run, "plan.json")}`, `--out=${out}`, "--json"]),
     );
     if (output === "") throw new Error(`the run without the bug has no result: ${lastLine}`);
     const { verdict }: RunSummary = JSON.parse(output);
@@ -94,36 +73,3 @@ async function requireNeedsBug({ cause, run }: SearchSummary["causes"][number], 
   }
   throw new Error(`the plan of "${cause}" has no verdict without the bug; see ${out}`);
 }
-
-type Drill = ChildProcessByStdio<null, Readable, Readable>;
-
-/** @param member absent: the member without a bug */
-const startDrill = (flags: readonly string[], member?: string): Drill =>
-  spawn(process.execPath, [join(checkout, "dist", "faultline.js"), "drill", ...flags], {
-    env: { ...process.env, FAULTLINE_MEMBER: member },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-
-async function endOf(drill: Drill): Promise<{ readonly output: string; readonly lastLine: string }> {
-  const [ended, output] = [once(drill, "close"), text(drill.stdout)];
-  // A signal to this process alone would leave the drill running until the end of its budget.
-  const end = (): void => void drill.kill("SIGTERM");
-  return cleaningUp(end, async () => {
-    let lastLine = "";
-    for await (const line of createInterface({ input: drill.stderr })) lastLine = line;
-    await ended;
-    return { output: await output, lastLine };
-  });
-}
-
-/** The results as a Markdown table. */
-export const tableOfDrilledBugs = (results: readonly DrilledBug[]): string =>
-  [
-    "| bug | seconds | runs | scenario | first finding |",
-    "|---|--:|--:|---|---|",
-    ...results.map(
-      ({ bug, seconds, runs, scenario, cause }) =>
-        `| \`${bug}\` | ${seconds} | ${runs} | ${scenario ?? "–"} | ${cause?.replaceAll("|", "\\|") ?? "**none**"} |`,
-    ),
-    "",
-  ].join("\n");

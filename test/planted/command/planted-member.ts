@@ -11,11 +11,14 @@ import { commonOptions, plantingPlugin } from "./bundle.ts";
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 import { PlantedCopy } from "./planted-copy.ts";
 
+/** A simulated member finds only the packages with native libraries, and its plans need jose for signed tokens. */
 const otherPackages: Plugin = {
   name: "other-packages",
   setup: ({ onResolve }) =>
     onResolve({ filter: /^[^./]/ }, ({ path, importer }) =>
-      bundledPackages.test(path) || importer.includes("node_modules") ? undefined : { external: true },
+      bundledPackages.test(path) || path === "jose" || importer.includes("node_modules")
+        ? undefined
+        : { external: true },
     ),
 };
 
@@ -38,7 +41,9 @@ async function bundleMember(program: string, bug: PlantedBug): Promise<void> {
     ...bundleForm,
     entryPoints: [join(checkout, "chaos/etcd.ts")],
     outfile: bundlePath("etcd", folder),
-    define: { "import.meta": JSON.stringify({ url: pathToFileURL(program), dirname: folder }) },
+    // The simulator shows the bundle in another folder, so it must not contain its own.
+    banner: { js: `${bundleForm.banner.js} const bundleMeta = { url: __dirname + "/etcd.cjs", dirname: __dirname };` },
+    define: { "import.meta": "bundleMeta" },
     plugins: [otherPackages, plantingPlugin(bug)],
   });
   writeBytecode("etcd", folder);

@@ -38,7 +38,12 @@ export function withBuilds(plan: Plan, builds: readonly Build[]): Plan {
   const turns = plan.faults.some(({ fault }) => fault.fault === "changeRelease") ? 1 : builds.length;
   const membersOf = (turn: number): string[] =>
     plan.members.filter((_, position) => position % turns === turn).map(({ name }) => name);
-  return { ...plan, builds: builds.map((build, turn) => ({ ...build, members: membersOf(turn) })) };
+  // As in a drill, Faultline's member must sync each of its directories itself.
+  return {
+    ...(areOwn(builds) && { fileSystem: "posix" }),
+    ...plan,
+    builds: builds.map((build, turn) => ({ ...build, members: membersOf(turn) })),
+  };
 }
 
 /** A member that no build names runs the first. */

@@ -48,10 +48,10 @@ export class EtcdProgram {
     return step.value;
   }
 
-  /** The flag comes last. If it lacks its value, it would take `--version` as that, and a server would run forever. */
+  /** A flag that lacks its value takes the first `--version` as that. Without the second, a server would run forever. */
   #accepts(flag: string): boolean {
     const [name = flag] = flag.split("=");
-    const answer = this.#hasFlag.get(name) ?? showsKnownFlag(this.launcher.outputOf(["--version", flag]));
+    const answer = this.#hasFlag.get(name) ?? showsKnownFlag(this.launcher.outputOf([flag, "--version", "--version"]));
     this.#hasFlag.set(name, answer);
     return answer;
   }

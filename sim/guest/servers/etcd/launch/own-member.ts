@@ -32,13 +32,11 @@ const distFiles = [
 /** These have native libraries, so no bundle contains them. */
 const outsidePackages = ["lmdb", "koffi", "@node-rs/bcrypt", "@node-rs/crc32"];
 
-const nodeWords = [process.execPath];
-
 /** The names of the files in the cache. */
 const keptNamesOf = (hash: string) => ({
   manifest: "member-package.json",
   bundle: `member-${hash}.cjs`,
-  bytecode: `member-${hash}-${hashOf(JSON.stringify([nodeWords, process.versions]))}.bytecode`,
+  bytecode: `member-${hash}-${hashOf(JSON.stringify([process.execPath, process.versions]))}.bytecode`,
 });
 
 /** Puts a bundle of the member into the cache, and returns its hash. @throws BuildError */
@@ -54,7 +52,7 @@ export function installMember(code: string): string {
 
 /** The command that starts the installed member with this hash. @throws BuildError if the cache has lost it */
 export const memberCommandOf = (hash: string): NativeCommand => ({
-  words: [...nodeWords, `${root}/dist/${mainFile}`],
+  words: [process.execPath, `${root}/dist/${mainFile}`],
   shown: new Map([
     ...sourcesOf(hash),
     [bytecodePath("etcd", shownBundles), existingPathOf(keptNamesOf(hash).bytecode)],
@@ -118,7 +116,7 @@ function bytecodeOf(hash: string): Uint8Array {
   }
   const script = `import("${root}/dist/${loaderFile}").then(({ writeBytecode }) => writeBytecode("etcd"))`;
   const { exitCode, lines } = runBriefly(
-    { words: nodeWords, shown: new Map(sourcesOf(hash)) },
+    { words: [process.execPath], shown: new Map(sourcesOf(hash)) },
     ["-e", script],
     machine,
   );
