@@ -131,6 +131,8 @@ export class LeaderTasks {
 
   #compact(nowMs: number): void {
     const { raft, machine, outbox } = this.#options;
+    // After a pause or during a transfer, the proposal would be lost, and the next check may be minutes away.
+    if (raft.holdsProposals) return;
     const { currentRevision, compactRevision } = machine.store;
     const leads = raft.role === "leader";
     const wanted = this.#autoCompaction.tick({ nowMs, leads, currentRevision, compactRevision });
