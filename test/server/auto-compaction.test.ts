@@ -112,6 +112,15 @@ test("an automatic compaction reaches every member through the log and refuses r
   expect(events).toEqual([{ type: "autoCompaction", revision: 16, retention: { mode: "revision", revisions: 5 } }]);
 });
 
+test("a compaction that becomes due during a pause of the leader does not wait for the next check", () => {
+  const cluster = new TestCluster({ size: 3, config: { autoCompactionRevisions: 5, autoCompactionCheckMs: 60_000 } });
+  cluster.elect();
+  for (let round = 1; round <= 20; round++) accepted(cluster.call(cluster.leader, putOf("k", `${round}`)));
+  cluster.nowMs += 60_000;
+  cluster.pass(1_000);
+  expect(cluster.members.map((each) => each.running.compactRevision)).toEqual([16, 16, 16]);
+});
+
 test("a compaction runs at most one step per tick and pauses between steps as configured", () => {
   const ticksFor = (compactionPauseMs: number): number => {
     const cluster = new TestCluster({ size: 1, config: { compactionEntriesPerTickMax: 10, compactionPauseMs } });

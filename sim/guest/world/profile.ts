@@ -33,8 +33,15 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
 });
 
 export const etcdProfile = profileWith("flags", "users", "exercises");
-/** Faultline's member has further settings and exercises. */
-export const ownMemberProfile = profileWith("flags", "users", "exercises", "ownMember");
+/**
+ * Faultline's member has further settings and exercises. Each start of Node costs most of a CPU second, and some topics
+ * restart members several times a second, so its topics are short.
+ */
+export const ownMemberProfile: WorldProfile = {
+  world: "real",
+  pace: { ...etcdProfile.pace, topicMsMax: 3_500 },
+  abilities: new Set([...etcdProfile.abilities, "ownMember"]),
+};
 
 /** Returns undefined if this world can make the fault. */
 export function whyNotSimulated(fault: Fault, isOwnMember = false): string | undefined {
