@@ -37,7 +37,7 @@ export class Volume {
   constructor(disk: Disk, device: number) {
     this.disk = disk;
     this.device = device;
-    this.copies = new MappedCopies(disk);
+    this.copies = new MappedCopies(disk, { isInMemory: device !== diskDevice });
     this.#reportedFailures = disk.failedSyncs;
   }
 

@@ -24,9 +24,11 @@ const window = Buffer.alloc(64 * pageBytes);
 /** Follows the disk from its creation until `close`. */
 export class MappedCopies implements MappedFiles {
   readonly #disk: Disk;
+  readonly #isInMemory: boolean;
   readonly #copies = new Map<FileNode, Copy>();
 
-  constructor(disk: Disk) {
+  constructor(disk: Disk, { isInMemory }: { readonly isInMemory: boolean }) {
+    this.#isInMemory = isInMemory;
     this.#disk = disk;
     disk.mappings = this;
   }
@@ -84,7 +86,10 @@ export class MappedCopies implements MappedFiles {
     const copy = this.#copies.get(file);
     if (copy === undefined) return;
     this.#remove(file, copy);
-    this.#disk.tree.discard(file);
+    const { tree } = this.#disk;
+    tree.discard(file);
+    // The tree waits for a sync of the removal, which no guest makes for a file in memory.
+    if (this.#isInMemory) tree.beginSync(tree.root)();
   }
 
   /** Call it when no process is left. */
