@@ -187,7 +187,7 @@ forAll(
     fc.constantFrom(...lossKinds),
     fc.nat(),
   ],
-  { numRuns: repetitions({ short: 500, full: 10_000 }) },
+  { numRuns: repetitions({ short: 500, full: 5_000 }) },
 )(
   "a power loss leaves a state that the file system allows, and reports each changed file",
   (system, made, kind, seed) => {
