@@ -214,12 +214,11 @@ test("no connection leaves the simulated network, and TLS is named as unsupporte
   expect(noted).toContain("uses TLS, whose random numbers no seed reaches");
 });
 
-test("asynchronous calls to real files end in their order, before any timer", async () => {
+test("asynchronous calls to real files end in their order, and take no virtual time", async () => {
   const { filename, dirname } = import.meta;
   const [content, statOf] = [readFileSync(filename, "utf8"), promisify(stat)];
-  const { value, noted } = await simulated({ emit: () => undefined }, async () => {
+  const { value, noted, nowMs } = await simulated({ emit: () => undefined }, async () => {
     const seen: unknown[] = [];
-    setTimeout(() => seen.push("timer"), 1);
     await Promise.all([
       statOf(filename).then((status) => seen.push(status.isFile())),
       statOf(dirname).then((status) => seen.push(status.isFile())),
@@ -228,7 +227,7 @@ test("asynchronous calls to real files end in their order, before any timer", as
     const texts = [await readFile(filename, "utf8"), (await createReadStream(filename, "utf8").toArray()).join("")];
     return [...seen, ...texts];
   });
-  expect([value, noted]).toEqual([[true, false, "ENOENT", content, content], []]);
+  expect([value, noted, nowMs]).toEqual([[true, false, "ENOENT", content, content], [], 0]);
 });
 
 test("opendir is reported, because it ends in real time", async () => {

@@ -2,13 +2,13 @@
  * UDP of a native guest, on the sockets of its machine. Source: udp(7), ip(7) and ipv6(7).
  */
 
+import { firstWallUs } from "../../machine/clock.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { type Address, anyIp, isLoopback, isMulticast, loopback, loopback6 } from "../../machine/net/addresses.ts";
 import { DatagramSocket } from "../../machine/net/datagram-socket.ts";
 import { options } from "../../machine/net/guest-socket.ts";
 import { ready } from "../files/open-file.ts";
-import { firstWallSeconds, timeBytes } from "../kernel/time.ts";
-import { ints, noBytes, padded } from "../linux/bytes.ts";
+import { ints, longs, noBytes, padded } from "../linux/bytes.ts";
 import { countOf, E, resultOf } from "../linux/errors.ts";
 import { addressBytes, familyOnMachine, InternetSocket } from "./internet.ts";
 import { type Control, family, type Message, type SocketKind, shut } from "./socket-file.ts";
@@ -91,12 +91,15 @@ export class UdpSocket extends InternetSocket<DatagramSocket> {
     if (this.kind.isLenient) return [];
     const { clock, ip: own } = this.machine;
     const [index, local] = isLoopback(to.ip) ? [1, to.ip] : [2, own];
+    const seconds = Math.floor(clock.wallNs / 1e9);
+    const now = (unitNs: number) =>
+      longs(firstWallUs / 1e6 + seconds, Math.floor((clock.wallNs - seconds * 1e9) / unitNs));
     const controls: Control[] = [];
     const add = (name: string, type: number, data: () => Buffer): void => {
       if (this.isOn(name)) controls.push({ level: Number.parseInt(name, 10), type, data: data() });
     };
-    add("1/29", 29, () => timeBytes(clock.wallNs, 1_000, firstWallSeconds)); // SO_TIMESTAMP
-    add("1/35", 35, () => timeBytes(clock.wallNs, 1, firstWallSeconds)); // SO_TIMESTAMPNS
+    add("1/29", 29, () => now(1_000)); // SO_TIMESTAMP
+    add("1/35", 35, () => now(1)); // SO_TIMESTAMPNS
     add("41/49", 50, () => padded(20, addressBytes(family.ipv6, to).subarray(8, 24), ints(index))); // IPV6_RECVPKTINFO
     if (to.ip === loopback6) {
       add("41/51", 52, () => ints(64)); // IPV6_RECVHOPLIMIT
