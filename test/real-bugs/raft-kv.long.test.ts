@@ -58,7 +58,9 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
   test("the first runs, which find each mistake, hold without one and give their checks evidence", async () => {
     const { code, stdout, stderr } = await search(join(raftKvFolder, "kv.ts"), 6);
     expect([code, stderr]).toEqual([0, expect.stringMatching(/^met +2 assertions.*^holds +6 runs, 0 failed/ms)]);
-    const untested: readonly Untested[] = JSON.parse(stdout).command.untested;
+    // A run that tested too little has a line before that of the command.
+    const lastLine = stdout.slice(stdout.trimEnd().lastIndexOf("\n") + 1);
+    const untested: readonly Untested[] = JSON.parse(lastLine).command.untested;
     // Only later runs of a search have an idle period, or keep the leader away for long.
     expect(untested.filter(({ kind, name }) => kind === "check" && !["idle", "failover"].includes(name))).toEqual([]);
   });

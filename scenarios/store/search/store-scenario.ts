@@ -30,7 +30,15 @@ import {
   opening,
 } from "./aimed-load.ts";
 import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
-import { broadTopic, classRowsOf, type StoreTopic, storeFeatures, storeTopics } from "./store-topics.ts";
+import {
+  broadTopic,
+  canTearCommits,
+  classRowsOf,
+  type StoreTopic,
+  storeFeatures,
+  storeTopics,
+  tornCommits,
+} from "./store-topics.ts";
 
 /** What lists and commands know of the scenario without a store file. */
 export const storeFaults = {
@@ -110,7 +118,9 @@ function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Men
     kinds: storeFeatures(store),
     choose({ recipe: random, variant }, profile) {
       const percent = random.below(100);
-      const [faults] = someOf(random, topicsIn(profile), 1);
+      const [usual] = someOf(random, topicsIn(profile), 1);
+      const tears = withProbability(random.fork("torn-commits"), 5) && canTearCommits(store, profile);
+      const faults = tears ? tornCommits : usual;
       if (faults === undefined)
         throw new Refusal("the store file excludes each fault that this machine supports; remove one from except");
       if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };

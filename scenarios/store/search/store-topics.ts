@@ -130,7 +130,6 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
     topic("any-faults", 3, () => classesOf(rows, profile)),
     topic("pairs", 3, pairOf),
     ...(outage && store.nodes > 1 ? ofReplicas({ outages: [outage, ...outages], operations, has }) : []),
-    ...(has("slowDisk") && rows.some((row) => row.outage === "powerLoss") ? [tornCommits] : []),
     ...Object.entries(relatives).flatMap(([name, kinds]) => {
       const classes = classesOf(
         rows.filter(({ kind, needs }) => kinds.includes(kind ?? needs)),
@@ -141,6 +140,10 @@ export function storeTopics(store: StoreFacts, profile: WorldProfile): StoreTopi
   ];
 }
 
+/** Whether the store and the world have the faults of `tornCommits`. */
+export const canTearCommits = (store: StoreFacts, { abilities }: WorldProfile): boolean =>
+  canHave(store, "powerLoss") && canHave(store, "slowDisk") && abilities.has("powerLoss") && abilities.has("slowSync");
+
 /** About so many nodes start again in one run, which is most of its cost. */
 const restartsMax = 8;
 
@@ -148,7 +151,7 @@ const restartsMax = 8;
  * All nodes lose their power again and again, while slow syncs keep writes in flight. Only some power losses let a commit
  * record overtake its data, so one would rarely show a missing sync between the two.
  */
-const tornCommits: StoreTopic = {
+export const tornCommits: StoreTopic = {
   name: "torn-commits",
   share: 4,
   load: "commits",
