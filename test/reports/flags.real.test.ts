@@ -79,7 +79,7 @@ test.each(["run", "runbook stop-leader", "etcd --members 1"])(
 );
 
 test.each([
-  ["sim --target etcd", "runs as real processes, in faultline drill"],
+  ["drill --target faultline-native", "On real processes, that member is --target faultline"],
   ["replay plan.json --target nodes:staging.yaml", "Only faultline drill works on your own nodes"],
   ["runbook --target raft", "takes faultline, etcd"],
   ["sim --seeds 5 --keep-going", "--keep-going applies to a search"],

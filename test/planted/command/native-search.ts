@@ -11,7 +11,10 @@ import { argumentsOf, endOf, type MemberSearch, type SearchedBug, startCommand }
 import { checkout, type PlantedBug } from "./planted-bugs.ts";
 
 /** The parts of the lines of `faultline sim --json` that are used here. */
-type RunLine = Pick<RunSummary, "verdict" | "scenario" | "causes"> & { readonly run: string; readonly command?: { readonly runs: number } };
+type RunLine = Pick<RunSummary, "verdict" | "scenario" | "causes"> & {
+  readonly run: string;
+  readonly command?: { readonly runs: number };
+};
 
 const onMember = [`--target=${nativeMemberTarget}`, "--no-shrink", "--json"];
 
@@ -29,12 +32,12 @@ export async function searchNatively(bug: PlantedBug, member: string, order: Mem
   );
   const { output, lastLine } = await endOf(search);
   const seconds = Math.round((performance.now() - startedMs) / 1_000);
-const lines = output.split("\n").flatMap((line): RunLine[] => (line === "" ? [] : [JSON.parse(line)]));
-const runs = lines.at(-1)?.command?.runs;
+  const lines = output.split("\n").flatMap((line): RunLine[] => (line === "" ? [] : [JSON.parse(line)]));
+  const runs = lines.at(-1)?.command?.runs;
   if (runs === undefined || search.exitCode === exitCodes.interrupted)
     throw new Error(`the search ends with exit code ${search.exitCode}: ${lastLine}`);
-// If no run has failed, the only line is that of the command.
-const failed = lines.filter((line) => "scenario" in line);
+  // If no run has failed, the only line is that of the command.
+  const failed = lines.filter((line) => "scenario" in line);
   const first = failed.find(({ verdict }) => verdict === "violated");
   if (first !== undefined) await requireNeedsBug(first.run, join(out, "without-bug"));
   return {

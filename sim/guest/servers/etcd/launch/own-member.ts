@@ -6,7 +6,6 @@ import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { assert } from "../../../../../core/index.ts";
-import { bundlePath, bundlesFolder, bytecodePath, compressedPath } from "../../../../../reports/cli/bundles.ts";
 import { hashOf } from "../../../compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../../../compile/go/build-error.ts";
 import { machineWithData } from "../../../native/alone.ts";
@@ -16,7 +15,10 @@ import { runBriefly } from "./native.ts";
 
 const root = "/faultline-member";
 const shownBundles = `${root}/dist/bundles`;
-const dist = dirname(bundlesFolder);
+const dist = join(import.meta.dirname, "../../../../..");
+/** The loader looks for these two files. */
+const shownBundle = `${shownBundles}/etcd.cjs`;
+const shownBytecode = `${shownBundles}/etcd.${process.version}.bytecode`;
 
 const [mainFile, loaderFile] = ["chaos/etcd-command.js", "reports/cli/bundles.js"];
 /** The parts of `dist` that load the bundle, and those that the bundle loads. */
@@ -55,7 +57,7 @@ export const memberCommandOf = (hash: string): NativeCommand => ({
   words: [process.execPath, `${root}/dist/${mainFile}`],
   shown: new Map([
     ...sourcesOf(hash),
-    [bytecodePath("etcd", shownBundles), existingPathOf(keptNamesOf(hash).bytecode)],
+    [shownBytecode, existingPathOf(keptNamesOf(hash).bytecode)],
     ...packagesOf(outsidePackages, dist, root),
   ]),
 });
@@ -67,9 +69,9 @@ function sourcesOf(hash: string): readonly Shown[] {
   const { manifest, bundle } = keptNamesOf(hash);
   return [
     [`${root}/package.json`, existingPathOf(manifest)],
-    [bundlePath("etcd", shownBundles), existingPathOf(bundle)],
+    [shownBundle, existingPathOf(bundle)],
     // The loader demands that the compressed form exists. It reads only the plain one, so any file will do.
-    [compressedPath("etcd", shownBundles), existingPathOf(manifest)],
+    [`${shownBundle}.br`, existingPathOf(manifest)],
     ...distFiles.map((file): Shown => [`${root}/dist/${file}`, realpathSync(join(dist, file))]),
   ];
 }
@@ -114,15 +116,15 @@ function bytecodeOf(hash: string): Uint8Array {
     tree.add({ directory, name }, child);
     directory = child;
   }
-  const script = `import("${root}/dist/${loaderFile}").then(({ writeBytecode }) => writeBytecode("etcd"))`;
+  const script = 'import(process.argv[1]).then(({ writeBytecode }) => writeBytecode("etcd"))';
   const { exitCode, lines } = runBriefly(
     { words: [process.execPath], shown: new Map(sourcesOf(hash)) },
-    ["-e", script],
+    ["-e", script, `${root}/dist/${loaderFile}`],
     machine,
   );
   if (exitCode !== 0)
     throw new BuildError(["Node cannot compile the bundle of the member; build it again", ...lines].join("\n"));
-  const file = directory.entries.get(basename(bytecodePath("etcd")));
+  const file = directory.entries.get(basename(shownBytecode));
   assert(file?.type === "file", "the loader writes the bytecode beside the bundle");
   return file.content.read(0, file.content.size);
 }
