@@ -132,14 +132,19 @@ export class PageWriteBack implements WriteBack {
     const unsynced = this.#unsynced.splice(0);
     const firstLost = unsynced.findIndex((change) => !isPage(change));
     // A write after a lost change of the layout may lie in a block that the file does not have.
+    // But a growth does not hold back the overwrites of older blocks.
     const versions = (firstLost < 0 ? unsynced : unsynced.slice(0, firstLost)).filter(isPage);
-    const sectors = someSectors(kind, random, versions);
+    const overwrites = beforeRemoval(unsynced, this.durable.size)
+      .slice(versions.length)
+      .filter(({ start }) => this.durable.pageAt(start) !== undefined);
+    const sectors = someSectors(kind, random, [...versions, ...overwrites]);
     if (this.#fileSystem === "ext4") this.#keepDataFirst(versions, sectors, cut);
     else {
       const sized = kind === "pages" ? versions[random.below(versions.length + 1)] : undefined;
       if (sized !== undefined) this.durable.growTo(sized.end);
       this.#keepFreely(versions, sectors);
     }
+    for (const version of overwrites) this.#storeSectors(version, sectors.get(version) ?? 0);
     const written = [...this.#dropped, ...unsynced.filter(isPage).map(({ start }) => start)];
     this.#dropped.clear();
     return { ...compare(written, { before: cached, after: this.durable }), losesLayout: firstLost >= 0 };
@@ -222,6 +227,20 @@ export class PageWriteBack implements WriteBack {
       }
     }
   }
+}
+
+/** The pages that were written before the first change that removes or moves bytes. */
+function beforeRemoval(changes: readonly Unsynced[], firstSize: number): readonly PageVersion[] {
+  const versions: PageVersion[] = [];
+  let size = firstSize;
+  for (const change of changes) {
+    if (isPage(change)) {
+      versions.push(change);
+      size = Math.max(size, change.end);
+    } else if (change.type === "resize" && change.size >= size) size = change.size;
+    else if (change.type !== "reserve") break;
+  }
+  return versions;
 }
 
 /** What a later change of the layout leaves of an unsynced page. */

@@ -243,6 +243,22 @@ test.each<[FileSystemKind, LossKind, string, string]>([
   expect([...new Set(found)].sort().join(" ")).toBe(states);
 });
 
+test.each([
+  ["a growth", [2], "X X0 a a0"],
+  ["a truncation and a growth", [0, 2], " 00 X0 a"],
+])("a header that is written after %s to %j pages leaves exactly '%s'", (_, sizes, states) => {
+  for (const system of fileSystemKinds) {
+    const found = upTo(150).map((seed) => {
+      const { tree, file, put, text } = syncedFile(system, "a");
+      for (const size of sizes) tree.resize(file, size * page);
+      put(0, "X");
+      tree.losePower(new SimRandom(seed), "pages");
+      return text();
+    });
+    expect([...new Set(found)].sort().join(" ")).toBe(states);
+  }
+});
+
 test("the report says that a commit record has overtaken its data", () => {
   const { tree, put } = syncedFile("ext4", "r");
   put(1, "D");
