@@ -1,4 +1,5 @@
 // Loops that wait for another thread, and computations that look like them. The argument names one.
+#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -29,6 +30,27 @@ static void *finish(void *delay_us) {
   return 0;
 }
 
+static volatile unsigned beats, beating = 1;
+static void *beat(void *unused) {
+  while (beating) beats++;
+  return 0;
+}
+
+/* Counts the checks that see progress. Every second one changes memory that the loop reads. */
+static int watch_beats(void) {
+  int alive = 0;
+  pthread_create(&(pthread_t){0}, 0, beat, 0);
+  sleep(5);
+  for (int check = 0; check < 6; check++) {
+    unsigned before = beats;
+    beating += check % 2;
+    usleep(25000);
+    alive += beats > before;
+  }
+  return alive;
+}
+
+#define HIDE(value) asm volatile("" : "+r"(value))
 #define UNDER(lock, unlock) ({ lock; int seen = done; unlock; seen; })
 #define SHAPE(name, ...) if (!strcmp(words[1], #name)) { __VA_ARGS__; }
 
@@ -47,8 +69,8 @@ int main(int count, char **words) {
   SHAPE(spinlock, while (!UNDER(pthread_spin_lock(&spinlock), pthread_spin_unlock(&spinlock))) rounds++)
   SHAPE(ticket, while (!UNDER(lock_ticket(), served_ticket++)) rounds++)
   SHAPE(backoff, for (int pauses = 1; !done; rounds++) { for (int i = 0; i < pauses; i++) _mm_pause(); if (pauses < 16) pauses *= 2; })
-  SHAPE(threshold, int spins = 0; while (!done) if (++spins > 100) _mm_pause(); rounds = spins)
-  SHAPE(checked, int spins = 0; while (!done) if (__builtin_add_overflow(spins, 1, &spins)) abort(); rounds = spins)
+  SHAPE(threshold, long spins = 0; while (!done) if (++spins > 100) _mm_pause(); rounds = spins)
+  SHAPE(checked, long spins = 0; while (!done) if (__builtin_add_overflow(spins, 1, &spins)) abort(); rounds = spins)
   SHAPE(copied, volatile long last; for (unsigned spins = 0; !done; spins++) last = spins; rounds = last)
   SHAPE(queues, while (!queues[rounds % 4]) rounds++)
   SHAPE(allocation, for (; !done; rounds++) { void *volatile block = malloc(40); free(block); })
@@ -59,6 +81,12 @@ int main(int count, char **words) {
 
   SHAPE(bounded, for (volatile long i = 0; i != 150000000; i++) rounds += 3)
   SHAPE(countdown, for (volatile int i = 150000000; i > 0; i--) rounds += 3)
+  SHAPE(wrap, for (unsigned i = INT_MAX - 450000000; (int)++i > 1024; rounds++) HIDE(i))
+  SHAPE(overflow, for (int i = INT_MAX - 450000000; !__builtin_add_overflow(i, 1, &i); rounds++) HIDE(i))
+  SHAPE(stride, for (long i = LONG_MAX - (450000000L << 34); !__builtin_add_overflow(i, 1L << 34, &i); rounds++) HIDE(i))
+  SHAPE(sum, for (long i = 1, sum; !__builtin_add_overflow(i, LONG_MAX - 450000000, &sum); i++, rounds++) HIDE(i))
+
+  SHAPE(heartbeat, rounds = watch_beats())
 
   pthread_join(other, 0);
   printf("%lu\n", rounds);

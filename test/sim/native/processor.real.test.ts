@@ -33,6 +33,14 @@ describe.for(["-O0", "-O2"])("a loop that is compiled with %s", (level) => {
   });
 });
 
+test.for(["wrap", "overflow", "stride", "sum"])("a loop that an overflow ends makes all its rounds: %s", (shape) => {
+  expect(runGuest([build("loops", "-O2"), shape, "5"]).lines).toEqual(["450000000"]);
+});
+
+test("a watchdog sees the counter of a sleeping loop rise", () => {
+  expect(runGuest([build("loops", "-O2"), "heartbeat", "5"]).lines).toEqual(["6"]);
+});
+
 test.for(["yield", "clock", "poll"])("a second of polling takes few calls, and ends in time: %s", (shape) => {
   const { exitCode, calls, endMs } = runGuest([build("loops", "-O2"), shape, "1000"]);
   expect(exitCode).toBe(0);

@@ -55,6 +55,7 @@ export interface ExecutionOptions {
 
 /** A thread in a loop without calls sleeps for this time, times the number of its sleeps in a row. */
 const spinSleepNs = nsPerMs / 2;
+const spinSleepNsMax = 20 * nsPerMs;
 const longSpinSleeps = 64;
 const firstWallNs = BigInt(firstWallSeconds) * BigInt(nsPerSecond);
 
@@ -80,6 +81,7 @@ export class Execution {
   /** A signal has interrupted the last call, which may have to start again. */
   #mayRestart = false;
   #spinSleeps = 0;
+  readonly #spinSleepNsMax: number;
   /** It waits because it has polled, and not in a call. */
   #isResting = false;
   /** The real CPU time since that virtual time. Undefined after a wait. */
@@ -90,6 +92,7 @@ export class Execution {
     this.#options = options;
     const isFair = caller.machine.version >= 3;
     this.#loops = new LoopWatch(caller.thread.tracee, isFair);
+    this.#spinSleepNsMax = isFair ? spinSleepNsMax : Number.POSITIVE_INFINITY;
     this.#patience = isFair ? new Patience() : undefined;
   }
 
@@ -116,7 +119,7 @@ export class Execution {
     const costNs = kernel.scheduler.callNs + supervisor().readings * clockReadingNs;
     timeline.nowNs += clock.trueNsOf(costNs);
     thread.cpuNs += costNs;
-    if (stop === "loop") this.#restFor(this.#spinSleeps * spinSleepNs);
+    if (stop === "loop") this.#restFor(Math.min(this.#spinSleeps * spinSleepNs, this.#spinSleepNsMax));
     else if (stop !== "call") this.#handleFault(stop);
     if (this.#spinSleeps === longSpinSleeps) this.#options.onLongSpin();
     return stop === "call";

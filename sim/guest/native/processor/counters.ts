@@ -4,7 +4,7 @@
  * A real timer has interrupted such a loop, so its counters differ from run to run. But the state of each later round can
  * be computed. All runs skip to the same one: the round in which the widest counter reaches a round number.
  */
-import { DataFlow, type Executed, trendsOfCounter } from "./data-flow.ts";
+import { DataFlow, type Executed, risingMax, trendsOfCounter } from "./data-flow.ts";
 import { bytesIn, integerOf, isInteger, type Place, type Snapshot } from "./places.ts";
 
 /** One round of a loop, with all places that it uses, and their values around it. */
@@ -13,6 +13,8 @@ export interface Round {
   readonly places: readonly Place[];
   readonly before: Snapshot;
   readonly after: Snapshot;
+  /** No real timer has chosen this round, so none is skipped. */
+  readonly isRepeatable: boolean;
 }
 
 /** An integer that grows by the same step in each round. */
@@ -21,8 +23,12 @@ export interface Counter extends Place {
   readonly step: bigint;
 }
 
-/** No processor makes half as many rounds before the timer finds the loop. */
+/** A wide counter skips to a multiple of so many rounds. */
 const skippedRounds = 2n ** 40n;
+/** No processor makes so many rounds before the limit of CPU time ends the run. */
+const realRoundsMax = 2n ** 37n;
+/** So many rounds take months. An overflow after them does not count as an end of the loop. */
+const endlessRounds = 2n ** 56n;
 
 /**
  * Returns the counters with the values at which all runs go on, or undefined if the loop may end by itself.
@@ -55,9 +61,9 @@ function settle(round: Round, excludesOverflow: boolean): readonly Counter[] | u
     flow = flowThrough(counters);
   }
   if (!flow.keepsPath || [...flow.trends.values()].includes("unknown")) return undefined;
-  const rounds = roundsToSkip(counters);
-  if (flow.passedLimits.some(({ bits, value, step, limit }) => BigInt.asIntN(bits, value + rounds * step) <= limit))
-    return undefined;
+  const rounds = round.isRepeatable ? 0n : roundsToSkip(counters);
+  if (rounds === undefined) return undefined;
+  if (flow.rising.some(({ value, step }) => value + (rounds + endlessRounds) * step >= risingMax)) return undefined;
   return counters.map((counter) => ({ ...counter, value: counter.value + rounds * counter.step }));
 }
 
@@ -81,13 +87,19 @@ const apart = (counters: readonly Counter[]): Counter[] =>
 /** The rounds after which a counter has the same value again. */
 const periodOf = ({ sizeBytes, step }: Counter): bigint => 2n ** BigInt(8 * sizeBytes) / (step & -step);
 
-function roundsToSkip(counters: readonly Counter[]): bigint {
+/** Returns undefined if another run could skip to another round. */
+function roundsToSkip(counters: readonly Counter[]): bigint | undefined {
   for (const { sizeBytes, value, step } of counters) {
     const signedStep = BigInt.asIntN(64, step);
     if (sizeBytes < 8 || signedStep !== BigInt.asIntN(18, step)) continue;
     // This one never wraps around, so it must move forward.
-    const made = BigInt.asUintN(64, signedStep < 0n ? -value : value) / (signedStep < 0n ? -signedStep : signedStep);
-    return ((made + skippedRounds / 2n) / skippedRounds + 1n) * skippedRounds - made;
+    const stride = signedStep < 0n ? -signedStep : signedStep;
+    const distance = BigInt.asIntN(64, signedStep < 0n ? -value : value);
+    const made = (distance - (((distance % stride) + stride) % stride)) / stride;
+    const sinceBorder = (made + skippedRounds / 2n) & (skippedRounds - 1n);
+    // An earlier alarm could have found the counter before the border between two targets, or before its overflow.
+    if (sinceBorder < realRoundsMax || distance - realRoundsMax * stride < -(2n ** 63n)) return undefined;
+    return skippedRounds + skippedRounds / 2n - sinceBorder;
   }
   // All periods are powers of two, so the counter with the longest one decides the values of the others.
   const [slowest] = counters.toSorted((a, b) => Number(periodOf(b) - periodOf(a)));

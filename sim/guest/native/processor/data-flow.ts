@@ -16,13 +16,14 @@ export interface Executed extends Effect {
   readonly values: readonly bigint[];
 }
 
-/** A comparison of a counter with a limit that it has passed, as in `if (++spins > 100) pause()`. */
-export interface PassedLimit {
-  readonly bits: number;
+/** A positive counter of 64 bits. The loop keeps its path only while that stays below `risingMax`. */
+export interface Rising {
   readonly value: bigint;
   readonly step: bigint;
-  readonly limit: bigint;
 }
+
+/** The sum of two smaller integers does not overflow. */
+export const risingMax = 2n ** 62n;
 
 type Trends = readonly (Trend | undefined)[];
 
@@ -44,7 +45,7 @@ export const trendsOfCounter = (wholeStep: bigint, sizeBytes: number): Trends =>
 /** Set the trends at the start of a round, and then let it follow each instruction. */
 export class DataFlow {
   readonly trends = new Map<number, Trend>();
-  readonly passedLimits: PassedLimit[] = [];
+  readonly rising: Rising[] = [];
   /** The next round executes the same instructions on the same addresses. */
   keepsPath = true;
   readonly #excludesOverflow: boolean;
@@ -106,16 +107,14 @@ export class DataFlow {
     const steadyOrder: Results = { operands: [], steadyFlags: OF | SF | ZF | CF };
     const staysPositive = (): boolean =>
       this.#excludesOverflow &&
-      values.every(
-        (value, at) => steps[at] === 0n || this.#notePassedLimit(8 * sizeBytes, [left || right, 0n], [value, 1n]),
+      values.every((value, at) =>
+        steps[at] === 0n
+          ? value < risingMax
+          : this.#notePassedLimit(sizeBytes, [at === 0 ? left : right, 0n], [value, 1n]),
       );
     switch (operation) {
       case "add":
-        // A narrower counter can really reach zero, and so end its loop.
-        return {
-          ...growing(left + right),
-          steadyFlags: staysPositive() ? OF | CF | (sizeBytes === 8 ? SF | ZF : 0) : 0,
-        };
+        return { ...growing(left + right), steadyFlags: staysPositive() ? OF | SF | ZF | CF : 0 };
       case "subtract":
         return growing(left - right);
       case "exchangeAdd":
@@ -124,7 +123,7 @@ export class DataFlow {
         return steps.every((step) => step === left) ? { ...growing(...steps), steadyFlags: ZF } : undefined;
       case "compare":
         if (left === right) return staysPositive() ? steadyOrder : { operands: [], steadyFlags: ZF };
-        return this.#notePassedLimit(8 * sizeBytes, steps, values) ? steadyOrder : undefined;
+        return this.#notePassedLimit(sizeBytes, steps, values) ? steadyOrder : undefined;
       case "mask":
         return typeof second === "bigint" && second < (left & -left) ? steadyOrder : undefined;
       default:
@@ -148,15 +147,14 @@ export class DataFlow {
     return steps.every((step) => step !== undefined) ? steps : undefined;
   }
 
-  #notePassedLimit(bits: number, steps: readonly bigint[], values: readonly bigint[]): boolean {
+  /** Whether a counter moves away from the other operand, as in `if (++spins > 100) pause()`. */
+  #notePassedLimit(sizeBytes: number, steps: readonly bigint[], values: readonly bigint[]): boolean {
     const ofLimit = steps.indexOf(0n);
     const [limit, value, step] = [values[ofLimit], values[1 - ofLimit], steps[1 - ofLimit]];
-    // A narrow counter soon wraps around, and passes its limit again.
-    if (limit === undefined || value === undefined || step === undefined || bits < 32) return false;
-    // Such a loop passes through all values, and then ends.
-    if (bits === 32 && limit === 0n) return false;
-    if (BigInt.asIntN(bits, step) < 0n || BigInt.asIntN(bits, value) <= limit) return false;
-    this.passedLimits.push({ bits, value, step, limit });
+    if (limit === undefined || value === undefined || step === undefined) return false;
+    // A narrower counter wraps around within seconds, which may end the loop.
+    if (sizeBytes < 8 || value <= limit) return false;
+    this.rising.push({ value, step });
     return true;
   }
 

@@ -23,10 +23,25 @@ interface Loop {
   readonly places: readonly Place[];
   /** The position of the next instruction. */
   readonly position: number;
+  readonly hasCounters: boolean;
+}
+
+/** What all traces of one search share. */
+interface Search {
+  readonly tracee: Tracee;
+  readonly effects: Effects;
+  /** It has begun at a rest, and not at a real alarm. */
+  readonly isRepeatable: boolean;
+}
+
+/** One step of a trace. */
+interface Step {
+  readonly effect: Effect;
+  readonly path: string;
 }
 
 /** A trace must have two rounds. Single steps are slow, so its length grows with the time that the thread has computed. */
-const traceSteps = { min: 32, perAlarm: 128 } as const;
+const traceSteps = { min: 32, perAlarm: 128, roundsAfterRest: 8 } as const;
 
 /** Runs one thread, and finds the loops in which it waits. */
 export class LoopWatch {
@@ -58,7 +73,7 @@ export class LoopWatch {
       onAlarm();
       const searches = (alarms & (alarms - 1)) === 0 && (alarms > 1 || this.#rests > 0);
       const stepsMax = Math.max(this.#provenSteps, alarms * traceSteps.perAlarm);
-      stop = (searches ? this.#carryOut(this.#search(stepsMax)) : undefined) ?? this.#tracee.run();
+      stop = (searches ? this.#carryOut(this.#search(stepsMax, "alarm")) : undefined) ?? this.#tracee.run();
     }
     return stop;
   }
@@ -78,13 +93,13 @@ export class LoopWatch {
     this.#rest = undefined;
     if (rest?.at !== tracee.registers.instructionAt) return;
     if (isDeepStrictEqual(snapshotOf(tracee, rest.loop.places), rest.snapshot)) yield* this.#restIn(rest.loop);
-    else yield* this.#search(2 * this.#provenSteps);
+    else yield* this.#search(2 * traceSteps.min + traceSteps.roundsAfterRest * rest.loop.executed.length, "rest");
   }
 
-  *#search(stepsMax: number): Stepping<void> {
-    const effects = new Effects(this.#tracee);
+  *#search(stepsMax: number, after: "alarm" | "rest"): Stepping<void> {
+    const search = { tracee: this.#tracee, effects: new Effects(this.#tracee), isRepeatable: after === "rest" };
     for (let steps = traceSteps.min; steps <= stepsMax; steps *= 2) {
-      const loop = yield* findLoop(this.#tracee, effects, steps);
+      const loop = yield* findLoop(search, steps);
       if (loop === undefined) continue;
       this.#provenSteps = steps;
       return yield* this.#restIn(loop);
@@ -95,27 +110,42 @@ export class LoopWatch {
     const { executed, places } = loop;
     const atomics = executed.flatMap(({ isAtomic }, position) => (isAtomic && this.#passesLocks ? position : []));
     const position = atomics[this.#rests % atomics.length] ?? loop.position;
-    yield* advance((position - loop.position + executed.length) % executed.length);
+    const steps = (position - loop.position + executed.length) % executed.length;
+    // Another thread may watch a counter as a sign of life.
+    yield* advance(steps === 0 && loop.hasCounters ? executed.length : steps);
     this.#rests += 1;
     const at = this.#tracee.registers.instructionAt;
     this.#rest = { loop: { ...loop, position }, at, snapshot: snapshotOf(this.#tracee, places) };
   }
 }
 
-function* findLoop(tracee: Tracee, effects: Effects, steps: number): Stepping<Loop | undefined> {
+function* findLoop(search: Search, steps: number): Stepping<Loop | undefined> {
+  const { tracee, effects } = search;
   const trace = yield* record(steps, () => {
     const effect = effects.next();
     return { effect, path: pathOf(tracee, effect), state: tracee.registers.state };
   });
   // Without a counter, the registers repeat. They may need several passes of the same path for that.
-  const cycle = cycleOf(trace.map(({ state }) => state)) ?? cycleOf(trace.map(({ path }) => path));
-  if (cycle === undefined) return undefined;
-  const { start, length } = cycle;
-  const expected = trace.slice(start, start + length);
+  // With a counter they can repeat by chance, so only the path gives the same round in each run.
+  let made = steps;
+  for (const hasCounters of [false, true]) {
+    const cycle = cycleOf(trace.map(({ path, state }) => (hasCounters ? path : state)));
+    if (cycle === undefined) continue;
+    const { start, length } = cycle;
+    const stepsToStart = (start + length - (made % length)) % length;
+    yield* advance(stepsToStart);
+    const loop = yield* proveLoop(search, trace.slice(start, start + length), hasCounters);
+    if (loop !== undefined) return loop;
+    made += stepsToStart + length;
+  }
+  return undefined;
+}
+
+/** Makes one round. If that shows a wait, it goes on to the round at which all runs rest. */
+function* proveLoop(search: Search, expected: readonly Step[], hasCounters: boolean): Stepping<Loop | undefined> {
+  const [{ tracee, effects, isRepeatable }, { length }] = [search, expected];
   const used = expected.flatMap(({ effect }) => [...effect.reads, ...effect.writes]);
   const places = [...new Map(used.map((place) => [`${place.at} ${place.sizeBytes}`, place])).values()];
-  yield* advance((start + length - (steps % length)) % length);
-
   const [before, further, startAt] = [
     snapshotOf(tracee, places),
     furtherRegistersOf(tracee),
@@ -130,11 +160,11 @@ function* findLoop(tracee: Tracee, effects: Effects, steps: number): Stepping<Lo
   const isRound =
     tracee.registers.instructionAt === startAt && executed.every(({ path }, at) => path === expected[at]?.path);
   if (!isRound || !further.equals(furtherRegistersOf(tracee))) return undefined;
-  const counters = settledCounters({ executed, places, before, after: snapshotOf(tracee, places) });
-  if (counters === undefined) return undefined;
+  const counters = settledCounters({ executed, places, before, after: snapshotOf(tracee, places), isRepeatable });
+  if (counters === undefined || hasCounters !== counters.length > 0) return undefined;
   for (const counter of counters) writeInteger(tracee, counter, counter.value);
-  if (counters.length > 0) yield* advance(length);
-  return { executed, places, position: 0 };
+  if (hasCounters) yield* advance(length);
+  return { executed, places, position: 0, hasCounters };
 }
 
 /** Names the next instruction and the addresses that it uses. */
