@@ -229,8 +229,8 @@ export class FileTree {
   /** A file keeps its space while it is open. Source for the errors: fsync(2), since Linux 4.13. */
   open(file: FileNode): FileHandle {
     if (this.#isOrdered) return { takeError: () => undefined, close: () => undefined };
-    let [knownFailures, isOpen] = [file.reportedFailures, true];
-    file.handles += 1;
+    let knownFailures = file.reportedFailures;
+    const release = this.hold(file);
     return {
       takeError: () => {
         if (knownFailures >= file.content.failures) return undefined;
@@ -239,14 +239,24 @@ export class FileTree {
         return "EIO";
       },
       close: (isSilent) => {
-        assert(isOpen, "a handle is closed once", file.inode);
-        isOpen = false;
-        file.handles -= 1;
-        this.#freeIfUnused(file);
+        release();
         // This is the second case of `auto_da_alloc`.
         const isReplaced = this.#emptied.delete(file) && file.links > 0 && !isSilent;
         if (isReplaced) this.#changeNames({ names: [], syncContent: this.#beginWriteBack(file) });
       },
+    };
+  }
+
+  /** Keeps a file after its removal, until the returned function is called. */
+  hold(file: FileNode): () => void {
+    if (this.#isOrdered) return () => undefined;
+    let isHeld = true;
+    file.handles += 1;
+    return () => {
+      assert(isHeld, "a handle is closed once", file.inode);
+      isHeld = false;
+      file.handles -= 1;
+      this.#freeIfUnused(file);
     };
   }
 

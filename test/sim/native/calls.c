@@ -18,6 +18,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/sem.h>
+#include <sys/sendfile.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -111,6 +112,35 @@ static void semaphores(void) {
   semctl(set, 0, IPC_RMID);
   wait(0);
   SHOW(semop(set, &give, 1));
+}
+
+static void handovers(void) {
+  int set = semget(IPC_PRIVATE, 1, 0600), killed;
+  struct sembuf give = {0, 1}, take = {0, -1}, zero = {0};
+  if ((killed = fork()) == 0) _exit(semop(set, &take, 1));
+  while (semctl(set, 0, GETNCNT) == 0) usleep(1000);
+  kill(killed, SIGKILL), wait(0);
+  SHOW(semop(set, &give, 1) ?: semctl(set, 0, GETVAL));
+  if (fork() == 0) SHOW(semop(set, &zero, 1)), _exit(0);
+  while (semctl(set, 0, GETZCNT) == 0) usleep(1000);
+  semop(set, &take, 1), semop(set, &give, 1), wait(0);
+  semop(set, &take, 1);
+  if (fork() == 0) SHOW(semop(set, &take, 1)), _exit(0);
+  while (semctl(set, 0, GETNCNT) == 0) usleep(1000);
+  semop(set, &give, 1), semctl(set, 0, IPC_RMID), wait(0);
+}
+
+static void held_files(void) {
+  int file = open("held", O_CREAT | O_RDWR, 0600), path = open("held", O_PATH), ends[2];
+  struct stat status;
+  ftruncate(file, 200000);
+  pipe(ends);
+  SHOW(sendfile(ends[1], file, 0, 200000));
+  SHOW(lseek(file, 0, SEEK_CUR));
+  SHOW(splice(ends[0], 0, ends[1], 0, 1, 0));
+  munmap(mmap(0, 1, PROT_READ, MAP_SHARED, file, 0), 1);
+  close(file), unlink("held"), fsync(open(".", O_RDONLY));
+  SHOW(fstat(path, &status) ?: status.st_size);
 }
 
 static void messages(void) {
@@ -293,6 +323,7 @@ int main(int count, char **given) {
   words = given;
   setvbuf(stdout, 0, _IOLBF, 0);
   TOPIC(watches); TOPIC(semaphores); TOPIC(messages); TOPIC(memory); TOPIC(inheritance); TOPIC(timers); TOPIC(options);
+  TOPIC(handovers); TOPIC(held_files);
   TOPIC(descriptors); TOPIC(system_files); TOPIC(leftovers); TOPIC(deadline); TOPIC(refused);
   return 2;
 }

@@ -46,6 +46,8 @@ test("each system call of Linux has an answer", () => {
 test.for([
   "watches",
   "semaphores",
+  "handovers",
+  "held_files",
   "messages",
   "memory",
   "inheritance",

@@ -310,6 +310,39 @@ static void paused(void) {
   pause();
 }
 
+static void aborts(void) {
+  close(bound(SOCK_STREAM, "127.0.0.1", 1));
+  int listener = socket(AF_INET, SOCK_STREAM, 0);
+  bind(listener, ADDRESS);
+  listen(listener, 0);
+  shutdown(listener, SHUT_RD);
+  SHOW(listen(listener, 0));
+  client = dial(0);
+  SHOW(events(listener, POLLIN, 1000));
+  int late = dial(SOCK_NONBLOCK);
+  SHOW(shutdown(late, SHUT_RDWR));
+  SHOW(events(late, POLLOUT, 0));
+  SHOW(get(late, SOL_SOCKET, SO_ERROR));
+  server = accept(listener, 0, 0);
+  SHOW(connect(client, &(struct sockaddr){AF_UNSPEC}, sizeof address));
+  SHOW(read(server, bytes, 1));
+  SHOW(read(client, bytes, 1));
+  SHOW(connect(client, ADDRESS));
+}
+
+static void whole_reads(void) {
+  connect_pair(0);
+  write(client, "ab", 2);
+  if (fork() == 0) usleep(20000), write(client, "cd", 2), _exit(0);
+  SHOW(recv(server, bytes, 4, MSG_PEEK | MSG_WAITALL));
+  wait(0);
+  setsockopt(client, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger));
+  close(client);
+  SHOW(recv(server, bytes, 8, MSG_PEEK | MSG_WAITALL));
+  SHOW(recv(server, bytes, 8, MSG_WAITALL));
+  SHOW(recv(server, bytes, 8, 0));
+}
+
 #define TOPIC(name) \
   if (strcmp(words[1], #name) == 0) return name(), 0
 
@@ -326,6 +359,8 @@ int main(int count, char **words) {
   TOPIC(controls);
   TOPIC(multicast);
   TOPIC(stops);
+  TOPIC(aborts);
+  TOPIC(whole_reads);
   TOPIC(paused);
   return 2;
 }

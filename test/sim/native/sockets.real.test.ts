@@ -22,13 +22,22 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const guestOf = (start: Start, topic: string) => new NativeGuest({ ...start, commands: [{ words: [probe, topic] }] });
 
-test.for(["ports", "backlogs", "buffers", "options", "requests", "urgent", "controls", "multicast", "stops"])(
-  "a socket gets the results of Linux for %s",
-  (topic) => {
-    const lines = execFileSync(probe, [topic], { encoding: "utf8" }).trimEnd().split("\n");
-    expect(runAlone(machineWithData(), (start) => guestOf(start, topic), 10_000)).toMatchObject({ exitCode: 0, lines });
-  },
-);
+test.for([
+  "ports",
+  "backlogs",
+  "buffers",
+  "options",
+  "requests",
+  "urgent",
+  "controls",
+  "multicast",
+  "stops",
+  "aborts",
+  "whole_reads",
+])("a socket gets the results of Linux for %s", (topic) => {
+  const lines = execFileSync(probe, [topic], { encoding: "utf8" }).trimEnd().split("\n");
+  expect(runAlone(machineWithData(), (start) => guestOf(start, topic), 10_000)).toMatchObject({ exitCode: 0, lines });
+});
 
 test.for([
   [3, ["wait_in(0): EINTR", "continued"]],

@@ -95,6 +95,16 @@ export class StreamSocket extends GuestSocket {
     return connection.status;
   }
 
+  /** Aborts the connection or the request for it. The socket can then connect again. */
+  disconnect(): void {
+    if (this.#connection?.status === 0) this.#connection.closeWithReset();
+    else this.#connection?.close();
+    this.#connection = undefined;
+    this.#shutDown = 0;
+    this.#hasToldReset = false;
+    this.#hasEndedFirst = false;
+  }
+
   attach(connection: Socket): this {
     this.#connection = connection;
     this.address = connection.address;

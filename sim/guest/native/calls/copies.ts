@@ -40,6 +40,7 @@ function* sendFile(caller: Caller, copy: Copy): Waiting {
   const { file: source, offset } = copy.from;
   if (!source.isReadable) return E.BADF;
   if (!(source instanceof NamedFile) || copy.to.file.flags & O.append || (offset ?? 0) < 0) return E.INVAL;
+  if (copy.to.file instanceof PipeEnd && caller.machine.version >= 3) return yield* splice(caller, copy, 0);
   const bytes = source.readAt(offset ?? source.position, Math.min(copy.length, readBytesMax));
   if (typeof bytes === "number") return E.INVAL;
   const count = yield* deliver(caller, copy, bytes);
@@ -67,6 +68,7 @@ function* splice(caller: Caller, copy: Copy, flags: number, keptPipe?: Pipe): Wa
   if (!from.file.isReadable || !to.file.isWritable) return E.BADF;
   if (flags & ~spliceFlags.all || pipes.length === 0 || to.file.flags & O.append) return E.INVAL;
   if (pipes.some(({ offset }) => offset !== undefined)) return E.SPIPE;
+  if (from.file instanceof PipeEnd && to.file instanceof PipeEnd && from.file.pipe === to.file.pipe) return E.INVAL;
   for (const { file } of pipes) {
     const events = file === from.file ? ready.in | ready.hangUp : ready.out | ready.error;
     const wait = waitFor(caller, file, "", flags & spliceFlags.nonBlocking ? messageFlags.dontWait : 0);
@@ -103,8 +105,7 @@ export const copyCalls = withOldAnswers({
   splice: between(splice),
   tee(caller, source, target, length, flags) {
     const [from, to] = [sideOf(caller, source, 0), sideOf(caller, target, 0)];
-    if (!(from.file instanceof PipeEnd && to.file instanceof PipeEnd) || from.file.pipe === to.file.pipe)
-      return E.INVAL;
+    if (!(from.file instanceof PipeEnd && to.file instanceof PipeEnd)) return E.INVAL;
     return splice(caller, { from, to, length: length >>> 0 }, flags | 0, from.file.pipe);
   },
 });

@@ -89,10 +89,43 @@ function control(caller: Caller, object: IpcObject, command: number, at: number,
   }
 }
 
-/** No handler of a signal restarts these calls. */
-function until(caller: Caller, object: IpcObject, attempt: () => number, limit: Wait): Waiting {
+/**
+ * The call that changes an object also completes the calls that wait for it, so they miss no passing state.
+ * No handler of a signal restarts them.
+ */
+function* until(caller: Caller, object: IpcObject, attempt: () => number, limit: Wait): Waiting {
+  const [{ thread, process }, { watchers }] = [caller, object.changes];
+  let result: number | undefined;
+  // An attempt that succeeds changes the object too.
+  let isTrying = false;
+  const complete = (): void => {
+    if (thread.state === "ended") watchers.delete(complete);
+    else if (result === undefined && !isTrying && !process.isStopped) {
+      isTrying = true;
+      result = object.isRemoved ? E.IDRM : outcomeOf(attempt);
+      isTrying = false;
+    }
+  };
+  const check = (): number => {
+    complete();
+    return result === undefined ? E.AGAIN : 0;
+  };
+  watchers.add(complete);
   const wait = { on: [object.changes], onSignal: E.INTR, onTimeout: E.AGAIN, ...limit };
-  return caller.until<number>(() => (object.isRemoved ? E.IDRM : attempt()), wait);
+  const error = yield* caller.until<number>(check, wait);
+  watchers.delete(complete);
+  return result ?? error;
+}
+
+/** Undefined if the call must wait. A refusal belongs to that call, and not to the one that has changed the object. */
+function outcomeOf(attempt: () => number): number | undefined {
+  try {
+    const result = attempt();
+    return result === E.AGAIN ? undefined : result;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    return error.result;
+  }
 }
 
 const deadlineOf = (flags: number): Deadline => (flags & ipcFlags.noWait ? () => 0 : never);
@@ -103,8 +136,11 @@ const attachmentsOf = ({ processes }: Kernel, segment: Segment): number =>
 /** A removed segment stays until its last process has detached it. */
 function segmentsOf(kernel: Kernel): Map<number, Segment> {
   const { segments } = kernel.boot;
-  for (const [id, segment] of segments)
-    if (segment.isRemoved && attachmentsOf(kernel, segment) === 0) segments.delete(id);
+  for (const [id, segment] of segments) {
+    if (!segment.isRemoved || attachmentsOf(kernel, segment) > 0) continue;
+    segments.delete(id);
+    segment.release();
+  }
   return segments;
 }
 
@@ -119,7 +155,7 @@ const segmentCalls: Calls = {
         const { disk } = kernel.files.memory;
         const node = disk.tree.newFile(0o600);
         disk.resize(node, sizeBytes);
-        const segment = { ...common, node, creator: process.id };
+        const segment = { ...common, node, creator: process.id, release: disk.tree.hold(node) };
         if (machine.version < 3) return { ...segment, permissions: node.permissions };
         // Only a file with a name keeps its content when the node ends. No guest sees this directory.
         disk.tree.add({ directory: disk.tree.root, name: `segment-${node.inode}` }, node);
@@ -135,11 +171,9 @@ const segmentCalls: Calls = {
       protection: protection.read | (flags & ipcFlags.readOnly ? 0 : protection.write),
       flags: mapFlags.shared | (at === 0 ? 0 : mapFlags.noReplace),
     };
-    const result = mapFile(
-      caller,
-      request,
-      new DiskFile(new DiskEntry(caller.kernel.files.memory, node), node, O.readWrite),
-    );
+    const file = new DiskFile(new DiskEntry(caller.kernel.files.memory, node), node, O.readWrite);
+    const result = mapFile(caller, request, file);
+    file.drop();
     if (result >= 0) caller.process.attached.set(result, segment);
     return result;
   },
@@ -204,6 +238,7 @@ function* operate(caller: Caller, id: number, at: number, count: number, deadlin
     return { semaphore, change: record.readInt16LE(2), flags: record.readInt16LE(4) };
   });
   const attempt = (): number => {
+    blockers.delete(thread);
     const blocker = tryAll(operations, process.id);
     if (blocker !== undefined) {
       if (blocker.flags & ipcFlags.noWait) throw new Refusal(E.AGAIN);

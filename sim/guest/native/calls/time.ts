@@ -188,8 +188,11 @@ export const timeCalls: Calls = {
   times: (caller, at) =>
     caller.writeIfAsked(at, longs(Math.floor(caller.process.cpuNs / nsPerTick), 0, 0, 0)) ||
     Math.floor(caller.machine.clock.monotonicNs / nsPerTick),
-  getrusage: (caller, whose, at) =>
-    caller.write(at, padded(usageBytes, timeBytes((whose | 0) < 0 ? 0 : caller.process.cpuNs, 1_000))),
+  getrusage(caller, whose, at) {
+    const ofThread = 1;
+    const { cpuNs } = (whose | 0) === ofThread && caller.machine.version >= 3 ? caller.thread : caller.process;
+    return caller.write(at, padded(usageBytes, timeBytes((whose | 0) < 0 ? 0 : cpuNs, 1_000)));
+  },
   adjtimex: describeClock,
   clock_adjtime: (caller, clock, at) => ((clock | 0) === 0 ? describeClock(caller, at) : E.OPNOTSUPP),
   nanosleep: (caller, at, restAt) => sleep(caller, caller.deadlineIn(at), restAt),

@@ -5,7 +5,7 @@
 import { loopbackNs } from "../../machine/net/flow.ts";
 import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
-import { O, type OpenFile } from "../files/open-file.ts";
+import { O, type OpenFile, ready } from "../files/open-file.ts";
 import { PipeEnd } from "../files/pipes.ts";
 import type { Caller, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
@@ -13,6 +13,7 @@ import { after } from "../kernel/time.ts";
 import { get64, noBytes } from "../linux/bytes.ts";
 import { E, Refusal } from "../linux/errors.ts";
 import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
+import { TcpSocket } from "../sockets/tcp.ts";
 import { diskWriteOf, isMisaligned, refusalOf, type Transfer, transferFlags, type Vectors } from "./disk-transfers.ts";
 import { withOldAnswers } from "./old-disk-answers.ts";
 
@@ -78,16 +79,27 @@ export function* receive(caller: Caller, socket: SocketFile, length: number, fla
   if (flags & messageFlags.urgent) return socket.receiveUrgent(peeks);
   const wait = waitFor(caller, socket, option.receiveTimeout, flags);
   const first = yield* caller.until(() => socket.receive(length, peeks), wait);
-  const wantsAll = flags & messageFlags.waitAll && !peeks && socket.kind.type === socketType.stream;
-  if (typeof first === "number" || !wantsAll) return first;
+  if (typeof first === "number" || !(flags & messageFlags.waitAll) || socket.kind.type !== socketType.stream)
+    return first;
+  const isTcp = socket instanceof TcpSocket && !socket.kind.isLenient;
+  if (peeks) return isTcp ? yield* peekAll(caller, socket, length, wait) : first;
+  // TCP leaves its error for the next call.
+  const meetsError = (): boolean => isTcp && socket.unreadBytes === 0 && (socket.poll() & ready.error) !== 0;
   let message = first;
   while (message.bytes.length < length && message.files === undefined) {
     const restBytes = length - message.bytes.length;
-    const next = yield* caller.until(() => socket.receive(restBytes, false), wait);
+    const next = yield* caller.until(() => (meetsError() ? 0 : socket.receive(restBytes, false)), wait);
     if (typeof next === "number" || next.bytes.length === 0) break;
     message = { ...next, bytes: Buffer.concat([message.bytes, next.bytes]) };
   }
   return message;
+}
+
+/** After a timeout or a signal, it returns the bytes that have arrived. */
+function* peekAll(caller: Caller, socket: TcpSocket, length: number, wait: Wait): Waiting<Message | number> {
+  const ends = ready.peerEnded | ready.hangUp | ready.urgent;
+  yield* caller.until<number>(() => (socket.unreadBytes >= length || socket.poll() & ends ? 0 : E.AGAIN), wait);
+  return socket.receive(length, true);
 }
 
 /** Writes to a socket, a pipe or a device. Unless it must not block, it waits until all bytes have found room. */

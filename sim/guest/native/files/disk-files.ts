@@ -115,7 +115,11 @@ export class DiskEntry implements Entry {
 
   open(flags: number): OpenFile | number {
     const { node, volume, type } = this;
-    if (node.type !== "file" || flags & O.path) return volume.opened(new NamedFile(this, flags));
+    if (node.type !== "file" || flags & O.path) {
+      const file = new NamedFile(this, flags);
+      if (node.type === "file") file.afterClose(volume.disk.tree.hold(node));
+      return volume.opened(file);
+    }
     if (type === fileType.file) return volume.opened(new DiskFile(this, node, flags));
     if (type !== fileType.pipe) return E.NXIO;
     const pipe = volume.pipeOf(node);

@@ -22,6 +22,8 @@ export interface IpcObject {
 export interface Segment extends IpcObject {
   readonly node: FileNode;
   readonly creator: number;
+  /** Frees its memory. */
+  readonly release: () => void;
 }
 
 /** One counter of a set. */
@@ -72,13 +74,15 @@ export class Boot {
   /** Takes back the operations with SEM_UNDO of a process that ends. */
   undoSemaphores(processId: number): void {
     for (const { semaphores, changes } of this.semaphoreSets.values()) {
+      let hasChanged = false;
       for (const semaphore of semaphores) {
         const change = semaphore.undo.get(processId);
         if (change === undefined) continue;
         semaphore.undo.delete(processId);
         semaphore.value = Math.max(0, Math.min(semaphoreMax, semaphore.value + change));
-        changes.notify();
+        hasChanged = true;
       }
+      if (hasChanged) changes.notify();
     }
   }
 }

@@ -8,6 +8,8 @@ import { countOf, E, resultOf } from "../linux/errors.ts";
 import { familyOnMachine, InternetSocket, unbound } from "./internet.ts";
 import { type Message, option, type SocketFile, type SocketKind, shut } from "./socket-file.ts";
 
+/** AF_UNSPEC. */
+const noFamily = 0;
 const tcpStates = { established: 1, synSent: 2, finWait2: 5, close: 7, closeWait: 8, listen: 10 } as const;
 
 /** Only one call reports an error of its connection, as on Linux. */
@@ -16,6 +18,8 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   #hasToldOutcome = false;
   #hasToldError = false;
   #hasReadUrgent = false;
+  /** It has aborted its own connection, and no call has reported that yet. */
+  #isAborted = false;
 
   static create(machine: Machine, kind: SocketKind, flags: number): TcpSocket {
     const inner = new StreamSocket(machine, familyOnMachine(kind));
@@ -61,7 +65,9 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   override listen(backlogMax: number): number {
     if (this.inner.connection !== undefined) return E.INVAL;
     if (this.inner.address === undefined) this.inner.bind(unbound);
-    const result = this.inner.listener === undefined ? resultOf(this.inner.listen()) : 0;
+    const begins = this.kind.isLenient ? this.inner.listener === undefined : !this.isListening;
+    const result = begins ? resultOf(this.inner.listen()) : 0;
+    if (begins && result === 0) this.shutBits = 0;
     this.inner.limitBacklog(backlogMax);
     return result;
   }
@@ -77,15 +83,17 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   }
 
   connect(bytes: Buffer): number {
+    if (bytes.length >= 2 && bytes.readUInt16LE() === noFamily && !this.kind.isLenient)
+      return this.inner.listener === undefined ? this.#disconnect() : this.shutDown(shut.reading);
     const status = this.#status;
     if (status === E.INPROGRESS) return E.ALREADY;
-    if (status !== E.NOTCONN && !this.#hasToldOutcome) {
+    if ((status !== E.NOTCONN || this.#isAborted) && !this.#hasToldOutcome) {
       this.#hasToldOutcome = true;
       return status === E.CONNRESET ? 0 : this.takeError();
     }
     if (this.isListening || ![E.NOTCONN, E.CONNREFUSED, E.TIMEDOUT].includes(status)) return E.ISCONN;
     const address = this.addressOf(bytes, E.NETUNREACH);
-    [this.#hasToldOutcome, this.#hasToldError] = [false, false];
+    [this.#hasToldOutcome, this.#hasToldError, this.#isAborted] = [false, false, false];
     const result = resultOf(this.inner.connect(address));
     this.#expectUrgent();
     return result;
@@ -94,10 +102,13 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   override takeError(): number {
     if (!this.#hasError) return 0;
     this.#hasToldError = true;
-    return this.#status;
+    const error = this.#isAborted ? E.CONNRESET : this.#status;
+    this.#isAborted = false;
+    return error;
   }
 
   override shutDown(bits: number): number {
+    if (this.#status === E.INPROGRESS && !this.kind.isLenient) return this.#disconnect();
     if (this.inner.listener !== undefined) {
       if (this.isListening && bits & shut.reading) this.inner.close();
     } else if (this.inner.shutDown(bits) !== 0) return E.NOTCONN;
@@ -108,7 +119,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   override poll(): number {
     const { connection, listener } = this.inner;
     if (this.isListening) return listener?.backlog.length ? ready.in : 0;
-    if (connection === undefined) return ready.out | ready.hangUp;
+    if (connection === undefined) return ready.out | ready.hangUp | (this.#hasError ? ready.error : 0);
     if (this.#status === E.INPROGRESS) return 0;
     const [hasEnded, isMute] = [connection.hasEnded || this.shutBits & shut.reading, this.shutBits & shut.writing];
     const isOver = this.#status !== 0 || (hasEnded && isMute);
@@ -122,7 +133,7 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
 
   receive(length: number, peeks: boolean): Message | number {
     const { connection } = this.inner;
-    if (connection === undefined) return E.NOTCONN;
+    if (connection === undefined) return this.takeError() || E.NOTCONN;
     if (!peeks) this.#skipUrgent();
     // A read ends before the urgent byte.
     const [before, skipped] = [connection.bytesBeforeUrgent, Number(this.#bytesBeforeSkipped === 0)];
@@ -147,6 +158,15 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
 
   protected override close(isSilent: boolean): void {
     if (this.inner.listener === undefined || this.isListening) super.close(isSilent);
+  }
+
+  #disconnect(): 0 {
+    this.#isAborted = this.#status === 0 || this.#status === E.INPROGRESS;
+    this.#hasToldOutcome = this.#status !== E.INPROGRESS;
+    this.inner.disconnect();
+    this.shutBits = 0;
+    this.notify();
+    return 0;
   }
 
   /** An older urgent byte becomes part of the stream, unless it is the next one. */
@@ -187,6 +207,6 @@ export class TcpSocket extends InternetSocket<StreamSocket> {
   }
 
   get #hasError(): boolean {
-    return !this.#hasToldError && ![0, E.INPROGRESS, E.NOTCONN].includes(this.#status);
+    return this.#isAborted || (!this.#hasToldError && ![0, E.INPROGRESS, E.NOTCONN].includes(this.#status));
   }
 }
