@@ -14,7 +14,6 @@ import type { Caller, Waiting } from "../kernel/caller.ts";
 import { get64, longs, pageBytes } from "../linux/bytes.ts";
 import { E, Refusal, resultOf } from "../linux/errors.ts";
 import { diskWriteOf, isMisaligned, refusalOf, type Vectors } from "./disk-transfers.ts";
-import { withOldAnswers } from "./old-disk-answers.ts";
 import { gather, read, vectorsAt, writeBytes } from "./transfers.ts";
 
 const operations = { read: 0, write: 1, sync: 2, dataSync: 3, poll: 5, readVectors: 7, writeVectors: 8 } as const;
@@ -206,7 +205,7 @@ function* takeEvents(caller: Caller, id: number, least: number, most: number, at
 }
 
 /** The handlers, by the names of their calls. */
-export const asyncCalls = withOldAnswers({
+export const asyncCalls = {
   io_setup: (caller, wanted, idAt) => setUp(caller, wanted | 0, idAt),
   io_submit: submit,
   io_getevents: takeEvents,
@@ -227,4 +226,4 @@ export const asyncCalls = withOldAnswers({
     context.notify();
     return caller.until<number>(() => (context.running.size === 0 ? 0 : E.AGAIN), { on: [context] });
   },
-});
+};

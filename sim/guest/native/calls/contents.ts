@@ -13,7 +13,6 @@ import { type Caller, here, type Waiting } from "../kernel/caller.ts";
 import { cText, longs, padded, roundUp, shorts } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { fileBytesMax } from "./disk-transfers.ts";
-import { withOldAnswers } from "./old-disk-answers.ts";
 
 const [seekData, seekHole] = [3, 4];
 const advice = { dontNeed: 4, last: 5 } as const;
@@ -134,7 +133,7 @@ function list(caller: Caller, descriptor: number, at: number, room: number): num
 }
 
 /** The handlers, by the names of their calls. */
-export const contentCalls = withOldAnswers({
+export const contentCalls = {
   lseek: (caller, descriptor, offset, whence) => seek(caller, descriptor, offset, whence | 0),
   getdents64: list,
   /** Its records have the type in their last byte, and not before the name. */
@@ -179,4 +178,4 @@ export const contentCalls = withOldAnswers({
     const node = memory.disk.tree.newFile(0o777);
     return process.add(new DiskFile(new DiskEntry(memory, node), node, O.readWrite), flags & 1 ? O.closeOnExec : 0);
   },
-});
+};

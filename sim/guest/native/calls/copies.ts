@@ -9,7 +9,6 @@ import { Output, type Pipe, PipeEnd } from "../files/pipes.ts";
 import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
 import { get64, longs } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
-import { withOldAnswers } from "./old-disk-answers.ts";
 import { messageFlags, readBytes, readBytesMax, waitFor, writeBytes } from "./transfers.ts";
 
 const spliceFlags = { nonBlocking: 2, all: 0xf } as const;
@@ -98,7 +97,7 @@ const between =
   };
 
 /** The handlers, by the names of their calls. */
-export const copyCalls = withOldAnswers({
+export const copyCalls = {
   sendfile: (caller, target, source, offsetAt, length) =>
     sendFile(caller, { to: sideOf(caller, target, 0), from: sideOf(caller, source, offsetAt), length }),
   copy_file_range: between(copyRange),
@@ -108,4 +107,4 @@ export const copyCalls = withOldAnswers({
     if (!(from.file instanceof PipeEnd && to.file instanceof PipeEnd)) return E.INVAL;
     return splice(caller, { from, to, length: length >>> 0 }, flags | 0, from.file.pipe);
   },
-});
+};

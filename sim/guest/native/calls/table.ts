@@ -20,7 +20,7 @@ import { pollingCalls } from "./polling.ts";
 import { priorityCalls } from "./priorities.ts";
 import { processCalls } from "./processes.ts";
 import { refusedCalls } from "./refused.ts";
-import { releasedCalls } from "./released.ts";
+import { releasedCall } from "./released.ts";
 import { signalCalls } from "./signals.ts";
 import { socketCalls } from "./sockets.ts";
 import { systemCalls } from "./system.ts";
@@ -66,7 +66,7 @@ export function callTable(version: MachineVersion): readonly (Call | undefined)[
   const table: (Call | undefined)[] = Array(512).fill(undefined);
   for (const [name, newest] of groups.flatMap((group) => Object.entries(group))) {
     assert(table[callNumber(name)] === undefined, "each call has one handler", name);
-    const call = withEvents(name, version >= 3 ? newest : (releasedCalls[name] ?? newest));
+    const call = withEvents(name, version >= 3 ? newest : releasedCall(name, newest));
     table[callNumber(name)] = stallingCalls.test(name) ? withStalls(name, call) : call;
   }
   tables.set(version, table);

@@ -15,7 +15,6 @@ import { E, Refusal } from "../linux/errors.ts";
 import { type Message, option, SocketFile, socketType } from "../sockets/socket-file.ts";
 import { TcpSocket } from "../sockets/tcp.ts";
 import { diskWriteOf, isMisaligned, refusalOf, type Transfer, transferFlags, type Vectors } from "./disk-transfers.ts";
-import { withOldAnswers } from "./old-disk-answers.ts";
 
 /** The flags of send(2) and recv(2). */
 export const messageFlags = {
@@ -191,7 +190,7 @@ const flagged = (offset: number, flags: number): Transfer => ({
 });
 
 /** The handlers, by the names of their calls. */
-export const transferCalls = withOldAnswers({
+export const transferCalls = {
   read: (caller, descriptor, at, length) => read(caller, descriptor, [[at, length]]),
   pread64: (caller, descriptor, at, length, offset) => read(caller, descriptor, [[at, length]], { offset }),
   readv: (caller, descriptor, at, count) => read(caller, descriptor, vectorsAt(caller, at, count | 0)),
@@ -211,4 +210,4 @@ export const transferCalls = withOldAnswers({
   },
   pwritev2: (caller, descriptor, at, count, offset, _high, flags) =>
     write(caller, descriptor, vectorsAt(caller, at, count | 0), flagged(offset, flags)),
-});
+};

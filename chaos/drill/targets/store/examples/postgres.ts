@@ -81,9 +81,6 @@ export default store({
        data=$1/pg; shift 2
        # A power loss during a start can leave an empty lock file, which PostgreSQL expects its operator to remove.
        if [ -e "$data/postmaster.pid" ] && [ ! -s "$data/postmaster.pid" ]; then rm "$data/postmaster.pid"; fi
-       # From release 14 on, one syncfs can replace a sync of each file. Only the simulator's disk, at /data, obeys that call.
-       read -r release <"$data/PG_VERSION"
-       [ "$data" = /data/pg ] && [ "$release" -ge 14 ] && set -- "$@" --recovery_init_sync_method=syncfs
        exec $user postgres -D "$data" $memory "$@"`,
       ...[
         directory,
@@ -96,8 +93,6 @@ export default store({
         "",
       ],
       ...["--shared_buffers=8MB", "--deadlock_timeout=20ms", "--wal_retrieve_retry_interval=200ms"],
-      // Each start opens this many descriptors to find its limit.
-      "--max_files_per_process=64",
       ...(standby === "mixed" ? ["--synchronous_standby_names=*", "--synchronous_commit=local"] : []),
       // A server notices only late that a client has gone behind a cut, and keeps its locks until then.
       "--idle_in_transaction_session_timeout=3s",
