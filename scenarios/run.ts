@@ -34,8 +34,8 @@ export interface RunResult<Kind = Plan> {
   readonly digest?: string;
   /** For the plan file. See `RecordedRun`. */
   readonly projectFiles?: readonly HashedFile[];
-  /** The real paths on which the trial of native guests depends. */
-  readonly sources?: readonly string[];
+  /** The files on which the trial of native guests depends. */
+  readonly sources?: readonly Source[];
   readonly events?: number;
   readonly simulatedMs?: number;
   readonly wallMs: number;
@@ -93,6 +93,12 @@ export interface RunResult<Kind = Plan> {
   readonly printed?: readonly string[];
   /** The directory with the logs of real members, while the run has no directory of its own. */
   readonly memberLogs?: string;
+}
+
+/** A real path that a native guest has used. After a mere lookup, only its existence, its type and its rights matter. */
+export interface Source {
+  readonly path: string;
+  readonly use: "read" | "listed" | "lookedUp";
 }
 
 /** What came after a missed limit. */

@@ -9,6 +9,7 @@ import { checkNames } from "./checks.ts";
 import type { AcceptedNames } from "./fault-fields.ts";
 import { roles } from "./fault-fields.ts";
 import { type Fault, faultTable, type LinkParameters } from "./faults.ts";
+import { newestMachine } from "./machine-version.ts";
 import { type Plan, planFormat, planVersion } from "./plan.ts";
 import { planShape } from "./plan-shape.ts";
 import { type StepPlan, stepPlanFormat } from "./step-plan.ts";
@@ -87,7 +88,11 @@ function originIssue(value: unknown): ValidationIssue | undefined {
         : "give the plan.json of a run";
     return { place: "plan.format", problem, remedy };
   }
-  const version = value["version"];
+  const { version, machine } = value;
+  if (typeof machine === "number" && machine > newestMachine) {
+    const problem = `${machine} is newer than the version ${newestMachine} this program simulates`;
+    return { place: "plan.machine", problem, remedy: "update Faultline" };
+  }
   if (typeof version === "number" && version !== planVersion) {
     const age = version > planVersion ? "newer" : "older";
     return {

@@ -35,14 +35,12 @@ export function recordedDigest(path: string): string | undefined {
 /** Returns undefined if the replay equals the run that wrote this path, or if that has left no digest. */
 export function noteOnDigest(path: string, replayed: RecordedRun): string | undefined {
   const { digest = recordedDigest(path), projectFiles = [] } = readPlanFile(path).recorded;
-  const changed = projectFiles.flatMap(({ name, hash }) =>
-    replayed.projectFiles?.some((now) => now.name === name && now.hash !== hash) ? name : [],
-  );
   if (digest === undefined || digest === replayed.digest) return undefined;
-  const reason =
-    changed.length === 0
-      ? "the code has changed since, or the plan, or what the nodes read"
-      : `${changed.join(", ")} ${changed.length === 1 ? "has" : "have"} changed since`;
+  const present = new Map(replayed.projectFiles?.map(({ name, hash }) => [name, hash]));
+  const changes = projectFiles
+    .filter(({ name, hash }) => present.get(name) !== hash)
+    .map(({ name }) => `${name} ${present.has(name) ? "has changed since" : "was not read now"}`);
+  const reason = changes.join(", ") || "the code has changed since, or the plan, or what the nodes read";
   return `the recorded run has digest ${digest}, this one ${replayed.digest}: ${reason}`;
 }
 

@@ -12,6 +12,7 @@ import type { StoreFacts } from "../../scenarios/store/facts.ts";
 import { buildCommand } from "../guest/compile/build-command.ts";
 import { hashOf } from "../guest/compile/cache.ts";
 import { NoWebAssembly } from "../guest/compile/go/build-error.ts";
+import { usedAs } from "../guest/native/files/host-files.ts";
 import { findProgram } from "../guest/native/search-path.ts";
 import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { initialized, runOnNode } from "../guest/servers/store/first-start.ts";
@@ -108,7 +109,10 @@ async function nativeGuests(order: StoreOrder, why?: string): Promise<StoreGuest
     const { value: version, sources: ofVersion } = versionOf(name, facts, guests);
     const loaded = nativeProgramsOf(nodes, guests, name);
     const native = { ...loaded.value.native, ...(version && { version }) };
-    return { value: { ...loaded.value, native }, sources: [...ofVersion, ...loaded.sources, ...ownBuildFiles()] };
+    return {
+      value: { ...loaded.value, native },
+      sources: [...ofVersion, ...loaded.sources, ...usedAs("read", ownBuildFiles())],
+    };
   });
   return { builds, untested: [], ...value, inputs, sources };
 }

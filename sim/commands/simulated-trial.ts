@@ -2,6 +2,7 @@
  * The trial of a simulated store. It runs twice, so that a server whose runs do not repeat says so before the search.
  * The cache keeps the outcome until the store file, a file that the nodes have read, or Faultline itself changes.
  */
+
 import { assert } from "../../core/index.ts";
 import { runTrial, type TriedRun, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import { ownBuildFiles } from "../../reports/cli/bundles.ts";
@@ -12,6 +13,7 @@ import type { Baseline, Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { hasCrashed } from "../../scenarios/store/trial.ts";
 import type { Pool } from "../campaign/pool.ts";
+import { usedAs } from "../guest/native/files/host-files.ts";
 import { Remembered } from "../guest/servers/store/remembered.ts";
 import { keptScript } from "../guest/servers/store/store-script.ts";
 import { subjectOf } from "../guest/subject-of.ts";
@@ -63,7 +65,7 @@ export async function tryTarget(given: GuestTarget, means: TrialMeans): Promise<
   if (compared === undefined) return { guest, warned };
   const { difference } = compared;
   const value = { baseline: guest.store?.baseline, hasWarned: warned !== undefined, cost, difference };
-  memory.store({ value, sources: [...sources, ...(run.sources ?? []), ...ownBuildFiles()] });
+  memory.store({ value, sources: [...sources, ...(run.sources ?? []), ...usedAs("read", ownBuildFiles())] });
   return { guest: withOutcome(given, value), warned };
 }
 

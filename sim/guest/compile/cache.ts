@@ -94,11 +94,13 @@ export async function cachedOrBuilt(request: CacheRequest): Promise<CachedProgra
     const path = "path" in error && typeof error.path === "string" ? error.path : folder;
     if (!path.startsWith(folder) && !folder.startsWith(path))
       throw new BuildError(`the build has failed: ${error.message}`);
-    throw new BuildError(
-      `the cache ${folder} cannot be used (${error.message}): set FAULTLINE_CACHE to another folder`,
-    );
+    throw unusableCache(error);
   }
 }
+
+/** The error for a failed call on the cache's folder. */
+export const unusableCache = ({ message }: Error): BuildError =>
+  new BuildError(`the cache ${cacheFolder()} cannot be used (${message}): set FAULTLINE_CACHE to another folder`);
 
 const extensionOf = ({ isNative }: CacheRequest): string => (isNative ? ".bin" : ".wasm");
 

@@ -79,7 +79,7 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
   const { path, directory, searchPath } = surroundingsOf(command, machine.version);
   const inGuest = (text: string): string => command.project?.rewritten(text) ?? text;
   showFiles(kernel, command);
-  const start = files.entryAt(files.root, inGuest(directory));
+  const start = files.entryAt(files.root, command.project?.pathOf(directory) ?? directory);
   const call = {
     path: inGuest(path),
     words: command.words.map(inGuest),

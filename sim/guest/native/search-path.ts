@@ -41,13 +41,14 @@ const known = new Map<string, SearchPath>();
 /** @param builds the names of the programs that Faultline has compiled */
 export function searchPathOf(words: readonly string[], builds: readonly string[], version: MachineVersion): SearchPath {
   const key = JSON.stringify([process.env["PATH"], words, builds, version]);
-  const path = known.get(key) ?? newSearchPath(words.flatMap(partsOf), builds, version);
+  const path = known.get(key) ?? newSearchPath(words, builds, version);
   known.set(key, path);
   return path;
 }
 
-function newSearchPath(parts: readonly string[], builds: readonly string[], version: MachineVersion): SearchPath {
-  const all = version >= 3 ? [...parts, ...parts.flatMap(interpretersOf)] : parts;
+function newSearchPath(words: readonly string[], builds: readonly string[], version: MachineVersion): SearchPath {
+  const parts = words.flatMap(partsOf);
+  const all = version >= 3 ? [...parts, ...impliedBy([...new Set([...words, ...parts])])] : parts;
   const programs = all
     .filter((name) => /^\w[\w.+-]*$/.test(name) && !builds.includes(name))
     .flatMap((name) => {
@@ -62,19 +63,28 @@ function newSearchPath(parts: readonly string[], builds: readonly string[], vers
 const partsOf = (text: string): string[] => text.split(/[\s;&|()]+/);
 
 /** Its Python is only a link to the system's, but finds other packages because of the link's place (PEP 405). */
-const isInVirtualEnvironment = (program: string | undefined): boolean =>
-  program !== undefined && existsSync(join(program, "../../pyvenv.cfg"));
+const isInVirtualEnvironment = (program: string): boolean => existsSync(join(program, "../../pyvenv.cfg"));
 
-/** For a script: the program after `#!/usr/bin/env`, and those that it may take from an active virtual environment. */
-function interpretersOf(part: string): readonly string[] {
-  const word = part.replace(/^["']|["']$/g, "");
+/**
+ * The programs that a command needs without naming them as a word: the one after `#!/usr/bin/env` in its scripts, and
+ * those of an active virtual environment. A command without any Python does not depend on that environment.
+ */
+function impliedBy(words: readonly string[]): readonly string[] {
+  const quoted = words.flatMap((word) => word.split(/["']/));
+  const scripts = quoted.flatMap(scriptNamedBy);
+  const interpreters = scripts.flatMap((text) => /^#!\s*\S*\/env\s+(?:-S\s+)?(\S+)/.exec(text)?.slice(1) ?? []);
+  const python = findProgram("python3");
+  if (python === undefined || !isInVirtualEnvironment(python)) return interpreters;
+  const names = new Set([...words, ...scripts].flatMap((text) => text.match(/\w[\w.+-]*/g) ?? []));
+  const isOfEnvironment = (name: string): boolean =>
+    name.endsWith(".py") || findIn([dirname(python)], name) !== undefined;
+  return [...names].some(isOfEnvironment) ? [...interpreters, "python3"] : interpreters;
+}
+
+/** Returns its text, or none if the word names no script. */
+function scriptNamedBy(word: string): readonly string[] {
   const path = findProgram(word) ?? word;
   if (!isUsable(path, constants.R_OK) || statSync(path).size > scriptBytesMax) return [];
   const text = readFileSync(path, "latin1");
-  if (!text.startsWith("#!") && !path.endsWith(".sh")) return [];
-  const interpreter = /^#!\s*\S*\/env\s+(?:-S\s+)?(\S+)/.exec(text)?.slice(1) ?? [];
-  const python = findProgram("python3");
-  if (python === undefined || !isInVirtualEnvironment(python)) return interpreter;
-  const names = new Set(text.match(/\w[\w.+-]*/g));
-  return [...interpreter, ...[...names].filter((name) => findIn([dirname(python)], name) !== undefined)];
+  return text.startsWith("#!") || path.endsWith(".sh") ? [text] : [];
 }

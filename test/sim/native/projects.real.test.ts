@@ -67,7 +67,7 @@ describe.skipIf(reason)(`a project${reason ? ` (${reason})` : ""}`, () => {
     expect((await started(file)).digest).toBe(first.digest);
   });
 
-  test.each(["python3 -c 'import installed'", "HERE/script.py", "sh HERE/wrapper.sh"])(
+  test.each(["python3 -c 'import installed'", "P=python3 && $P -m installed", "HERE/script.py", "sh HERE/wrapper.sh"])(
     "uses the active virtual environment for %s",
     async (script) => {
       const folder = temporaryFolder({

@@ -1,9 +1,11 @@
 /*
  * The paths of a project, the memory of costly work, and the comparison of two runs.
  */
+
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { usedAs } from "../../../sim/guest/native/files/host-files.ts";
 import { Project } from "../../../sim/guest/native/files/project.ts";
 import { Remembered } from "../../../sim/guest/servers/store/remembered.ts";
 import { Repetition } from "../../../sim/guest/world/repetition.ts";
@@ -15,11 +17,18 @@ test.each([
   ["-IROOT/tests/../include", "-I/_/_/_/_/include"],
   ["--log=file://ROOT/log.xml", "--log=file:///_/_/_/_/log.xml"],
   ["ROOT/tests-old/a", "/_/_/_/_/tests-old/a"],
+  ["ROOT/tests 2/a ROOT/tests 3", "ROOT/tests 2/a /_/_/_/_/project 3"],
   ["ROOT-old/a /dataROOT $HOMEROOT /tmp/pid", "ROOT-old/a /dataROOT $HOMEROOT /tmp/pid"],
 ])("a guest sees %s as %s", (text, expected) => {
-  const root = temporaryFolder({ ".git": "" });
+  const root = temporaryFolder({ ".git": "", "tests 2/a": "" });
   const project = Project.around(join(root, "tests"));
   expect(project?.rewritten(text.replaceAll("ROOT", root))).toBe(expected.replaceAll("ROOT", root));
+});
+
+test("a deep store file still reaches its project's root, and the path of a URL is no folder", () => {
+  const root = temporaryFolder({ ".git": "" });
+  expect(Project.around(join(root, "a/b/c/d/e/f"))?.pathOf(`${root}/kv`)).toBe("/_/kv");
+  expect(Project.around("/absent")?.rewritten("/absent /absent/v1")).toBe("/absent /absent/v1");
 });
 
 function useNewCache(): string {
@@ -33,12 +42,15 @@ test.each([
   ["a source changes", "a.jar", "longer", undefined],
   ["a source is removed", "a.jar", undefined, undefined],
   ["a missing file appears", "optional.conf", "", undefined],
-  ["a listed folder gets a file of the same kind", "b.jar", "", undefined],
-  ["a listed folder gets another file", "output.log", "", 7],
+  ["a listed folder gets a file", "new", "", undefined],
+  ["a file that was only looked up is written", "output.log", "more", 7],
 ])("a result is remembered only while it is current: %s", (_, name, text, expected) => {
   useNewCache();
-  const [folder, memory] = [temporaryFolder({ "a.jar": "a" }), new Remembered<number>("test", [])];
-  memory.store({ value: 7, sources: ["a.jar", "*.jar", "optional.conf"].map((each) => join(folder, each)) });
+  const [folder, memory] = [temporaryFolder({ "a.jar": "a", "output.log": "" }), new Remembered<number>("test", [])];
+  const lookedUp = usedAs("lookedUp", [join(folder, "optional.conf"), join(folder, "output.log")]);
+  const listed = usedAs("listed", name === "new" ? [folder] : []);
+  memory.store({ value: 7, sources: [...usedAs("read", [join(folder, "a.jar")]), ...listed, ...lookedUp] });
+  expect(memory.recall()?.value).toBe(7);
   if (text === undefined) rmSync(join(folder, name));
   else writeFileSync(join(folder, name), text);
   expect(memory.recall()?.value).toBe(expected);

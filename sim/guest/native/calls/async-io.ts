@@ -10,7 +10,7 @@ import { NamedFile } from "../files/entry.ts";
 import { type OpenFile, ready, Watched } from "../files/open-file.ts";
 import { Counter } from "../files/pipes.ts";
 import { type AddressSpace, privateMemory, protection } from "../kernel/address-space.ts";
-import type { Caller, Waiting } from "../kernel/caller.ts";
+import type { Caller, Calls, Waiting } from "../kernel/caller.ts";
 import { get64, longs, pageBytes } from "../linux/bytes.ts";
 import { E, Refusal, resultOf } from "../linux/errors.ts";
 import { diskWriteOf, isMisaligned, refusalOf, type Vectors } from "./disk-transfers.ts";
@@ -205,7 +205,7 @@ function* takeEvents(caller: Caller, id: number, least: number, most: number, at
 }
 
 /** The handlers, by the names of their calls. */
-export const asyncCalls = {
+export const asyncCalls: Calls = {
   io_setup: (caller, wanted, idAt) => setUp(caller, wanted | 0, idAt),
   io_submit: submit,
   io_getevents: takeEvents,

@@ -9,7 +9,7 @@ import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry, DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { Device, NamedFile, rights } from "../files/entry.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
-import { type Caller, here, type Waiting } from "../kernel/caller.ts";
+import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import { cText, longs, padded, roundUp, shorts } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { fileBytesMax } from "./disk-transfers.ts";
@@ -133,7 +133,7 @@ function list(caller: Caller, descriptor: number, at: number, room: number): num
 }
 
 /** The handlers, by the names of their calls. */
-export const contentCalls = {
+export const contentCalls: Calls = {
   lseek: (caller, descriptor, offset, whence) => seek(caller, descriptor, offset, whence | 0),
   getdents64: list,
   /** Its records have the type in their last byte, and not before the name. */

@@ -97,7 +97,7 @@ const between =
   };
 
 /** The handlers, by the names of their calls. */
-export const copyCalls = {
+export const copyCalls: Calls = {
   sendfile: (caller, target, source, offsetAt, length) =>
     sendFile(caller, { to: sideOf(caller, target, 0), from: sideOf(caller, source, offsetAt), length }),
   copy_file_range: between(copyRange),

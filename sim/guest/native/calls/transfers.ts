@@ -7,7 +7,7 @@ import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { O, type OpenFile, ready } from "../files/open-file.ts";
 import { PipeEnd } from "../files/pipes.ts";
-import type { Caller, Wait, Waiting } from "../kernel/caller.ts";
+import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
 import { origin, signals } from "../kernel/signals.ts";
 import { after } from "../kernel/time.ts";
 import { get64, noBytes } from "../linux/bytes.ts";
@@ -190,7 +190,7 @@ const flagged = (offset: number, flags: number): Transfer => ({
 });
 
 /** The handlers, by the names of their calls. */
-export const transferCalls = {
+export const transferCalls: Calls = {
   read: (caller, descriptor, at, length) => read(caller, descriptor, [[at, length]]),
   pread64: (caller, descriptor, at, length, offset) => read(caller, descriptor, [[at, length]], { offset }),
   readv: (caller, descriptor, at, count) => read(caller, descriptor, vectorsAt(caller, at, count | 0)),

@@ -5,8 +5,9 @@
  */
 
 import { accessSync, closeSync, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats } from "node:fs";
-import { dirname, extname, resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import type { Source } from "../../../../scenarios/run.ts";
 import { hashName } from "../../../random.ts";
 import { firstWallUs } from "../../machine/clock.ts";
 import { longs, pageBytes } from "../linux/bytes.ts";
@@ -14,7 +15,7 @@ import { E } from "../linux/errors.ts";
 import type { FileStatus } from "../linux/x86-64.ts";
 import { below, directoryEntry, type Entry, type MappedSource, NamedFile, rights } from "./entry.ts";
 import { fileType, O } from "./open-file.ts";
-import { isInProject, isInstalled, type Project } from "./project.ts";
+import { isBelow, isInProject, isInstalled, type Project } from "./project.ts";
 
 /** Returns undefined if the file is missing, or if this user may not use it. */
 export function unlessRefused<Value>(use: () => Value): Value | undefined {
@@ -26,6 +27,10 @@ export function unlessRefused<Value>(use: () => Value): Value | undefined {
     throw error;
   }
 }
+
+/** Returns the sources for these real paths. */
+export const usedAs = (use: Source["use"], paths: Iterable<string>): readonly Source[] =>
+  Array.from(paths, (path) => ({ path, use }));
 
 class HostFile extends NamedFile {
   readonly #realPath: string;
@@ -52,9 +57,6 @@ class HostFile extends NamedFile {
 }
 
 const checkoutSeconds = firstWallUs / 1e6 - 86_400;
-/** Installed packages keep their caches, without which Python would compile them at each start. */
-const isOfCheckout = (path: string): boolean => isInProject(path) && !isInstalled(path);
-const isHidden = (path: string): boolean => path.endsWith("/__pycache__") && isOfCheckout(path);
 /** 48 bits, so that no two files of a guest get the same number in practice. */
 const inodeOfPath = (path: string): number => (hashName(path) >>> 0) * 2 ** 16 + (hashName(`/${path}`) & 0xffff);
 
@@ -64,8 +66,8 @@ export class HostFiles {
   readonly opened = new Set<string>();
   readonly #entries = new Map<string, Entry | undefined>();
   readonly #inodes = new Map<string, number>();
-  /** Real paths: of missing files and of links, and of the directories that guests have listed. */
-  readonly #consulted = new Set<string>();
+  /** These two have real paths. */
+  readonly #lookedUp = new Set<string>();
   readonly #listed = new Set<string>();
   readonly #version: MachineVersion;
   #project: Project | undefined;
@@ -74,13 +76,9 @@ export class HostFiles {
     this.#version = version;
   }
 
-  /**
-   * The real paths whose change could change what the guests have done. `DIRECTORY/*.jar` stands for the list of such
-   * files, if a guest has listed that directory and opened one of them.
-   */
-  get sources(): readonly string[] {
-    const listed = [...this.opened].filter((path) => this.#listed.has(dirname(path)) && extname(path) !== "");
-    return [...this.opened, ...this.#consulted, ...new Set(listed.map((path) => `${dirname(path)}/*${extname(path)}`))];
+  /** All whose change could change what the guests have done. */
+  get sources(): readonly Source[] {
+    return [...usedAs("read", this.opened), ...usedAs("listed", this.#listed), ...usedAs("lookedUp", this.#lookedUp)];
   }
 
   /** No listing has the names of its folders, so a walk through the files meets none twice. */
@@ -98,10 +96,10 @@ export class HostFiles {
 
   /** @param realPath differs from the path for a file that guests see at another place */
   entryAt(path: string, realPath = path): Entry | undefined {
-    if (isHidden(path)) return undefined;
+    if (this.#isHidden(path)) return undefined;
     if (!this.#entries.has(path)) {
       const stats = unlessRefused(() => lstatSync(realPath, { throwIfNoEntry: false }));
-      if (stats === undefined || stats.isSymbolicLink()) this.#consulted.add(realPath);
+      this.#lookedUp.add(realPath);
       const isShown = stats !== undefined && (stats.isFile() || stats.isDirectory() || stats.isSymbolicLink());
       this.#entries.set(path, isShown ? this.#entryOf(path, realPath, stats) : undefined);
     }
@@ -132,10 +130,21 @@ export class HostFiles {
     return entry;
   }
 
+  /** Installed packages keep their caches, without which Python would compile them at each start. */
+  #isOfCheckout(path: string): boolean {
+    return (
+      this.#project !== undefined && (isInProject(path) || isBelow(path, this.#project.root)) && !isInstalled(path)
+    );
+  }
+
+  #isHidden(path: string): boolean {
+    return path.endsWith("/__pycache__") && this.#isOfCheckout(path);
+  }
+
   #namesOf(path: string, realPath: string): readonly string[] {
     this.#listed.add(realPath);
     const names = unlessRefused(() => readdirSync(realPath).sort()) ?? [];
-    return names.filter((name) => !isHidden(below({ path }, name)));
+    return names.filter((name) => !this.#isHidden(below({ path }, name)));
   }
 
   /** A relative link may lead further up than the project's folders reach. */
@@ -152,7 +161,7 @@ export class HostFiles {
     const key = `${stats.dev} ${stats.ino}`;
     const inode = this.#inodes.get(key) ?? (this.#version >= 3 ? inodeOfPath(path) : this.#inodes.size + 1);
     this.#inodes.set(key, inode);
-    const time = longs(isOfCheckout(path) ? checkoutSeconds : Math.floor(stats.mtimeMs / 1_000), 0);
+    const time = longs(this.#isOfCheckout(path) ? checkoutSeconds : Math.floor(stats.mtimeMs / 1_000), 0);
     const mode = isInProject(path) ? stats.mode & ~0o022 : stats.mode;
     const size = stats.isDirectory() ? pageBytes : stats.size;
     return { device: 4, inode, links: 1, mode, owner: 0, size, times: [time, time, time] };

@@ -15,7 +15,8 @@ export interface ProjectFolder {
   readonly realPath: string;
 }
 
-const projectPath = "/_/_/_/_/project";
+/** A store file that lies deeper in its project gets more. */
+const foldersAboveMin = 4;
 const rootMarkers = [".git", "package.json", "go.mod", "Cargo.toml", "pyproject.toml", "pom.xml"];
 /** A path in these folders has its own meaning in guests, also if a store file lies there. */
 const systemFolder = /^\/(?:tmp|var|var\/tmp|run|dev|dev\/shm|data|usr|usr\/local|etc|opt)?$/;
@@ -43,8 +44,9 @@ export class Project {
     const upwards = (path: string, realPath: string): ProjectFolder[] =>
       path === "/" ? [] : [{ path, realPath }, ...upwards(dirname(path), dirname(realPath))];
     this.folder = folder;
-    this.folders = upwards(projectPath, folder);
-    this.root = rootAmong(this.folders.map(({ realPath }) => realPath)) ?? folder;
+    const above = ancestorsOf(folder);
+    this.root = rootAmong(above) ?? folder;
+    this.folders = upwards(`${"/_".repeat(Math.max(foldersAboveMin, above.indexOf(this.root)))}/project`, folder);
     const starts = this.folders.flatMap(({ realPath }) => (isBelow(realPath, this.root) ? escaped(realPath) : []));
     const [before, after] = [String.raw`(?<=^|[^\w./~}-]|file://|(?:^|\s)-[A-Za-z])`, String.raw`(?=$|[/\s:;,"'<)])`];
     this.#pathInText = new RegExp(`${before}(?:${starts.join("|")})(?:/\\.\\.)*${after}`, "g");
@@ -57,7 +59,9 @@ export class Project {
 
   /** Replaces the project's paths in an argument, a variable or a file of settings. */
   rewritten(text: string): string {
-    return text.replace(this.#pathInText, (found) => this.#nearestPathOf(normalize(found)));
+    return text.replace(this.#pathInText, (found, at: number) =>
+      meansFolder(found, text.slice(at + found.length)) ? this.#nearestPathOf(normalize(found)) : found,
+    );
   }
 
   #nearestPathOf(realPath: string): string {
@@ -65,6 +69,16 @@ export class Project {
     return folder === undefined ? realPath : `${folder.path}${realPath.slice(folder.realPath.length)}`;
   }
 }
+
+/** In doubt, a text stays as it is, because guests can also use the real path. @param rest the text after the path */
+function meansFolder(path: string, rest: string): boolean {
+  // A name such as /app may also be the path of a URL.
+  if (dirname(path) === "/") return /^\/[\w.@+-]+/.exec(rest)?.some((name) => existsSync(path + name)) === true;
+  // "/home/kv" may be the beginning of "/home/kv build".
+  return /^[^/\n][^/\n:"']*/.exec(rest)?.some((end) => existsSync(path + end)) !== true;
+}
+
+const ancestorsOf = (path: string): string[] => (path === "/" ? [] : [path, ...ancestorsOf(dirname(path))]);
 
 /** @param folders the innermost first */
 function rootAmong(folders: readonly string[]): string | undefined {

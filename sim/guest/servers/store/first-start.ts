@@ -2,11 +2,13 @@
  * Gives a node's machine what it has before its first start: the prepared files, those of the commands of `initialize`,
  * and a date on which its certificates are valid.
  */
+
 import { isUtf8 } from "node:buffer";
 import { X509Certificate } from "node:crypto";
 import { shellWord } from "../../../../core/text.ts";
 import { type DirectoryNode, nodeAt } from "../../../../scenarios/disk/file-tree.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import type { Source } from "../../../../scenarios/run.ts";
 import { SimRandom } from "../../../random.ts";
 import { hashOf } from "../../compile/cache.ts";
 import { BuildError } from "../../compile/go/build-error.ts";
@@ -20,8 +22,8 @@ import { Remembered } from "./remembered.ts";
 
 /** A node whose commands of `initialize` have run. */
 interface InitializedNode extends PreparedNode {
-  /** What those commands have read, as in `HostFiles.sources`. */
-  readonly sources: readonly string[];
+  /** What those commands have used. */
+  readonly sources: readonly Source[];
 }
 
 const initializeMsMax = 600_000;
@@ -139,7 +141,7 @@ function withProjectPaths(file: DataFile, { project }: Programs): DataFile {
 }
 
 function initialize(node: PreparedNode, { machine, run }: ReturnType<typeof runOnNode>, fileName: string) {
-  const sources: string[] = [];
+  const sources: Source[] = [];
   for (const command of node.initialize) {
     const { exitCode, obstacle, lines, files, refusals } = run([command], initializeMsMax);
     sources.push(...(files?.host.sources ?? []));

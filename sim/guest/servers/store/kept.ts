@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
-import { cacheFolder } from "../../compile/cache.ts";
+import { cacheFolder, unusableCache } from "../../compile/cache.ts";
 
 const unusedMsMax = 7 * 24 * 3_600_000;
 const folder = (): string => join(cacheFolder(), "stores");
@@ -15,11 +15,15 @@ const loaded = new Map<string, unknown>();
 /** The path of a kept file. */
 export const keptPathOf = (name: string): string => join(folder(), name);
 
-/** Writes the file completely or not at all, and removes old ones. */
+/** Writes the file completely or not at all, and removes old ones. @throws BuildError */
 export function keepFile(name: string, content: string | Uint8Array): void {
-  mkdirSync(folder(), { recursive: true });
   const draft = keptPathOf(randomUUID());
-  writeFileSync(draft, content);
+  try {
+    mkdirSync(folder(), { recursive: true });
+    writeFileSync(draft, content);
+  } catch (error) {
+    throw error instanceof Error && "syscall" in error ? unusableCache(error) : error;
+  }
   // The sandbox of a client replaces the clock, but not the times of files.
   const nowMs = statSync(draft).mtimeMs;
   renameSync(draft, keptPathOf(name));

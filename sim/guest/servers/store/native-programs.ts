@@ -9,6 +9,7 @@ import { assert } from "../../../../core/index.ts";
 import type { NativePrograms } from "../../../../scenarios/plan/plan.ts";
 import { cacheFolder, hashOf } from "../../compile/cache.ts";
 import { namedPathsOf, surroundingsOf } from "../../native/command.ts";
+import { usedAs } from "../../native/files/host-files.ts";
 import { isBelow } from "../../native/files/project.ts";
 import { archiveClasses } from "./class-archives.ts";
 import { initialized, runOnNode, wallMsFor } from "./first-start.ts";
@@ -74,7 +75,10 @@ export function nativeProgramsOf(
     ...((classArchives.length > 0 || loadedBytes >= costlyBytesMin) && { isCostly: true }),
   };
   const archives = classArchives.map(({ hash }) => keptPathOf(`${hash}.jsa`));
-  return { value: { native, ownPaths }, sources: [...[...nodes, ...tried].flatMap((it) => it.sources), ...archives] };
+  return {
+    value: { native, ownPaths },
+    sources: [...[...nodes, ...tried].flatMap((it) => it.sources), ...usedAs("read", archives)],
+  };
 }
 
 function load({ alone, commands }: LoneNode, programs: Programs) {

@@ -7,6 +7,7 @@ import { stripVTControlCharacters } from "node:util";
 import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
 import { wordsOf } from "../../../../scenarios/log/identity.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
+import type { Source } from "../../../../scenarios/run.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
 import { NativeGuest } from "../../native/guest.ts";
@@ -18,6 +19,8 @@ import { type Programs, startCommands } from "./programs.ts";
 
 export interface NodeParts extends Pick<PreparedNode, "commands" | "files"> {
   readonly programs: Programs;
+  /** What the commands of `initialize` have used. */
+  readonly sources: readonly Source[];
   /** The `logs` of the store file. */
   readonly logs?: readonly string[] | undefined;
   /** The wall clock at the start of the run, if it is not the usual one. */
@@ -37,7 +40,7 @@ const neverStalls = new RegExp(
 
 export class StoreNode extends GuestNode {
   /** One for each start of a native node. */
-  readonly hostFiles: HostFiles[] = [];
+  readonly #hostFiles: HostFiles[] = [];
   readonly #parts: NodeParts;
 
   constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
@@ -48,6 +51,11 @@ export class StoreNode extends GuestNode {
     });
     this.#parts = parts;
     setUpMachine(this.machine, parts.files, parts.wallMs);
+  }
+
+  /** The files of this computer that it has used so far. */
+  get sources(): readonly Source[] {
+    return [...this.#parts.sources, ...this.#hostFiles.flatMap((host) => host.sources)];
   }
 
   /** Without `isLeader`, nothing else would end its role "paused". */
@@ -62,7 +70,7 @@ export class StoreNode extends GuestNode {
     const matchers = logs.map((pattern) => matcherOf(posix.join(dataDirectory, pattern)));
     const isLogFile = (path: string): boolean => matchers.some((matcher) => matcher.test(path));
     const guest = startCommands(programs, commands, { ...options, isLogFile, giveUp: this.stage.giveUp });
-    if (guest instanceof NativeGuest) this.hostFiles.push(guest.kernel.files.host);
+    if (guest instanceof NativeGuest) this.#hostFiles.push(guest.kernel.files.host);
     return guest;
   }
 

@@ -1,9 +1,11 @@
 /*
  * Hashes the user's own files that the nodes of a run have read, so that a replay can name those that have changed.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 import type { HashedFile } from "../../../../scenarios/plan/plan.ts";
+import type { Source } from "../../../../scenarios/run.ts";
 import { cacheFolder, hashOf } from "../../compile/cache.ts";
 import { isBelow, isInstalled, type Project } from "../../native/files/project.ts";
 import { stampOf } from "./remembered.ts";
@@ -11,15 +13,15 @@ import { stampOf } from "./remembered.ts";
 /** By path and stamp. Each run of a search reads the same files. */
 const hashes = new Map<string, string>();
 
-/** Leaves installed packages out, which have thousands of files. @param opened real paths */
-export function projectFilesOf(project: Project, opened: readonly string[]): readonly HashedFile[] {
+/** Leaves installed packages out, which have thousands of files. */
+export function projectFilesOf(project: Project, sources: readonly Source[]): readonly HashedFile[] {
   const isOwn = (path: string): boolean =>
     isBelow(path, project.root) && !isBelow(path, cacheFolder()) && !isInstalled(path) && existsSync(path);
-  return [...new Set(opened)]
+  return [...new Set(sources.flatMap(({ path, use }) => (use === "read" ? path : [])))]
     .filter(isOwn)
     .sort()
     .map((path) => {
-      const key = `${path} ${stampOf(path)}`;
+      const key = `${path} ${stampOf({ path, use: "read" })}`;
       const hash = hashes.get(key) ?? hashOf(readFileSync(path));
       hashes.set(key, hash);
       return { name: relative(project.folder, path), hash };

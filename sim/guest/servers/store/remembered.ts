@@ -2,25 +2,32 @@
  * Remembers the result of costly work in the cache until its inputs change, as a build tool does. The inputs are values
  * that the caller knows before, and the files that the work turns out to depend on.
  */
-import { existsSync, readdirSync, statSync } from "node:fs";
-import { basename, dirname } from "node:path";
+
+import { lstatSync, readdirSync, readlinkSync } from "node:fs";
+import { join } from "node:path";
+import { unreachable } from "../../../../core/index.ts";
+import type { Source } from "../../../../scenarios/run.ts";
 import { cacheFolder, hashOf } from "../../compile/cache.ts";
 import { unlessRefused } from "../../native/files/host-files.ts";
 import { keep, kept } from "./kept.ts";
 
-/** A result, and the real paths on which it depends. They have the form of `HostFiles.sources`. */
+/** A result, and the files on which it depends. */
 export interface Derived<Value> {
   readonly value: Value;
-  readonly sources: readonly string[];
+  readonly sources: readonly Source[];
 }
 
 interface Stamped<Value> extends Derived<Value> {
   readonly stamp: string;
 }
 
-/** The place of one result. */
+/** The sandbox of a client replaces the clock later. */
+const realNowMs = Date.now;
+
+/** The place of one result. Create it before the work begins. */
 export class Remembered<Value> {
   readonly #name: string;
+  readonly #beganMs = realNowMs();
 
   /** @param inputs plain data */
   constructor(kind: string, inputs: unknown) {
@@ -33,9 +40,15 @@ export class Remembered<Value> {
     return known !== undefined && known.stamp === stampOfAll(known.sources) ? known : undefined;
   }
 
+  /** Stores nothing if a file has changed during the work, which may have read its older content. */
   store({ value, sources: all }: Derived<Value>): Derived<Value> {
-    const sources = [...new Set(all)];
-    return keep<Stamped<Value>>(this.#name, { value, sources, stamp: stampOfAll(sources) });
+    const sources = [...new Map(all.map((source) => [`${source.use} ${source.path}`, source])).values()];
+    const stamped: Stamped<Value> = { value, sources, stamp: stampOfAll(sources) };
+    const isFresh = ({ path, use }: Source): boolean => {
+      const changedMs = use === "read" && !isCached(path) ? statusOf(path)?.ctimeMs : undefined;
+      return changedMs !== undefined && Math.floor(changedMs) > this.#beganMs && changedMs < realNowMs() + 1;
+    };
+    return sources.some(isFresh) ? stamped : keep(this.#name, stamped);
   }
 
   recallOr(derive: () => Derived<Value>): Derived<Value> {
@@ -43,16 +56,28 @@ export class Remembered<Value> {
   }
 }
 
-const stampOfAll = (sources: readonly string[]): string => hashOf(sources.map(stampOf).join("\n"));
+const stampOfAll = (sources: readonly Source[]): string => hashOf(sources.map(stampOf).join("\n"));
+const statusOf = (path: string) => unlessRefused(() => lstatSync(path, { throwIfNoEntry: false }));
+const namesIn = (path: string): readonly string[] => unlessRefused(() => readdirSync(path).sort()) ?? [];
+/** The name of such a file has its hash, and each use changes its times. */
+const isCached = (path: string): boolean => path.startsWith(`${cacheFolder()}/`);
 
-/** Changes with the content of a source. The time of the inode also shows a copy that has kept its old date. */
-export function stampOf(path: string): string {
-  // The name of a file in the cache has its hash, and each use changes its times.
-  if (path.startsWith(`${cacheFolder()}/`)) return `${existsSync(path)}`;
-  if (basename(path).startsWith("*.")) {
-    const names = unlessRefused(() => readdirSync(dirname(path))) ?? [];
-    return `${names.filter((name) => name.endsWith(basename(path).slice(1))).sort()}`;
+/** Changes with all that a guest can have learned by that use. */
+export function stampOf({ path, use }: Source): string {
+  const stats = statusOf(path);
+  if (stats === undefined || isCached(path)) return `${stats !== undefined}`;
+  switch (use) {
+    case "read":
+      // The time of the inode also shows a copy that has kept its old date.
+      return `${stats.ino} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`;
+    case "listed": {
+      // Python lists the folder of its script, in which the first command creates reports/out.
+      const isOutput = (name: string): boolean => name === "reports" && `${namesIn(join(path, name))}` === "out";
+      return `${namesIn(path).filter((name) => name !== "__pycache__" && !isOutput(name))}`;
+    }
+    case "lookedUp":
+      return stats.isSymbolicLink() ? readlinkSync(path) : `${stats.mode}`;
+    default:
+      return unreachable(use);
   }
-  const stats = unlessRefused(() => statSync(path, { throwIfNoEntry: false }));
-  return stats?.isFile() ? `${stats.ino} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}` : `${stats?.ino}`;
 }

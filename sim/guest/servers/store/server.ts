@@ -113,12 +113,11 @@ export class GuestStore extends StoreServer implements GuestServer {
   }
 
   filesRead(): Pick<RunResult, "projectFiles" | "sources"> {
-    const hosts = this.nodes.flatMap((node) => node.hostFiles);
-    const opened = hosts.flatMap((host) => [...host.opened]);
-    const projectFiles = this.#project === undefined ? [] : projectFilesOf(this.#project, opened);
+    const sources = this.nodes.flatMap((node) => node.sources);
+    const projectFiles = this.#project === undefined ? [] : projectFilesOf(this.#project, sources);
     return {
       ...(projectFiles.length > 0 && { projectFiles }),
-      ...(isTrial(this.#stage.plan) && { sources: hosts.flatMap((host) => host.sources) }),
+      ...(isTrial(this.#stage.plan) && { sources }),
     };
   }
 

@@ -9,6 +9,7 @@ import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { Plan, PlannedStore } from "../../../../scenarios/plan/plan.ts";
+import type { Source } from "../../../../scenarios/run.ts";
 import { type StoreFacts, validStore } from "../../../../scenarios/store/facts.ts";
 import { type GivenSettings, Settings } from "../../../../scenarios/store/settings.ts";
 import { type Store, store } from "../../../../scenarios/store/store.ts";
@@ -39,9 +40,9 @@ export interface StoredScript extends StoreCode {
   readonly keptFiles?: string;
   /** See `NativeCommand`. */
   readonly ownPaths?: readonly string[];
-  /** A hash of all that the file has told, and the real paths on which the nodes' first start depends. */
+  /** A hash of all that the file has told, and the files on which the nodes' first start depends. */
   readonly inputs: string;
-  readonly sources: readonly string[];
+  readonly sources: readonly Source[];
 }
 
 const scriptName = "store-file";
