@@ -7,8 +7,8 @@ import type { SimulateOptions } from "./sim/program/options.ts";
 import type { Environment, SimulatedRun, SimulatedRuns } from "./sim/program/run-campaign.ts";
 import type { Program } from "./sim/program/simulation.ts";
 
+export { at } from "./scenarios/authoring/moment.ts";
 export type { Untested } from "./scenarios/findings/untested.ts";
-export { at } from "./scenarios/plan/timeline.ts";
 export type { ClientFault, MessageMoment, ProcessFault, ProgramFault } from "./scenarios/program/faults.ts";
 export { MisuseError } from "./scenarios/program/misuse.ts";
 export type { ProgramRule } from "./scenarios/program/rules/concern.ts";

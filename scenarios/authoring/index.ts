@@ -5,7 +5,7 @@
 export type { OperationSource } from "../generate/workload/source.ts";
 export type { PlannedFault } from "../plan/faults.ts";
 export type { GenerationContext, Scenario } from "../plan/scenario.ts";
-export { at } from "../plan/timeline.ts";
 export { type ScenarioOptions, scenario } from "./define-scenario.ts";
 export { type FaultKind, faults } from "./fault-kinds.ts";
+export { at } from "./moment.ts";
 export { type WorkloadOptions, workload } from "./workload.ts";

@@ -63,6 +63,7 @@ interface Ending {
   readonly processes: readonly StuckProcess[];
 }
 
+const lastLinesMax = 8;
 const clientLink = settingsOf({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
 
 export class GuestWorld<Described extends GuestServer = GuestServer> implements Watched {
@@ -273,7 +274,9 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       const remedy = isSuccess(end.status) ? "; if it has become a daemon, keep it in the foreground" : "";
       const problem = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${statusText(end.status)})${remedy}`;
       const refusals = this.server.nodes.flatMap((node) => (node.name === name ? node.reportRefusals() : []));
-      this.obstacle = [problem, ...refusals].join("\n");
+      // A wrapper script often prints more after the line with the reason.
+      const log = end.log.length > 1 ? ["its log ends with:", ...end.log.slice(-lastLinesMax)] : [];
+      this.obstacle = [problem, ...refusals, ...(this.server.store === undefined ? [] : log)].join("\n");
       // No mistake in a store file justifies a runtime error, so this crash is the server's own, and gets a history.
       if (showsBugAtStart(end) && this.server.store !== undefined)
         this.run.begin({ world: "sim", ...this.server.origin }, []);
