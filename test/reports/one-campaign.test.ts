@@ -171,7 +171,7 @@ test("a slow trial names the usual reasons after 15 s, and shows its time every 
     return 0;
   });
   expect(stderr).toMatch(
-    /^trying kv\nthe trial of \d+ calls has taken 15 s so far; .*\nstill trying kv, after [\d.]+ s\n$/,
+    /^trying kv\nthe trial of up to \d+ calls has taken 15 s so far; .*\nstill trying kv, after [\d.]+ s\n$/,
   );
   expect(vi.getTimerCount()).toBe(0);
 });
