@@ -95,7 +95,7 @@ export interface RunResult<Kind = Plan> {
   readonly memberLogs?: string;
 }
 
-/** A real path that a native guest has used. After a mere lookup, only its existence, its type and its rights matter. */
+/** A real path that a native guest has used. After a mere lookup, only its type, its rights and its size matter. */
 export interface Source {
   readonly path: string;
   readonly use: "read" | "listed" | "lookedUp";

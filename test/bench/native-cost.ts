@@ -19,7 +19,7 @@ import { printFigure } from "./cost/figure.ts";
 import type { RunCost, RunOrder } from "./native-runner.ts";
 
 const release = "23efc57";
-const runsOf = { redis: 16, postgres: 4, zookeeper: 2 };
+const runsOf = { redis: 40, postgres: 4, zookeeper: 2 };
 const { values } = parseArgs({ options: { release: { type: "string" } } });
 const folder = mkdtempSync(join(tmpdir(), "faultline-bench-cost-"));
 

@@ -63,7 +63,8 @@ interface Ending {
   readonly processes: readonly StuckProcess[];
 }
 
-const lastLinesMax = 8;
+const bothEndsOf = (lines: readonly string[]): readonly string[] =>
+  lines.length <= 12 ? lines : [...lines.slice(0, 3), "…", ...lines.slice(-8)];
 const clientLink = settingsOf({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
 
 export class GuestWorld<Described extends GuestServer = GuestServer> implements Watched {
@@ -275,7 +276,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       const problem = `${name} does not start: ${crashReasonIn(end.log) ?? "its log is empty"} (${statusText(end.status)})${remedy}`;
       const refusals = this.server.nodes.flatMap((node) => (node.name === name ? node.reportRefusals() : []));
       // A wrapper script often prints more after the line with the reason.
-      const log = end.log.length > 1 ? ["its log ends with:", ...end.log.slice(-lastLinesMax)] : [];
+      const log = end.log.length > 1 ? ["its log has:", ...bothEndsOf(end.log)] : [];
       this.obstacle = [problem, ...refusals, ...(this.server.store === undefined ? [] : log)].join("\n");
       // No mistake in a store file justifies a runtime error, so this crash is the server's own, and gets a history.
       if (showsBugAtStart(end) && this.server.store !== undefined)

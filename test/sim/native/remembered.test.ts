@@ -43,7 +43,8 @@ test.each([
   ["a source is removed", "a.jar", undefined, undefined],
   ["a missing file appears", "optional.conf", "", undefined],
   ["a listed folder gets a file", "new", "", undefined],
-  ["a file that was only looked up is written", "output.log", "more", 7],
+  ["a file that was only looked up grows", "output.log", "more", undefined],
+  ["such a file is only touched", "output.log", "", 7],
 ])("a result is remembered only while it is current: %s", (_, name, text, expected) => {
   useNewCache();
   const [folder, memory] = [temporaryFolder({ "a.jar": "a", "output.log": "" }), new Remembered<number>("test", [])];

@@ -22,6 +22,8 @@ export interface Entry {
   /** Only a directory has these two. */
   child?(name: string): Entry | undefined;
   names?(): readonly string[];
+  /** A path has led to it. A listing of its directory does not count. */
+  noteLookup?(): void;
   /** Only a link has it. */
   target?(): string;
   /** A link of /proc/PID/fd leads here, whatever its text says. */

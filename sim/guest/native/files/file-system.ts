@@ -122,6 +122,7 @@ export class FileSystem {
       if (name === "..") directory = this.entryAt(this.root, posix.dirname(directory.path));
       if (name === "." || name === "..") continue;
       const child = this.childOf(directory, name);
+      child?.noteLookup?.();
       const isFollowed = child?.type === fileType.symlink && (follows || names.length > 0);
       const entry = isFollowed ? child.leadsTo : child;
       if (isFollowed && entry === undefined) {

@@ -99,7 +99,7 @@ export class HostFiles {
     if (this.#isHidden(path)) return undefined;
     if (!this.#entries.has(path)) {
       const stats = unlessRefused(() => lstatSync(realPath, { throwIfNoEntry: false }));
-      this.#lookedUp.add(realPath);
+      if (stats === undefined) this.#lookedUp.add(realPath);
       const isShown = stats !== undefined && (stats.isFile() || stats.isDirectory() || stats.isSymbolicLink());
       this.#entries.set(path, isShown ? this.#entryOf(path, realPath, stats) : undefined);
     }
@@ -114,6 +114,7 @@ export class HostFiles {
       path,
       type: stats.mode & fileType.mask,
       status: () => status,
+      noteLookup: () => void this.#lookedUp.add(realPath),
       // A lookup fails by itself in a directory that cannot be searched.
       allows: (wanted) => (stats.isDirectory() && wanted === rights.execute) || allows(wanted),
       open: (flags) => {

@@ -21,6 +21,8 @@ interface Stamped<Value> extends Derived<Value> {
   readonly stamp: string;
 }
 
+/** Changes with `Stamped`, so that no release reads the results of another form. */
+const format = 1;
 /** The sandbox of a client replaces the clock later. */
 const realNowMs = Date.now;
 
@@ -31,7 +33,7 @@ export class Remembered<Value> {
 
   /** @param inputs plain data */
   constructor(kind: string, inputs: unknown) {
-    this.#name = `${kind}-${hashOf(JSON.stringify(inputs))}`;
+    this.#name = `${kind}-${hashOf(JSON.stringify([format, inputs]))}`;
   }
 
   /** Returns undefined if there is no result, or if one of its sources has changed. */
@@ -40,12 +42,12 @@ export class Remembered<Value> {
     return known !== undefined && known.stamp === stampOfAll(known.sources) ? known : undefined;
   }
 
-  /** Stores nothing if a file has changed during the work, which may have read its older content. */
+  /** Stores nothing if a file or a listing has changed during the work, which may have read its older content. */
   store({ value, sources: all }: Derived<Value>): Derived<Value> {
     const sources = [...new Map(all.map((source) => [`${source.use} ${source.path}`, source])).values()];
     const stamped: Stamped<Value> = { value, sources, stamp: stampOfAll(sources) };
     const isFresh = ({ path, use }: Source): boolean => {
-      const changedMs = use === "read" && !isCached(path) ? statusOf(path)?.ctimeMs : undefined;
+      const changedMs = use !== "lookedUp" && !isCached(path) ? statusOf(path)?.ctimeMs : undefined;
       return changedMs !== undefined && Math.floor(changedMs) > this.#beganMs && changedMs < realNowMs() + 1;
     };
     return sources.some(isFresh) ? stamped : keep(this.#name, stamped);
@@ -76,7 +78,7 @@ export function stampOf({ path, use }: Source): string {
       return `${namesIn(path).filter((name) => name !== "__pycache__" && !isOutput(name))}`;
     }
     case "lookedUp":
-      return stats.isSymbolicLink() ? readlinkSync(path) : `${stats.mode}`;
+      return stats.isSymbolicLink() ? readlinkSync(path) : `${stats.mode} ${stats.isFile() && stats.size}`;
     default:
       return unreachable(use);
   }
