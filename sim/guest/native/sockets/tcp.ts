@@ -1,3 +1,6 @@
+/*
+ * TCP of a native guest, on the sockets of its machine. Source: tcp(7).
+ */
 import { assert } from "../../../../core/index.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { options } from "../../machine/net/guest-socket.ts";
