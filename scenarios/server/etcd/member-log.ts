@@ -55,7 +55,7 @@ export const rolesIn = (text: string): { readonly memberId: bigint; readonly bel
   });
 
 /** Whether the line says that the member begins to serve clients. etcd 3.4 logs only the second message. */
-export const showsServing = (line: string): boolean => 
+export const showsServing = (line: string): boolean =>
   line.includes('"ready to serve client requests"') || line.includes('"serving client traffic');
 
 /** The peer URL of the member whose removal the line reports. */
