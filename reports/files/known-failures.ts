@@ -120,7 +120,7 @@ export function openKnownFailures(flags: {
   return flags.known === undefined ? undefined : new KnownFailures(flags.known);
 }
 
-/** The record of a run makes no plan larger. A damaged file counts as it is, and `smallest` reports it. */
+/** The size of a plan without its recorded digest and files. A damaged file has its full size; `smallest` reports it. */
 function planBytesOf(file: string): number {
   const text = readTextFile(file);
   const reading = text.includes('"digest"') ? parseAnyPlan(text) : undefined;

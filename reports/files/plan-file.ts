@@ -11,7 +11,7 @@ import { UsageError } from "../exit-code.ts";
 import { foundStoreOf } from "./scenario-file/compile-store.ts";
 import { readTextFile } from "./text-file.ts";
 
-/** The plan lacks the record of its run, which would be wrong for each plan that is derived from it. */
+/** The recorded digest is kept apart from the plan, so that a shrunk or edited plan does not inherit it. */
 export interface PlanFile {
   readonly plan: AnyPlan;
   readonly file: string;

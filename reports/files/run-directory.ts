@@ -184,7 +184,7 @@ export function explainedSummaryOf(run: PicturedRun, shrunk?: RunResult<AnyPlan>
   return { ...summaryOf(run), ...(shrinking && { shrinking }), ...(explanation && { explanation }) };
 }
 
-/** The plan for a file. That of a simulated server also gets what a replay on another computer compares. */
+/** Returns the plan to write. For a simulated server, it adds the digest and the file hashes that a replay compares. */
 export function recordedPlanOf({ plan, digest, projectFiles }: { readonly plan: AnyPlan } & RecordedRun): AnyPlan {
   if (isStepPlan(plan) || plan.builds === undefined || digest === undefined) return plan;
   return { ...plan, digest, ...(projectFiles && { projectFiles }) };

@@ -37,7 +37,7 @@ export interface TriedTarget {
 
 interface Outcome {
   readonly baseline: Baseline | undefined;
-  /** Such a run is a finding of each campaign, so it is made again. */
+  /** A trial with a warning runs again in each command, which must report its finding. */
   readonly hasWarned: boolean;
   readonly cost: string;
   /** How the two runs differ. Undefined: they are equal. */

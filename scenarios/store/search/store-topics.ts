@@ -149,7 +149,7 @@ const restartsMax = 8;
 
 /**
  * All nodes lose their power again and again, while slow syncs keep writes in flight. Only some power losses let a commit
- * record overtake its data, so one would rarely show a missing sync between the two.
+ * record overtake its data, so a single power loss would rarely show a missing sync between the two.
  */
 export const tornCommits: StoreTopic = {
   name: "torn-commits",

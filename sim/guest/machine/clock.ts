@@ -13,7 +13,7 @@ const skewNsMax = 20 * nsPerUs;
 /** Computation and packets take multiples of this time. */
 const stepNs = 100;
 /**
- * What a boot adds to `firstMonotonicNs`. The first machine has been up for longer, so a power loss sets its clock back.
+ * What a boot adds to `firstMonotonicNs`. The first boot adds more, so a power loss sets the monotonic clock back.
  * Both are short, because the timers of a saved process see this time pass.
  */
 const uptimesUs = { first: { min: 10e6, spread: 50e6 }, later: { min: 0, spread: 10e6 } };

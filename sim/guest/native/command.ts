@@ -65,9 +65,9 @@ export function surroundingsOf(command: NativeCommand, version: MachineVersion):
   return { path, directory, searchPath, programs: found.flatMap((each) => [each, realpathSync(each)]) };
 }
 
-/** The names in /tmp and the guest's other own folders whose real files the command may mean. */
-export function namedPathsOf(command: NativeCommand, version: MachineVersion): readonly string[] {
-  const { path, directory, searchPath, programs } = surroundingsOf(command, version);
+/** Returns the paths in the command that lie in a folder such as /tmp, where a guest normally sees no real files. */
+export function namedPathsOf(command: NativeCommand, surroundings: Surroundings): readonly string[] {
+  const { path, directory, searchPath, programs } = surroundings;
   return [...command.words, searchPath, ...(command.variables?.values() ?? []), directory, ...programs]
     .flatMap((text) => (command.project?.rewritten(text) ?? text).match(ownFolders) ?? [])
     .filter((named) => (!named.startsWith(homePath) || path.startsWith(named)) && !command.ownPaths?.includes(named));
@@ -76,9 +76,10 @@ export function namedPathsOf(command: NativeCommand, version: MachineVersion): r
 /** @throws Obstacle if the command names no program */
 export function startCommand(kernel: Kernel, command: NativeCommand, output: OpenFile): Process {
   const { files, machine } = kernel;
-  const { path, directory, searchPath } = surroundingsOf(command, machine.version);
+  const surroundings = surroundingsOf(command, machine.version);
+  const { path, directory, searchPath } = surroundings;
   const inGuest = (text: string): string => command.project?.rewritten(text) ?? text;
-  showFiles(kernel, command);
+  showFiles(kernel, command, surroundings);
   const start = files.entryAt(files.root, command.project?.pathOf(directory) ?? directory);
   const call = {
     path: inGuest(path),
@@ -90,12 +91,12 @@ export function startCommand(kernel: Kernel, command: NativeCommand, output: Ope
   return kernel.start(image, start, [typeof input === "number" ? output : input, output, output]);
 }
 
-function showFiles({ files, machine }: Kernel, command: NativeCommand): void {
+function showFiles({ files }: Kernel, command: NativeCommand, surroundings: Surroundings): void {
   const { project, builds = [], shown = [] } = command;
   if (project !== undefined) files.host.showProject(project);
   // A program may know the real path from its build, as in the first line of a script that pip has installed.
   for (const path of project?.root.match(ownFolders) ?? []) files.showUnlisted(path);
-  for (const path of namedPathsOf(command, machine.version)) files.show(path, path);
+  for (const path of namedPathsOf(command, surroundings)) files.show(path, path);
   for (const [name, path] of builds) files.show(`${buildFolder}/${name}`, path);
   for (const [path, realPath] of shown) files.show(path, realPath);
 }

@@ -2,7 +2,7 @@
  * One node: a machine, and the Go process on it. A server adds how that process starts, and what its log means.
  */
 
-import { describeLoss, type LossKind } from "../../../scenarios/disk/power-loss.ts";
+import { describeLoss } from "../../../scenarios/disk/power-loss.ts";
 import type { Activity } from "../../../scenarios/drive/checks/audited.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { keepLine } from "../../../scenarios/drive/line-streams.ts";
@@ -205,7 +205,7 @@ export abstract class GuestNode {
   }
 
   /** @returns what a power loss has destroyed */
-  kill({ powerLoss, kind }: { readonly powerLoss: boolean; readonly kind?: LossKind }): string | undefined {
+  kill({ powerLoss }: { readonly powerLoss: boolean }): string | undefined {
     if (this.process !== undefined) {
       this.process.kill(powerLoss);
       this.#ended(killedBy(powerLoss ? "powerLoss" : "SIGKILL"));
@@ -214,7 +214,7 @@ export abstract class GuestNode {
     this.#hasBooted = false;
     this.stage.network.setPower(this.machine.ip, false);
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
-    return describeLoss(this.machine.disk.tree.losePower(random, kind));
+    return describeLoss(this.machine.disk.tree.losePower(random));
   }
 
   /** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */

@@ -16,7 +16,6 @@ import { type MissedLimit, runOn } from "../../../scenarios/drive/run-on.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
-import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Overrun } from "../../../scenarios/run.ts";
@@ -110,7 +109,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     this.trace = isRecorded ? new TraceRecorder(() => ({ atMs: nowMs(), historyLength: historyLength() })) : undefined;
     const random = new SimRandom(plan.seed).fork(kind.name);
     const network = new Network({
-      version: machineVersionOf(plan),
       timeline,
       random: random.fork("links"),
       settings: clientLink,

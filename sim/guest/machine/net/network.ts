@@ -4,7 +4,6 @@
 
 import type { Random } from "../../../../core/index.ts";
 import type { Hazard } from "../../../../scenarios/plan/hazards.ts";
-import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
 import {
@@ -46,8 +45,6 @@ interface Membership {
 export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
-  /** Default: the newest. */
-  readonly version?: MachineVersion;
   readonly settings: LinkSettings;
   /** They affect only what a machine with a name receives, because a test's own clients are not under test. */
   readonly hazards?: readonly Hazard[] | undefined;

@@ -6,7 +6,7 @@
  */
 import { nsPerMs, type Timeline } from "../timeline.ts";
 
-/** The options of a socket that limit its patience. */
+/** The options of a socket that set its timeouts. */
 export interface TcpLimits {
   /** Undefined without SO_KEEPALIVE. */
   readonly keepAlive: { readonly idleMs: number; readonly intervalMs: number; readonly probes: number } | undefined;

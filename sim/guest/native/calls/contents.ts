@@ -8,13 +8,13 @@ import type { Range } from "../../../../scenarios/disk/extents.ts";
 import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
 import { DiskEntry, DiskFile, diskEntryOf } from "../files/disk-files.ts";
 import { Device, NamedFile, rights } from "../files/entry.ts";
+import { seekData, seekHole } from "../files/mapped-copies.ts";
 import { fileType, O, type OpenFile } from "../files/open-file.ts";
 import { type Caller, type Calls, here, type Waiting } from "../kernel/caller.ts";
 import { cText, longs, padded, roundUp, shorts } from "../linux/bytes.ts";
 import { E } from "../linux/errors.ts";
 import { fileBytesMax } from "./disk-transfers.ts";
 
-const [seekData, seekHole] = [3, 4];
 const advice = { dontNeed: 4, last: 5 } as const;
 const rangeFlags = { waits: 1 | 4, all: 7 } as const;
 /** All flags of memfd_create(2) but those for huge pages, of which the machine has none. */

@@ -33,7 +33,7 @@ const commands = {
   setWriteHint: 1_036,
 } as const;
 const ownerTypes = { thread: 0, process: 1, group: 2 } as const;
-const [noLease, hasPackets] = [2, 0o40000];
+const noLease = 2;
 const requests = {
   ...{ unreadBytes: 0x541b, setNonBlocking: 0x5421, keepOnExec: 0x5450, closeOnExec: 0x5451 },
   ...{ signalsIo: 0x5452 },
@@ -48,7 +48,7 @@ function copyTo(caller: Caller, from: number, to: number, flags: number): number
 }
 
 function addPipe(caller: Caller, at: number, flags: number): number {
-  if (flags & hasPackets) lack("a pipe of packets (O_DIRECT)");
+  if (flags & O.direct) lack("a pipe of packets (O_DIRECT)");
   if (flags & ~(O.closeOnExec | O.nonBlocking)) return E.INVAL;
   const pipe = new Pipe();
   const ends = [O.readOnly, O.writeOnly].map((access) => caller.process.add(new PipeEnd(pipe, access | flags), flags));

@@ -260,7 +260,11 @@ function controlSemaphores(caller: Caller, id: number, position: number, given: 
   const [{ kernel, process }, command] = [caller, given & 255];
   const set = objectOf(kernel.boot.semaphoreSets, id);
   const { semaphores } = set;
-  const chosen = (): Semaphore => objectOf(new Map(semaphores.entries()), position);
+  const chosen = (): Semaphore => {
+    const semaphore = semaphores[position | 0];
+    if (semaphore === undefined) throw new Refusal(E.INVAL);
+    return semaphore;
+  };
   const assign = (values: readonly (readonly [Semaphore, number])[]): number => {
     if (values.some(([, value]) => value < 0 || value > semaphoreMax)) return E.RANGE;
     for (const [semaphore, value] of values) {

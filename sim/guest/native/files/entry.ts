@@ -22,7 +22,7 @@ export interface Entry {
   /** Only a directory has these two. */
   child?(name: string): Entry | undefined;
   names?(): readonly string[];
-  /** A path has led to it. A listing of its directory does not count. */
+  /** Called when a guest resolves a path through this entry, but not when it only lists the parent directory. */
   noteLookup?(): void;
   /** Only a link has it. */
   target?(): string;

@@ -76,12 +76,12 @@ export class HostFiles {
     this.#version = version;
   }
 
-  /** All whose change could change what the guests have done. */
+  /** The real files and directories on which the guests' behaviour has depended. */
   get sources(): readonly Source[] {
     return [...usedAs("read", this.opened), ...usedAs("listed", this.#listed), ...usedAs("lookedUp", this.#lookedUp)];
   }
 
-  /** No listing has the names of its folders, so a walk through the files meets none twice. */
+  /** Shows the project at its fixed path. Listings omit that path, so a recursive walk does not visit a file twice. */
   showProject(project: Project): void {
     this.#project = project;
     for (const { path, realPath } of project.folders) {

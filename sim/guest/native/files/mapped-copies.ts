@@ -16,7 +16,8 @@ interface Copy extends MemoryFile {
   takesStores: boolean;
 }
 
-const [seekData, seekHole] = [3, 4];
+/** SEEK_DATA and SEEK_HOLE of lseek(2). */
+export const [seekData, seekHole] = [3, 4];
 const punchHole = 3;
 const zeros = Buffer.alloc(pageBytes);
 const window = Buffer.alloc(64 * pageBytes);

@@ -15,7 +15,7 @@ export interface ProjectFolder {
   readonly realPath: string;
 }
 
-/** A store file that lies deeper in its project gets more. */
+/** Guests see at least this many folders above the store file's folder, and more if the project's root is further up. */
 const foldersAboveMin = 4;
 const rootMarkers = [".git", "package.json", "go.mod", "Cargo.toml", "pyproject.toml", "pom.xml"];
 /** A path in these folders has its own meaning in guests, also if a store file lies there. */

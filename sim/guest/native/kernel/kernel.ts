@@ -252,7 +252,7 @@ export class Kernel {
       this.files.close();
     }
     assert(this.futexes.isEmpty, "no thread waits on a futex after the halt");
-    // A file stays open if it is on its way through a socket that is itself on its way.
+    // A file can stay open after the halt: in an SCM_RIGHTS message to a socket that is itself in such a message.
     for (const { holder } of [this.machine.disk, this.files.memory.disk].flatMap(({ locks }) => locks.clear()))
       assert(holder instanceof OpenFile && holder.references > 0, "a lock ends with its holder");
   }

@@ -74,7 +74,7 @@ function opcodesIn({ offset, fileBytes }: Segment, read: Read): number[] {
   return found;
 }
 
-/** A decoder that begins anywhere soon falls into step. Only data can mislead it, and the function after data is aligned. */
+/** Decodes from several earlier offsets, because x86 decoding soon finds the true boundaries. One offset is aligned, in case data precedes the function. */
 function likelyStartOf(opcodeOffset: number, read: Read): number | undefined {
   const from = Math.max(0, opcodeOffset - lookBackBytes);
   const code = read(from, opcodeOffset + instructionBytesMax - from);

@@ -99,12 +99,12 @@ function leftoversOf(nodes: readonly LoneNode[], programs: Programs): readonly s
   const tried = new Set<string>();
   for (const node of nodes) {
     for (const command of nativeCommandsOf(programs, node.commands)) {
-      const found = surroundingsOf(command, machine).programs;
-      for (const path of namedPathsOf(command, machine)) {
-        if (tried.has(path) || !existsSync(path) || found.some((each) => isBelow(each, path))) continue;
+      const surroundings = surroundingsOf(command, machine);
+      for (const path of namedPathsOf(command, surroundings)) {
+        if (tried.has(path) || !existsSync(path) || surroundings.programs.some((each) => isBelow(each, path))) continue;
         tried.add(path);
         const without = { ...programs, ownPaths: [...ownPaths, path] };
-        // This one may have stopped the node before it reached one that was tried earlier.
+        // Try the other paths again, because this leftover may have stopped the node before it could create them.
         if (creates(node, without, path)) return leftoversOf(nodes, without);
       }
     }

@@ -6,9 +6,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 import type { HashedFile } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
-import { cacheFolder, hashOf } from "../../compile/cache.ts";
+import { hashOf } from "../../compile/cache.ts";
 import { isBelow, isInstalled, type Project } from "../../native/files/project.ts";
-import { stampOf } from "./remembered.ts";
+import { isCached, stampOf } from "./remembered.ts";
 
 /** By path and stamp. Each run of a search reads the same files. */
 const hashes = new Map<string, string>();
@@ -16,7 +16,7 @@ const hashes = new Map<string, string>();
 /** Leaves installed packages out, which have thousands of files. */
 export function projectFilesOf(project: Project, sources: readonly Source[]): readonly HashedFile[] {
   const isOwn = (path: string): boolean =>
-    isBelow(path, project.root) && !isBelow(path, cacheFolder()) && !isInstalled(path) && existsSync(path);
+    isBelow(path, project.root) && !isCached(path) && !isInstalled(path) && existsSync(path);
   return [...new Set(sources.flatMap(({ path, use }) => (use === "read" ? path : [])))]
     .filter(isOwn)
     .sort()

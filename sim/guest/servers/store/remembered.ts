@@ -21,12 +21,12 @@ interface Stamped<Value> extends Derived<Value> {
   readonly stamp: string;
 }
 
-/** Changes with `Stamped`, so that no release reads the results of another form. */
+/** Raise this number when `Stamped` changes, so that older entries are ignored. */
 const format = 1;
 /** The sandbox of a client replaces the clock later. */
 const realNowMs = Date.now;
 
-/** The place of one result. Create it before the work begins. */
+/** One entry of the cache. Create it before the work begins. */
 export class Remembered<Value> {
   readonly #name: string;
   readonly #beganMs = realNowMs();
@@ -61,10 +61,10 @@ export class Remembered<Value> {
 const stampOfAll = (sources: readonly Source[]): string => hashOf(sources.map(stampOf).join("\n"));
 const statusOf = (path: string) => unlessRefused(() => lstatSync(path, { throwIfNoEntry: false }));
 const namesIn = (path: string): readonly string[] => unlessRefused(() => readdirSync(path).sort()) ?? [];
-/** The name of such a file has its hash, and each use changes its times. */
-const isCached = (path: string): boolean => path.startsWith(`${cacheFolder()}/`);
+/** Whether the file lies in the cache. Its name then identifies its content, and its times change with each use. */
+export const isCached = (path: string): boolean => path.startsWith(`${cacheFolder()}/`);
 
-/** Changes with all that a guest can have learned by that use. */
+/** Returns a text that changes whenever the same use of the path would give a guest another result. */
 export function stampOf({ path, use }: Source): string {
   const stats = statusOf(path);
   if (stats === undefined || isCached(path)) return `${stats !== undefined}`;

@@ -40,8 +40,9 @@ export interface StoredScript extends StoreCode {
   readonly keptFiles?: string;
   /** See `NativeCommand`. */
   readonly ownPaths?: readonly string[];
-  /** A hash of all that the file has told, and the files on which the nodes' first start depends. */
+  /** A hash of the facts, commands and prepared files of the store. */
   readonly inputs: string;
+  /** The real files on which the nodes' first start depends. */
   readonly sources: readonly Source[];
 }
 
