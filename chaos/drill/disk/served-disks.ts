@@ -110,10 +110,12 @@ export class ServedDisks implements Disks {
   useOf = (member: string): Promise<DiskUse> => this.#ask("useOf", member);
   failedAtMs = (member: string): number | undefined => this.#failedAtMs.get(member);
 
-  /** Afterwards all files count as synced, and as unchanged. */
+  /** The work also succeeds on a full disk. Afterwards all files count as synced, and as unchanged. */
   async access<Result>(member: string, work: () => Promise<Result>): Promise<Result> {
     await this.#ask("detach", member, { wasKilled: false });
-    const result = await work();
+    const spareBytes = 2 ** 40;
+    await this.#ask("addFreeBytes", member, spareBytes);
+    const result = await work().finally(() => this.#ask("addFreeBytes", member, -spareBytes));
     await this.#ask("syncAll", member);
     if (this.#attached.has(member)) await this.beforeStart(member);
     return result;

@@ -52,6 +52,10 @@ const commands = {
   removeTrap: faults.removeTrap.bind(faults),
   fill: setFreeBytes(0),
   free: setFreeBytes(Number.POSITIVE_INFINITY),
+  addFreeBytes(member: string, bytes: number): void {
+    const tree = fileSystem.treeOf(member);
+    tree.freeBytes = Math.max(0, tree.freeBytes + bytes);
+  },
   useOf: (member: string) => uses.of(member),
   syncAll(member: string): void {
     fileSystem.treeOf(member).syncAll();
