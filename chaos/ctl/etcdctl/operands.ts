@@ -92,8 +92,9 @@ const shortEscapes: { readonly [letter: string]: string } = {
  */
 export function unescaped(text: string): string {
   const pieces: Buffer[] = [];
+  // V8 stops optimizing after many regular expressions. A `+` then needs stack for each character, and a `*` does not.
   for (const [, hex, octal, short, long, letter, plain] of text.matchAll(
-    /\\(?:x([0-9a-fA-F]{2})|([0-3][0-7]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.))|([^\\]+)/gs,
+    /\\(?:x([0-9a-fA-F]{2})|([0-3][0-7]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.))|([^\\][^\\]*)/gs,
   )) {
     if (plain !== undefined) pieces.push(bytesOf(plain));
     else if (hex !== undefined) pieces.push(Buffer.from([Number.parseInt(hex, 16)]));
