@@ -101,6 +101,7 @@ describe("adding", () => {
     ["an address in use", { ...add(9), peerUrls: ["http://new:1", url(2)] }, "peerUrlExists"],
     ["no address", { ...add(9), peerUrls: [] }, "memberBadUrls"],
     ["an address without a port", { ...add(9), peerUrls: ["http://host"] }, "memberBadUrls"],
+    ["an update without a URL", { type: "memberUpdate", memberId: memberIdOf(2n), peerUrls: ["n2"] }, "memberBadUrls"],
     ["an address with a path", { ...add(9), peerUrls: ["http://host:1/a"] }, "memberBadUrls"],
     ["a socket without a name", { ...add(9), peerUrls: ["unix://"] }, "memberBadUrls"],
     ["an address of another scheme", { ...add(9), peerUrls: ["ftp://host:1"] }, "memberBadUrls"],

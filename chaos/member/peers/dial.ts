@@ -5,7 +5,7 @@
 import { X509Certificate } from "node:crypto";
 import { request as requestPlain } from "node:http";
 import { request as requestSecure } from "node:https";
-import { isIP, type Socket, connect as tcpConnect } from "node:net";
+import { isIP, Socket, connect as tcpConnect } from "node:net";
 import { type ConnectionOptions, checkServerIdentity, type PeerCertificate, connect as tlsConnect } from "node:tls";
 import type { TlsOptions } from "../flags/tls-flags.ts";
 import { addressOf, isSecureUrl, isUnixUrl } from "../flags/urls.ts";
@@ -28,7 +28,16 @@ export interface Dialled {
 export type Connect = (peerUrl: string) => Dialled;
 
 /** Connects without TLS. */
-export const connectPlain: Connect = (peerUrl) => plainTo(placeOf(peerUrl));
+export const connectPlain: Connect = (peerUrl) => {
+  const place = placeOf(peerUrl);
+  return place === undefined ? failedDial(peerUrl) : plainTo(place);
+};
+
+/** Stored data may have a URL that was never checked. Such a peer is unreachable, but must not stop this member. */
+function failedDial(peerUrl: string): Dialled {
+  const text = `the peer URL ${peerUrl} has no valid port; correct it with etcdctl member update`;
+  return { socket: new Socket().destroy(new Error(text)), ready: "connect", explain: () => text };
+}
 
 const plainTo = (place: Place): Dialled => ({
   socket: tcpConnect({ ...place, noDelay: true }),
@@ -63,6 +72,7 @@ export class PeerDialler {
 
   readonly connect: Connect = (peerUrl) => {
     const place = this.#placeOf(peerUrl);
+    if (place === undefined) return failedDial(peerUrl);
     if (!isSecureUrl(peerUrl)) return plainTo(place);
     return {
       socket: tlsConnect({ ...place, ...this.#tlsFor(peerUrl) }).setNoDelay(true),
@@ -78,6 +88,7 @@ export class PeerDialler {
     timeoutMs: number,
   ): Promise<{ readonly clusterIdHex: string; readonly text: string } | undefined> {
     const place = this.#placeOf(peerUrl);
+    if (place === undefined) return Promise.resolve(undefined);
     const where = "path" in place ? { socketPath: place.path, headers: { host: "localhost" } } : place;
     const secure = isSecureUrl(peerUrl);
     return new Promise((resolve) => {
@@ -121,7 +132,7 @@ export class PeerDialler {
     return `tls: failed to verify certificate: ${reason} (trusted: ${trusted === "" ? "the system's authorities" : trusted})`;
   }
 
-  #placeOf(peerUrl: string): Place {
+  #placeOf(peerUrl: string): Place | undefined {
     return placeOf(this.#options.redirects.get(peerUrl) ?? peerUrl);
   }
 
@@ -136,12 +147,13 @@ export class PeerDialler {
   }
 }
 
-/** Accepts a URL or `host:port`. As in etcd, localhost is 127.0.0.1. */
-function placeOf(url: string): Place {
+/** Accepts a URL or `host:port`. As in etcd, localhost is 127.0.0.1. Returns undefined without a valid port. */
+function placeOf(url: string): Place | undefined {
   const address = addressOf(url);
   if (isUnixUrl(url)) return { path: address };
   const host = hostOf(url);
-  return { host: host === "localhost" ? "127.0.0.1" : host, port: Number(address.slice(address.lastIndexOf(":") + 1)) };
+  const port = Number(/:(\d+)$/.exec(address)?.[1]);
+  return port <= 65_535 ? { host: host === "localhost" ? "127.0.0.1" : host, port } : undefined;
 }
 
 /** Returns the name that the certificate must be valid for. For a unix socket without a host it is localhost. */

@@ -45,7 +45,7 @@ import type { LeaseCalls } from "./lease-calls.ts";
 import { LongReads } from "./long-reads.ts";
 import { statusAnswer } from "./maintenance.ts";
 import type { Quota } from "./quota.ts";
-import { refusalOfRequest } from "./validate.ts";
+import { isMemberUrl, refusalOfRequest } from "./validate.ts";
 
 export interface RequestHandlerOptions {
   readonly raft: Raft;
@@ -326,6 +326,9 @@ export class RequestHandler {
     if (requireLeader && raft.leaderId === undefined) return "noLeader";
     const refusal = refusalOfRequest(request, config);
     if (refusal !== undefined) return refusal;
+    // etcd accepts an invalid URL here (etcd#9173). An unknown member still gets etcd's error, when the entry is applied.
+    const isKnownUpdate = request.type === "memberUpdate" && machine.membership.get(request.memberId) !== undefined;
+    if (isKnownUpdate && !request.peerUrls.every(isMemberUrl)) return "memberBadUrls";
     const lagMax = config.applyLagEntriesMax * (config.priorityRevokes && request.type === "leaseRevoke" ? 2 : 1);
     return raft.commitIndex - machine.appliedIndex > lagMax && isWrite(request) ? "tooManyRequests" : undefined;
   }

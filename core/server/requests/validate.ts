@@ -48,7 +48,8 @@ export function refusalOfRequest(
 const tcpUrl = /^https?:\/\/(\[[0-9a-fA-F:.%]+\]|[^\s/?#:@[\]]*):[0-9]{1,5}$/;
 /** Scheme unix or unixs, then the name of a file. What looks like a port is a part of that name. */
 const unixUrl = /^unixs?:(\/\/(?!$)(\[[0-9a-fA-F:.%]+\]|[^\s/?#:@[\]]*)(:[0-9]*)?(\/\S*)?|\/?[^\s/]\S*)$/;
-const isMemberUrl = (url: string): boolean => tcpUrl.test(url) || unixUrl.test(url);
+/** Whether the text is a valid peer URL. */
+export const isMemberUrl = (url: string): boolean => tcpUrl.test(url) || unixUrl.test(url);
 
 /** bcrypt ignores further bytes. */
 const passwordBytesMax = 72;
