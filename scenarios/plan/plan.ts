@@ -298,8 +298,11 @@ export function missingWorkloadOf({ clients }: Plan, has: readonly string[] = []
   return missing && `the plan has calls of ${missing.name}; give --target a store file with ${missing.needs}`;
 }
 
-/** Each adds the check of its name, but "agreement" adds to `final-reads`. Only the simulator has "idle". */
-export const auditNames = ["majority", "agreement", "restarts", "idle"] as const;
+/**
+ * Each adds the check of its name. But "agreement" adds to `final-reads`, and "checkpoints" divides the plan into rounds
+ * (rounds.ts). Only the simulator has "idle".
+ */
+export const auditNames = ["majority", "agreement", "restarts", "idle", "checkpoints"] as const;
 
 export const leftOutKinds = ["fault", "check", "setting", "flag", "situation", "test"] as const;
 
