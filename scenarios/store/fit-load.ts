@@ -127,6 +127,7 @@ function isStoreCall(operation: PlannedOperation): boolean {
     Object.keys(operation).every((field) => ["op", "key", ...fields].includes(field));
   if (operation.op === "range") return hasOnly("serializable", "monotonic");
   if (operation.op === "put") return hasOnly("value", "prevKv");
+  if (operation.op === "deleteRange") return hasOnly();
   const put = operation.op === "txn" ? operation.success[0] : undefined;
   const equals = (expected: "absent" | "last-seen") =>
     put?.op === "put" && firstDifference(operation, compareAndSet(put.key, expected, put.value)) === undefined;
@@ -138,8 +139,9 @@ function operationOn({ operation, id, atMs }: PlannedCall, store: StoreFacts, sa
   const { has } = store;
   if (operation.op === "range") return has.includes("read") ? [readOf(operation.key, store)] : [];
   if (operation.op === "txn") return has.includes("compareAndSet") ? [operation] : [...operation.success];
-  if (operation.op !== "put") return [];
-  const { key, value } = operation;
+  if (operation.op !== "put" && operation.op !== "deleteRange") return [];
+  const { key } = operation;
+  const value = operation.op === "put" ? operation.value : `d${id}`;
   // Only the creation of a new key is certain to prove progress.
   return [
     has.includes("write")
