@@ -84,6 +84,11 @@ export class FaultLog {
   /** Records a fault that is not tried. */
   readonly skip = (fault: Fault, reason: string): void => this.record(fault, skippedFault(fault, reason));
 
+  /** Expects no result of these faults. The run states once why it has left them out. */
+  readonly drop = (faults: readonly PlannedFault[]): void => {
+    for (const [position, planned] of this.#open) if (faults.includes(planned)) this.#open.delete(position);
+  };
+
   /** As `record`, for a fault whose events the world writes to the history itself. */
   count(fault: Fault, result: FaultResult): void {
     const atMs = this.#world.nowMs();

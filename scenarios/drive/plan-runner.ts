@@ -8,15 +8,17 @@ import { defaultCheckOptions } from "../check/context.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { Later } from "../later.ts";
+import type { PlannedFault } from "../plan/faults.ts";
 import type { PlannedClient } from "../plan/plan.ts";
-import { callMsOf } from "../session/final.ts";
+import { callMsOf, type FinalReads } from "../session/final.ts";
 import { type PhaseOutput, PhaseSchedule } from "../session/phase-schedule.ts";
+import type { CheckpointWorld } from "./checkpoint.ts";
 import { ClientLinks, type LinkOptions } from "./clients/client-links.ts";
 import { PlannedSessions } from "./clients/sessions.ts";
 import { type FaultWorld, makePacedFaults } from "./paced-faults.ts";
 import { patientWriter, patientWriterAfterMs, type WriterWorld } from "./patient-writer.ts";
 import { type OnMissedLimit, patience } from "./run-on.ts";
-import { launch, type Work, waitFor } from "./work.ts";
+import { launch, sleep, type Work, waitFor } from "./work.ts";
 
 export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "clientsOf"> {
   /** Names in the order of the clients. A cluster that was running before can have fewer members than the plan. */
@@ -27,6 +29,12 @@ export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "c
   readonly isDamaged?: (name: string) => boolean;
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
+  /** Runs after each round, and answers whether the next one may begin. Absent: it may. */
+  readonly checkpoint?:
+    | ((own: Pick<CheckpointWorld, "read" | "limitMs">, answer: (isHealthy: boolean) => void) => void)
+    | undefined;
+  /** Receives the faults of the rounds that do not take place. */
+  readonly dropFaults?: (faults: readonly PlannedFault[]) => void;
   /** Runs after the final reads, and answers with the nodes that it has restarted. If there are any, the reads are repeated. */
   readonly afterFinalReads?: ((answer: (restarted: readonly string[]) => void) => void) | undefined;
   /** Gets the limits for progress and for the final reads. Absent: the run goes on at once. */
@@ -45,6 +53,13 @@ export interface PlanOutcome {
   readonly interrupted: boolean;
   /** The damaged members that gave no final reads. Absent: there are none. */
   readonly untested?: readonly Untested[];
+}
+
+interface ReadLimits {
+  /** A call may take this many times as long as usual. */
+  readonly timeFactor?: number;
+  /** The time limit of each step at a checkpoint. Absent: these are the final reads. */
+  readonly checkpointMs?: number;
 }
 
 interface EndOfReads {
@@ -199,6 +214,34 @@ export class PlanRunner {
     this.#sessions.startClient(patientWriter(this.#world));
   };
 
+  #checkpoint(done: () => void): void {
+    const { plan, recorder, nowMs, checkpoint = (_, answer) => answer(true), dropFaults } = this.#world;
+    const { safetyMs, progressBoundMs } = plan.phases;
+    const limitMs = progressBoundMs >> 1;
+    const end = (isHealthy: boolean): void => {
+      const dropped = this.#schedule.endCheckpoint(nowMs(), isHealthy);
+      if (!isHealthy) {
+        dropFaults?.(dropped);
+        this.#sessions.pauseClients();
+        for (const planned of this.#clients) {
+          const calls = planned.calls.filter(({ atMs }) => atMs >= safetyMs);
+          if (calls.length > 0) this.#sessions.startClient({ ...planned, client: recorder.freshClient(), calls });
+        }
+      }
+      this.#later(0, this.#wake);
+      this.#sessions.start();
+      done();
+    };
+    checkpoint({ limitMs, read: () => this.#readsSome(limitMs) }, (isHealthy) => this.#handle(() => end(isHealthy)));
+  }
+
+  *#readsSome(limitMs: number): Work<boolean> {
+    // The reads must know each write that they may see.
+    while (this.#sessions.hasCallsInFlight) yield* sleep(this.#later, drainCheckMs);
+    const { isStale } = yield* this.#read(undefined, { checkpointMs: limitMs });
+    return this.#missing.length === 0 && !isStale;
+  }
+
   *#finalPhase(): Work {
     const { plan, recorder, nowMs, missed, takesWrite, afterFinalReads } = this.#world;
     const { progressAfterMs, repairedAtMs } = this.#schedule;
@@ -240,26 +283,29 @@ export class PlanRunner {
   }
 
   *#readsAll(): Work<boolean> {
-    const { isStale } = yield* this.#read(undefined, patience);
+    const { isStale } = yield* this.#read(undefined, { timeFactor: patience });
     return this.#missing.length === 0 && !isStale;
   }
 
   /** Another store may need as long for each of its nodes as for its first write. */
-  #read(restarted: readonly string[] | undefined, timeFactor = 1): Work<EndOfReads> {
+  #read(restarted: readonly string[] | undefined, { timeFactor = 1, checkpointMs }: ReadLimits = {}): Work<EndOfReads> {
     const world = this.#world;
     const mustAgree = world.plan.audits?.includes("agreement");
     // Any member may forward its calls to a node that serves no clients, so all are read after such a restart.
     const positions = restarted?.map((name) => world.members.indexOf(name));
-    const how = {
+    const how: FinalReads = {
       ...world.finalReads,
       callMs: timeFactor * callMsOf(world.finalReads),
+      ...(world.plan.audits?.includes("checkpoints") && {
+        ofRounds: checkpointMs === undefined ? "end" : "checkpoint",
+      }),
       // A plan without audits begins its reads at the first member, as when it was recorded.
       ...(world.plan.audits === undefined && { likelyLeader: undefined }),
       ...{ mustAgree, restarted: positions?.includes(-1) ? undefined : positions },
     };
     return waitFor((done) => {
       this.#onFinalReads = done;
-      this.#sessions.beginFinal(how, how.keyByKey && world.plan.phases.progressBoundMs);
+      this.#sessions.beginFinal(how, how.keyByKey && (checkpointMs ?? world.plan.phases.progressBoundMs));
     });
   }
 
@@ -276,6 +322,9 @@ export class PlanRunner {
               done();
             });
           });
+          break;
+        case "checkpoint":
+          this.#inTurn((done) => this.#checkpoint(done));
           break;
         case "stopClients":
           this.#sessions.stopClients();

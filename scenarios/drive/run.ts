@@ -17,6 +17,7 @@ import type { LeftOut, Plan } from "../plan/plan.ts";
 import type { RunResult } from "../run.ts";
 import { Recorder } from "../session/recorder.ts";
 import { assertBalance, partsLeftOut } from "./balance.ts";
+import { type CheckpointWorld, problemAtCheckpoint } from "./checkpoint.ts";
 import { takesWrite } from "./checks/audited.ts";
 import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
@@ -93,6 +94,8 @@ export class Run {
   #runner: PlanRunner | undefined;
   #areFaultsOver = false;
   #beside: BesideLoad | undefined;
+  /** Set if a checkpoint has failed. */
+  #droppedRounds: Untested | undefined;
   #faultChecks: readonly CheckResult[] = [];
 
   constructor(plan: Plan, server: Server, world: RunWorld) {
@@ -235,6 +238,7 @@ export class Run {
     const explained = logs?.explainHalts(all, found.blockedIn) ?? all;
     const checks = found.revise?.(explained) ?? explained;
     const untested = [this.#server, ofNodes, this.#beside, found].flatMap((each) => each?.untested ?? []);
+    if (this.#droppedRounds !== undefined) untested.push(this.#droppedRounds);
     const leftOut = [...(plan.leftOut ?? []), ...(isComplete ? [] : checksCutOff(plan, checks))];
     const verdict = verdictOfRun({
       ...{ checks, history, plan: { ...plan, leftOut } },
@@ -264,6 +268,8 @@ export class Run {
         progressWrite: server.progressWrite,
         makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
         afterFinalReads: isAudited ? (answer) => launch(this.#checks.afterFinalReads(), answer) : undefined,
+        checkpoint: isAudited ? (own, answer) => launch(this.#checkpoint(own), answer) : undefined,
+        dropFaults: this.log.drop,
         missed: isAudited ? this.#world.missed : undefined,
         takesWrite: this.#writeAtAll(members),
         skipFault: this.log.skip,
@@ -278,6 +284,20 @@ export class Run {
       runner.begin();
       this.#interruption.listen(() => runner.interrupt());
     });
+  }
+
+  *#checkpoint(own: Pick<CheckpointWorld, "read" | "limitMs">): Work<boolean> {
+    const problem = yield* problemAtCheckpoint({
+      ...this.#world,
+      ...own,
+      server: this.#server,
+      isAsked: (node) => this.isAsked(node),
+      hasCrashes: () => this.ends.hasCrashes,
+      audit: () => this.#checks.atCheckpoint(),
+    });
+    if (problem === undefined) return true;
+    this.#droppedRounds = { kind: "situation", name: "later rounds", reason: `${problem} after an earlier round` };
+    return false;
   }
 
   /** Undefined if the server has no write outside the history. */

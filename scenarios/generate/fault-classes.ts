@@ -82,7 +82,7 @@ const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = 
   wipeDisk: ofStateLoss,
   damageLog: ofStateLoss,
   damageDisk: "a store file names the kinds of damage; see disk-damage.ts",
-  lagConnections: "only the search of stores has it; see store-topics.ts",
+  lagConnections: "only the search of stores has it; see repertoire.ts",
   operation: "a store file names its operations",
   changeRelease: ofReleases,
   enableDowngrade: ofReleases,
@@ -112,7 +112,7 @@ export const sequenceClasses: ClassRows = {
   repeatedPowerLosses: { ...powerLoss, faults: repeatedCrashes("powerLoss"), weight: 2 },
   isolatedFollowers: { kind: "partition", needs: "cut", faults: isolatedFollowers, weight: 4 },
   singleStalls: { kind: "pause", needs: "goroutines", faults: singleStalls, weight: 3 },
-  // A store has a topic with the outages that it survives.
+  // The rounds of a store combine the outages that it survives.
   laggingMembers: { needs: "cut", faults: laggingMembers(["kill", "powerLoss", "pause", "isolate", "clogLinks"]) },
 };
 

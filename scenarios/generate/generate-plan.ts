@@ -34,7 +34,7 @@ export function generatePlan(
   const members = names.slice(0, voters);
   const spares = names.slice(voters);
   const config = generateConfig(scenario, root.fork("config"), profile);
-  const link = scenario.link ?? (pace.plansDelays ? generateLink(root.fork("link")) : plainLink);
+  const link = scenario.link ?? linkOf(root.fork("link"), pace);
   const plannedMs = short?.safetyMs ?? lengthOf(scenario.durationMs[world], root.fork("duration"));
   const isShort = short !== undefined;
   const contextOf = (random: Random, safetyMs: number): GenerationContext => ({
@@ -51,12 +51,11 @@ export function generatePlan(
   });
   const isPaced = scenario.awaitsRestarts === true && pace.awaitsRestarts;
   const planned = faultsOf(scenario, contextOf(root.fork("faults"), plannedMs));
-  const restsUntilMs = (planned.at(-1)?.atMs ?? 0) + (variant.restMs ?? plannedMs);
   const awaited =
     isPaced && variant.awaitsFaults === true
       ? awaitedFaults(planned, { plannedMs, members: names.length, config })
       : undefined;
-  const { faults, safetyMs } = awaited ?? { faults: planned, safetyMs: Math.min(plannedMs, restsUntilMs) };
+  const { faults, safetyMs } = awaited ?? { faults: planned, safetyMs: plannedMs };
   const workload = scenario.workload({ ...contextOf(root.fork("workload"), safetyMs), faults });
   const core = generateCore(scenario, root.fork("core"), { members, faults, config });
   const overrides = overridesOf(config);
@@ -175,7 +174,8 @@ function overridesOf(config: MemberConfig): PlannedMember["config"] {
 const defaults: ReadonlyMap<string, unknown> = new Map(Object.entries(defaultMemberConfig));
 
 /** The links delay messages, and in some seeds also lose, repeat and reorder them. */
-function generateLink(random: Random): LinkParameters {
+export function linkOf(random: Random, { plansDelays }: Pace): LinkParameters {
+  if (!plansDelays) return plainLink;
   const minDelayMs = oneOf(random, [0, 1, 1, 2]);
   return {
     minDelayMs,

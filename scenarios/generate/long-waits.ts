@@ -15,14 +15,14 @@ const commonTimersMs = [2_000, 5_000, 30_000];
 const waitsMax = 4;
 
 /** The durations among the topic's settings and in its calls. */
-export function timersOf({ config = {}, load, timersMs: own = [] }: Topic): number[] {
+export function timersOf({ config = {}, load }: Topic): number[] {
   const ofSettings = Object.entries(config).flatMap(([name, value]) => {
     if (name.endsWith("Seconds")) return 1_000 * Number(value);
     return name.endsWith("Ms") ? Number(value) : [];
   });
   const ofCalls = (load?.groups ?? []).flatMap(({ sources }) => sources.flatMap(({ timersMs = [] }) => timersMs));
   // Ordinary faults already outlast shorter timers.
-  return [...ofSettings, ...ofCalls, ...own].filter((ms) => ms >= 500);
+  return [...ofSettings, ...ofCalls].filter((ms) => ms >= 500);
 }
 
 /** Returns the lengths of the waits of one run: just below a timer, just above it, or above two of its periods. */

@@ -1,8 +1,8 @@
 /*
- * Fault classes that hit several members, or let other classes overlap. They need nothing of the server, and take their
+ * Fault classes that hit several members. They need nothing of the server, and take their
  * times from the election timeout.
  */
-import type { FaultName, Interrupt, PlannedFault } from "../plan/faults.ts";
+import type { Interrupt, PlannedFault } from "../plan/faults.ts";
 import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
@@ -14,17 +14,6 @@ import { anyMember, anyTarget } from "./swarm.ts";
 type Crash = "kill" | "powerLoss";
 /** A way to take one member out of the cluster for a while. */
 export type Outage = Extract<Interrupt["by"], Crash | "terminate" | "pause" | "isolate" | "clogLinks">;
-
-/** A single fault, or interrupts that wait for a change of a file. */
-export type Means = FaultName | "fileSteps";
-
-/** The faults that a store survives and its world can make. */
-export interface Repertoire {
-  readonly outages: readonly [Outage, ...Outage[]];
-  /** Those of the store file. */
-  readonly operations: readonly string[];
-  readonly has: (means: Means) => boolean;
-}
 
 /** The fault of one member for the length of an episode, and its repair. */
 export function outageOf(by: Outage, member: string, { fromMs, untilMs }: Episode): PlannedFault[] {
@@ -83,18 +72,6 @@ export const crashesAt = (moments: readonly CriticalMoment[]): FaultClass => ({
   },
 });
 
-/** One call fails just after a sync. So the error meets a later step of a write, and not only the append to the log. */
-export const errorsAfterSyncs: FaultClass = {
-  name: "errorsAfterSyncs",
-  generate: ({ fromMs, untilMs }, { random }) => {
-    const forMs = untilMs - fromMs;
-    return [
-      at(fromMs).interrupt({ after: "synced", by: "failDisk", count: 1 + random.below(6), forMs: forMs >> 1 }),
-      at(untilMs).restart("all"),
-    ];
-  },
-};
-
 /** A member that ignores a failed sync acknowledges data that is not durable. Only a power loss shows that. */
 export const powerLossesAfterErrors: FaultClass = {
   name: "powerLossesAfterErrors",
@@ -149,38 +126,3 @@ export const laggingMembers = (outages: readonly [Outage, ...Outage[]]): FaultCl
     return [...outageOf(oneOf(random, outages), lagging, episode), ...ofOthers];
   },
 });
-
-/** The faults that show the commonest mistakes: a leader is cut off, one is paused, one is killed, and all members lose power. */
-export const commonestOutages = (outages: readonly Outage[]): FaultClass => ({
-  name: "commonestOutages",
-  generate: ({ fromMs }, context) => {
-    const electionMs = electionMsOf(context);
-    const stops = (["isolate", "pause", "kill", "powerLoss"] as const).filter((by) => outages.includes(by));
-    return stops.flatMap((by, turn) => {
-      const beginMs = fromMs + 3 * turn * electionMs;
-      const episode = { fromMs: beginMs, untilMs: beginMs + (by === "powerLoss" ? electionMs >> 2 : 2 * electionMs) };
-      // A role may belong to another member by the time of the repair.
-      const targets = by === "powerLoss" ? context.members : ["leader"];
-      return [
-        ...targets.flatMap((it) => outageOf(by, it, episode).slice(0, 1)),
-        ...outageOf(by, "all", episode).slice(1),
-      ];
-    });
-  },
-});
-
-/** Two episodes of these classes, in either order. The second begins soon after a step of the first, or within it. */
-export const overlapping = (classes: readonly [FaultClass, ...FaultClass[]]): FaultClass => ({
-  name: "overlapping",
-  generate: (episode, context) => {
-    const { random } = context;
-    const position = random.below(classes.length);
-    const [first = classes[0], second = classes[0]] = [...classes.slice(position), ...classes];
-    const earlier = first.generate(episode, context);
-    const stepMs = oneOf(random, [between(random, { min: episode.fromMs, max: episode.untilMs }), ...timesOf(earlier)]);
-    const fromMs = stepMs + upTo(random, electionMsOf(context));
-    return [...earlier, ...second.generate({ fromMs, untilMs: fromMs + episode.untilMs - episode.fromMs }, context)];
-  },
-});
-
-const timesOf = (faults: readonly PlannedFault[]): number[] => [...new Set(faults.map(({ atMs }) => atMs))];

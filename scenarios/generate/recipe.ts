@@ -1,17 +1,15 @@
 /*
  * The seed of a search selects a recipe: the load of one topic, the faults of the same or another topic, and a random part
- * of all features. etcd and stores differ only in their menus. A recipe is cheap, so a search can compare many seeds
- * before it runs one.
+ * of all features. A recipe is cheap, so a search can compare many seeds before it runs one.
  * Source: Groce et al., Swarm Testing (ISSTA 2012).
  */
 import type { Random } from "../../core/index.ts";
 import type { Ability } from "../plan/abilities.ts";
 import type { PlannedFault } from "../plan/faults.ts";
-import type { PlannedClient } from "../plan/plan.ts";
 import type { Facility, Pace, WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Variant } from "../plan/scenario.ts";
 import { anyMagnitude, oneOf, withProbability } from "../random-values.ts";
-import type { ClassRow, ClassRows } from "./fault-classes.ts";
+import type { ClassRows } from "./fault-classes.ts";
 import { longWaits, timersOf, totalOf, withWaits } from "./long-waits.ts";
 import { inSuccession, withinAbilities } from "./sequence.ts";
 import type { Topic, TopicOf } from "./topic.ts";
@@ -50,14 +48,12 @@ export interface FeatureKinds {
 export interface Recipe<Main = MainTopic> {
   readonly load: Main;
   readonly faults: Main;
-  /** The run is so many times as long as usual. Absent: 1. */
-  readonly stretch?: number;
   /** By `kind/name`. */
   readonly features: ReadonlyMap<string, Feature>;
 }
 
 /** What a search needs to know of a seed. It is far cheaper than the plan. */
-export interface Outline extends Pick<Recipe, "stretch"> {
+export interface Outline {
   /** True: its topic aims at a situation that further calls and faults often prevent. */
   readonly isTuned?: boolean;
   /** The topic of the load, that of the faults, and then the features. The plan has those that fit in `features`. */
@@ -78,43 +74,23 @@ export interface Menu<Main> {
   /** @param streams `recipe` is for the choice itself; `variant` is the stream that `combine` gets */
   choose(streams: { readonly recipe: Random; readonly variant: Random }, profile: WorldProfile): Choice<Main>;
   combine(variant: Random, profile: WorldProfile, recipe: Recipe<Main>): Variant;
-  /** Returns undefined if the checks of the recipe assume that no other faults occur. */
-  branchingOf(variant: Random, profile: WorldProfile, recipe: Recipe<Main>): Branching | undefined;
-}
-
-/** What a branch may add to a plan. */
-export interface Branching {
-  readonly rows: readonly ClassRow[];
-  /** Those of a store file. */
-  readonly operations?: readonly string[] | undefined;
-  /**
-   * Returns further clients for the faults of the context, and for the time after the healing. Absent: the plan keeps its
-   * calls and its length, and no fault ends early or comes again, because they depend on each other.
-   */
-  readonly load?: (past: readonly PlannedClient[], context: GenerationContext) => readonly PlannedClient[];
 }
 
 /** A scenario among whose seeds `PlanSearch` can choose. */
 export interface GuidedScenario extends Scenario {
   /** @param variant the stream that the scenario's `variant` gets */
   readonly outlineOf: (variant: Random, profile: WorldProfile) => Outline;
-  readonly branchingOf: (variant: Random, profile: WorldProfile) => Branching | undefined;
-  /** The number of runs that a search spends on new seeds alone, and the share of branches after them. */
-  readonly branches: { readonly afterRuns: number; readonly percent: number };
 }
 
 /** The functions of the scenario whose seeds select recipes from this menu. */
 export const fromMenu = <Main extends MainTopic>(menu: Menu<Main>) => ({
   variant: (variant: Random, profile: WorldProfile) => menu.combine(variant, profile, recipeOf(menu, variant, profile)),
-  branchingOf: (variant: Random, profile: WorldProfile) =>
-    menu.branchingOf(variant, profile, recipeOf(menu, variant, profile)),
   outlineOf(variant: Random, profile: WorldProfile): Outline {
     const recipe = recipeOf(menu, variant, profile);
     return {
       names: namesOf(recipe),
       turn: recipe.turn,
       isTuned: recipe.isTuned === true,
-      stretch: recipe.stretch ?? 1,
     };
   },
 });
@@ -183,14 +159,14 @@ export function faultsOfTopic(topic: Topic, random: Random, profile: WorldProfil
 
 /** The faults of the main topic, overlapped by a sequence of the further classes. */
 function overlappedFaults(topic: Topic, context: GenerationContext, profile: WorldProfile): readonly PlannedFault[] {
-  const { faults, classes = [], timeFactor = 1 } = topic;
+  const { faults, classes = [] } = topic;
   const own = faults?.(context) ?? [];
   const [first, ...others] = classes.map((each) => withinAbilities(each, profile.abilities));
   if (first === undefined) return own;
   const random = context.random.fork("further");
-  const scaled = (min: number, max: number): number => Math.ceil(timeFactor * anyMagnitude(random, { min, max }));
-  const quietMs = own.length === 0 ? scaled(100, 800) : scaled(600, 3_000);
-  const times = { quietMs: { min: quietMs >> 1, max: quietMs }, lengthMs: { min: 1, max: scaled(10, 1_500) } };
+  const anyMs = (min: number, max: number): number => anyMagnitude(random, { min, max });
+  const quietMs = own.length === 0 ? anyMs(100, 800) : anyMs(600, 3_000);
+  const times = { quietMs: { min: quietMs >> 1, max: quietMs }, lengthMs: { min: 1, max: anyMs(10, 1_500) } };
   const all = [...own, ...inSuccession([first, ...others], times)({ ...context, random })];
   return context.config.leaseReads ? withVisiblePauses(all) : all;
 }

@@ -6,7 +6,7 @@
 import type { MemberConfig, Random } from "../../core/index.ts";
 import type { ExerciseName } from "../plan/exercises.ts";
 import type { LinkParameters, PlannedFault } from "../plan/faults.ts";
-import type { Plan, PlannedContenders } from "../plan/plan.ts";
+import type { PlannedContenders } from "../plan/plan.ts";
 import type { Pace } from "../plan/profile.ts";
 import type { GenerationContext, Scenario, Workload } from "../plan/scenario.ts";
 import type { FaultClass } from "./sequence.ts";
@@ -17,8 +17,6 @@ export interface Topic extends Partial<Pick<Scenario["cluster"], "voters" | "spa
   readonly config?: Partial<MemberConfig>;
   /** Further flags of the members' processes. */
   readonly flags?: readonly string[];
-  /** Of a store file. */
-  readonly settings?: Plan["settings"];
   readonly link?: LinkParameters;
   /** The fault phase lasts at least this long, if the pace allows it. */
   readonly durationMs?: number;
@@ -42,14 +40,10 @@ export interface Topic extends Partial<Pick<Scenario["cluster"], "voters" | "spa
   readonly faults?: (context: GenerationContext) => readonly PlannedFault[];
   /** True: some of its faults, or of the times between them, outlast a timer of the run. */
   readonly hasLongWaits?: true;
-  /** Timers of the server that its settings and calls do not show. */
-  readonly timersMs?: readonly number[];
   /** True: its checks or its membership changes assume that no other faults occur. */
   readonly excludesFaults?: boolean;
   /** Faults that it adds to the sequence of the run. */
   readonly classes?: readonly FaultClass[];
-  /** Stretches that sequence for a server whose elections are slower than those of a searched etcd. Absent: 1. */
-  readonly timeFactor?: number;
   /** Adds or removes faults that depend on each other. */
   readonly editFaults?: (faults: readonly PlannedFault[], context: GenerationContext) => readonly PlannedFault[];
 }
@@ -63,7 +57,6 @@ export function joinTopics(topics: readonly Topic[]): Topic {
   return {
     ...joined,
     config: Object.assign({}, ...topics.map(({ config }) => config)),
-    settings: Object.assign({}, ...topics.map(({ settings }) => settings)),
     flags: topics.flatMap(({ flags = [] }) => flags),
     durationMs: Math.max(0, ...topics.map(({ durationMs = 0 }) => durationMs)),
     load: Object.assign({}, ...loads, {

@@ -240,8 +240,8 @@ export interface Plan extends RecordedRun {
   /** Of simulated machines that run real programs. Absent: none. */
   readonly hazards?: readonly Hazard[];
   /**
-   * The simulated nodes note their landmarks, from which a search can branch. That takes stack space in a Go program, and
-   * so can change its schedule. A replay must therefore do it too.
+   * The guests report each site that they pass, even without a stall. That takes stack space in a Go program, and so can
+   * change its schedule. New plans do not have it.
    */
   readonly notesLandmarks?: true;
   /** The simulator asks the nodes of a store less often whether they are ready and whether they lead, which saves calls. */

@@ -33,8 +33,8 @@ export interface Pace {
   readonly waitsMsMax: number;
   /** A combined run multiplies its length by one of these. Large factors suit a world in which idle time is cheap. */
   readonly lengthFactors: readonly [number, ...number[]];
-  /** A light run of a store multiplies its length and its calls by one of these. Absent: by 1. */
-  readonly stretches?: readonly [number, ...number[]];
+  /** The rounds in a run of a store. */
+  readonly rounds: number;
   /** Time for watchers and followers to catch up before the final reads. */
   readonly settleMs: number;
   /** True: the plan decides how long messages and syncs take. False: the machine does. */
@@ -98,6 +98,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       topicMsMax: 2_500,
       waitsMsMax: 7_000,
       lengthFactors: [1, 1, 2],
+      rounds: 3,
       settleMs: 4_000,
       plansDelays: true,
       awaitsRestarts: false,
@@ -125,6 +126,7 @@ export const profiles: { readonly [Name in World]: WorldProfile } = {
       topicMsMax: unlimited,
       waitsMsMax: 3_000,
       lengthFactors: [0.5, 0.75, 1],
+      rounds: 3,
       settleMs: 3_000,
       plansDelays: false,
       awaitsRestarts: true,

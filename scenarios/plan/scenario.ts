@@ -129,12 +129,10 @@ export interface ShortRun extends Partial<Pick<Scenario, "cluster" | "link" | "w
 }
 
 /** The parts of a scenario that one seed replaces. */
-export type Variant = Partial<Pick<Scenario, "cluster" | "workload" | "faults" | "durationMs" | "checks">> &
+export type Variant = Partial<Pick<Scenario, "cluster" | "link" | "workload" | "faults" | "durationMs" | "checks">> &
   Pick<Plan, "features" | "audits" | "exercises" | "settings"> & {
     /** With `awaitsRestarts`: the load of a drill goes on until its faults are made. See `phases.faultsMs` of a plan. */
     readonly awaitsFaults?: true;
-    /** The fault phase ends at the latest this long after its last fault or repair. Absent: it has its full length. */
-    readonly restMs?: number;
   };
 
 /** Short runs of this length in 19 of 20 seeds. */

@@ -4,7 +4,7 @@
  *
  * It first chooses the main topic that is most behind its share of the runs. Among the outlines of that topic, it prefers
  * pairs of features that have not met yet. That favours crowded runs, so every second run of a tuned topic has the fewest
- * features instead. The first run of a topic is a short one, so that an easy bug shows soon. The others are long.
+ * features instead.
  */
 import type { Random } from "../../core/index.ts";
 import { generatePlan, variantStreamOf } from "../generate/generate-plan.ts";
@@ -50,9 +50,7 @@ export class PlanSearch {
     const ofTopic = candidates.filter(({ outline }) => outline.turn.name === best.outline.turn.name);
     const runs = this.#ofTopic.get(best.outline.turn.name) ?? 0;
     const isPlain = best.outline.isTuned === true && runs % 2 === 0;
-    const { stretch } = bestOf(ofTopic, ({ outline: { stretch = 1 } }) => (runs === 0 ? -stretch : stretch)).outline;
-    const ofLength = ofTopic.filter(({ outline }) => outline.stretch === stretch);
-    const { seed, outline } = bestOf(ofLength, (each) =>
+    const { seed, outline } = bestOf(ofTopic, (each) =>
       isPlain ? -each.outline.names.length : this.#newPairsOf(each.outline),
     );
     const plan = generatePlan(scenario, { seed, random: randomOf(seed), world: profile });

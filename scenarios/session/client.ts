@@ -88,6 +88,10 @@ export class ClientSession {
     this.#member = client.home;
   }
 
+  get isCalling(): boolean {
+    return this.#inFlight !== undefined;
+  }
+
   /** True if no call is in flight and none will follow. */
   get finished(): boolean {
     return this.#inFlight === undefined && (this.#stopped || this.#next >= this.#calls.length);

@@ -49,6 +49,8 @@ export interface FinalReads {
   readonly restarted?: readonly number[] | undefined;
   /** With `keyByKey`: the members must also agree on each write with an unknown outcome. */
   readonly mustAgree?: boolean | undefined;
+  /** With `keyByKey`, in a plan with rounds: where the run is. A checkpoint makes only a few of the reads. */
+  readonly ofRounds?: "checkpoint" | "end" | undefined;
 }
 
 /** A client that gives a call up sooner proves no lack of progress. */
@@ -111,6 +113,16 @@ interface Attempt {
   readonly deadlineMs: number;
   /** The newest revision that any client had seen before the attempt. */
   readonly seenRevision: number;
+}
+
+/**
+ * A read may pass through the server's log and so cure a node, so the nodes are compared first. A checkpoint then reads the
+ * oldest keys, which all rounds share, and the newest one.
+ */
+function inRounds(reads: readonly Read[], place: NonNullable<FinalReads["ofRounds"]>): readonly Read[] {
+  const ofKeys = reads.filter(({ isOfEachNode }) => !isOfEachNode);
+  const chosen = place === "end" ? ofKeys : [...ofKeys.slice(0, 3), ...ofKeys.slice(3).slice(-1)];
+  return [...reads.filter(({ isOfEachNode }) => isOfEachNode), ...chosen];
 }
 
 export class FinalSession {
@@ -181,16 +193,17 @@ export class FinalSession {
     this.#mustAgree = options.mustAgree === true;
     this.#boundMs = options.boundMs ?? stepBoundMs;
     const history = keyByKey && compileHistory(recorder.history);
-    const ofStore =
+    const all =
       history &&
       workloadsOf(keyByKey).flatMap((it): readonly Read[] => it.finalReadsOf(callsOf(history, it), keyByKey));
+    const ofStore = all && options.ofRounds ? inRounds(all, options.ofRounds) : all;
     const isOfEach = (read: Read): boolean =>
       readsAt === "each" || read.isOfEachNode === true || (readsAt === "forwarded" && read === ofStore?.at(-1));
     const stepsOf = (read: Read): Step[] =>
       isOfEach(read)
         ? reads.flatMap((step) => (read.isFresh && restarted?.includes(step.member) === false ? [] : { ...step, read }))
         : [{ kind: "read", member: 0, read, at: "leader" }];
-    this.#unclosed = keyByKey;
+    this.#unclosed = options.ofRounds === "checkpoint" ? undefined : keyByKey;
     this.#steps = ofStore?.flatMap(stepsOf) ?? (withoutHashes === true ? reads : [...reads, ...hashes]);
   }
 

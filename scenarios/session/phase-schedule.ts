@@ -6,11 +6,12 @@
  * Usage: call `wake(nowMs)` at the start and at each `wakeAt`, and carry out the outputs in order.
  */
 
-import { unreachable } from "../../core/index.ts";
+import { assert, unreachable } from "../../core/index.ts";
 import type { HistoryEvent, Operation, OperationAnswer, PhaseEvent } from "../history/history.ts";
 import { mayDoubtDisk } from "../plan/doubted-disk.ts";
 import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
+import { isCheckpoint } from "../plan/rounds.ts";
 import { isStoreWrite, storeWorkloads } from "../workload/index.ts";
 import type { Recorder } from "./recorder.ts";
 import { WakeTimer } from "./wake-timer.ts";
@@ -18,6 +19,8 @@ import { WakeTimer } from "./wake-timer.ts";
 export type PhaseOutput =
   /** Apply this fault or repair and record a FaultEvent with the result. */
   | { readonly type: "fault"; readonly fault: Fault }
+  /** A round has ended, and the plan's clock stands still. Call `endCheckpoint`. */
+  | { readonly type: "checkpoint" }
   /** Send `stop` to every client session and `hurry` to every watch session. */
   | { readonly type: "stopClients" }
   /** Start the FinalSession. Call `finalDone` when it has finished. */
@@ -34,6 +37,9 @@ type Phase = PhaseEvent["phase"] | "notStarted" | "settling" | "over";
 /** Calls that are planned after this part of the time limit for progress wait for late repairs. */
 const postponedFrom = 1 / 4;
 
+/** A checkpoint lasts a multiple of this, so that a small change of one round seldom moves the next ones. */
+const checkpointStepMs = 200;
+
 export class PhaseSchedule {
   /** The repair that ends the fault phase. */
   readonly healing: Fault;
@@ -45,7 +51,11 @@ export class PhaseSchedule {
   /** The members that are healed first; undefined: all. */
   readonly #core: readonly string[] | undefined;
   #nextFault = 0;
-  /** End of the fault phase. */
+  /** The planned time of the checkpoint in progress. */
+  #heldAtMs: number | undefined;
+  /** How far checkpoints have put the run behind its plan. Negative after dropped rounds. */
+  #lateMs = 0;
+  /** End of the fault phase, in planned time. */
   #safetyMs: number;
   #phase: Phase = "notStarted";
   #healedAtMs = 0;
@@ -94,8 +104,9 @@ export class PhaseSchedule {
     const outputs: PhaseOutput[] = [];
     this.#wakeTimer.woke(nowMs);
     if (this.#phase === "notStarted") this.#begin("safety", nowMs);
-    if (this.#phase === "safety") this.#makeFaults(outputs, nowMs);
-    if (this.#phase === "safety" && nowMs >= this.#safetyMs) this.#heal(outputs, nowMs);
+    if (this.#phase === "safety") this.#makeFaults(outputs, nowMs - this.#lateMs);
+    if (this.#heldAtMs !== undefined) return outputs;
+    if (this.#phase === "safety" && nowMs - this.#lateMs >= this.#safetyMs) this.#heal(outputs, nowMs);
     if (this.#phase === "liveness") this.#checkProgress(outputs, nowMs);
     if (this.#phase === "settling" && nowMs >= this.#settledAtMs) {
       this.#begin("final", nowMs);
@@ -108,8 +119,24 @@ export class PhaseSchedule {
 
   /** Ends the fault phase now instead of at its planned time, for runs whose length is not known beforehand. */
   endFaults(nowMs: number): readonly PhaseOutput[] {
-    this.#safetyMs = Math.min(this.#safetyMs, nowMs);
+    this.#safetyMs = Math.min(this.#safetyMs, nowMs - this.#lateMs);
     return this.wake(nowMs);
+  }
+
+  /**
+   * Lets the plan's clock go on. Call `wake` afterwards.
+   *
+   * @param isHealthy false: the clock jumps to the end of the fault phase
+   * @returns the faults that the jump leaves out
+   */
+  endCheckpoint(nowMs: number, isHealthy: boolean): readonly PlannedFault[] {
+    assert(this.#heldAtMs !== undefined, "a checkpoint is in progress");
+    const plannedMs = isHealthy ? this.#heldAtMs : this.#safetyMs;
+    this.#lateMs = checkpointStepMs * Math.ceil((nowMs - plannedMs) / checkpointStepMs);
+    this.#heldAtMs = undefined;
+    const dropped = isHealthy ? [] : this.#faults.slice(this.#nextFault);
+    this.#nextFault += dropped.length;
+    return dropped;
   }
 
   repaired(nowMs: number): void {
@@ -119,10 +146,13 @@ export class PhaseSchedule {
   /**
    * The time of a call that is planned for that time. The clients have calls only for one time limit, so they must not
    * use them up while the repairs are late. If the faults decide the end of their phase, the later calls move with it.
+   * No call is due during a checkpoint.
    */
   dueMsOf(plannedMs: number, nowMs: number): number {
     const { safetyMs, faultsMs, progressBoundMs } = this.#plan.phases;
-    const dueMs = faultsMs === undefined || plannedMs < safetyMs ? plannedMs : plannedMs - safetyMs + this.#safetyMs;
+    if (this.#heldAtMs !== undefined) return nowMs + progressBoundMs;
+    const movedMs = faultsMs === undefined || plannedMs < safetyMs ? plannedMs : plannedMs - safetyMs + this.#safetyMs;
+    const dueMs = movedMs + this.#lateMs;
     if (this.#phase !== "liveness" || dueMs < this.#healedAtMs + postponedFrom * progressBoundMs) return dueMs;
     if (this.#repairedAtMs > nowMs) return Math.max(dueMs, nowMs + progressCheckMs);
     return dueMs + Math.floor(this.#repairedAtMs - this.#healedAtMs);
@@ -140,12 +170,15 @@ export class PhaseSchedule {
     this.#recorder.record({ type: "phase", atMs, phase });
   }
 
-  #makeFaults(outputs: PhaseOutput[], nowMs: number): void {
-    for (;;) {
+  #makeFaults(outputs: PhaseOutput[], plannedMs: number): void {
+    while (this.#heldAtMs === undefined) {
       const planned = this.#faults[this.#nextFault];
-      if (planned === undefined || planned.atMs > nowMs || planned.atMs >= this.#safetyMs) return;
+      if (planned === undefined || planned.atMs > plannedMs || planned.atMs >= this.#safetyMs) return;
       this.#nextFault += 1;
       outputs.push({ type: "fault", fault: planned.fault });
+      if (!isCheckpoint(planned.fault, this.#plan)) continue;
+      this.#heldAtMs = planned.atMs;
+      outputs.push({ type: "checkpoint" });
     }
   }
 
@@ -184,7 +217,7 @@ export class PhaseSchedule {
   #nextTimeMs(nowMs: number): number | undefined {
     switch (this.#phase) {
       case "safety": {
-        return Math.min(this.#safetyMs, this.#faults[this.#nextFault]?.atMs ?? this.#safetyMs);
+        return this.#lateMs + Math.min(this.#safetyMs, this.#faults[this.#nextFault]?.atMs ?? this.#safetyMs);
       }
       case "liveness":
         return Math.min(nowMs + progressCheckMs, this.#repairedAtMs + this.#plan.phases.progressBoundMs);

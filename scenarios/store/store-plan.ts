@@ -8,17 +8,15 @@ import type { Random } from "../../core/index.ts";
 import { fileSteps } from "../generate/fault-classes.ts";
 import { memberNames } from "../generate/generate-plan.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
-import { faultsOfInterrupt } from "../plan/interrupt-faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type Pace, profiles } from "../plan/profile.ts";
-import { excepts, survives } from "./contract.ts";
+import { survives } from "./contract.ts";
 import type { StoreFacts } from "./facts.ts";
-import { faultKinds } from "./fault-kinds.ts";
 import { loadOnStore } from "./fit-load.ts";
 import { progressMsOf } from "./limits.ts";
+import { isPromised } from "./search/repertoire.ts";
 import { storeFaults } from "./search/store-scenario.ts";
-import { canHave } from "./search/store-topics.ts";
 
 /** The other moments need etcd's log or files. */
 const moments: readonly CriticalMoment[] = [...fileSteps, "hostCalled", "goroutineStalled"];
@@ -78,17 +76,8 @@ export function planOnStore(
   };
 }
 
-function isPromised(fault: Fault, store: StoreFacts): boolean {
-  if (excepts(store, fault.fault)) return false;
-  if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
-  if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
-  const kind = faultKinds[fault.fault];
-  return kind === "repair" || (kind !== undefined && canHave(store, kind));
-}
-
 function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
-  if (fault.fault === "interrupt" && (!moments.includes(fault.after) || excepts(store, fault.fault))) return [];
-  if (!isPromised(fault.fault === "interrupt" ? faultsOfInterrupt(fault, fault.target).fault : fault, store)) return [];
+  if (!isPromised(fault, store) || (fault.fault === "interrupt" && !moments.includes(fault.after))) return [];
   const names = memberNames(store.nodes);
   const nodeOf = (target: string): string => {
     const role = ["leader", "follower"].indexOf(target);

@@ -13,7 +13,6 @@ import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import type { Landmark } from "../../scenarios/search/landmarks.ts";
 import { planOf } from "../cluster/runner.ts";
 import { BuildError } from "../guest/compile/go/build-error.ts";
 import { guestScope, runOnGuests } from "../guest/scope.ts";
@@ -57,7 +56,6 @@ export interface TaskOutcome {
   readonly reached: ReachedPoints;
   /** Instead of points, for a run on a Go server. */
   readonly feedback?: {
-    readonly landmarks: readonly Landmark[];
     /** The assertions Sometimes and Reachable that it has met. */
     readonly points: readonly string[];
   };

@@ -371,6 +371,11 @@ export class World implements HostWorld<MemberHost> {
         case "fault":
           this.makeFault(output.fault);
           break;
+        case "checkpoint":
+          // This world checks its invariants all the time.
+          this.#phases.endCheckpoint(this.timeUs / 1_000, true);
+          this.#carryOut(this.#phases.wake(this.timeUs / 1_000));
+          break;
         case "stopClients":
           this.#sessions.stopClients();
           break;

@@ -1,8 +1,8 @@
 /*
  * The ways in which a campaign chooses its next runs while its budget lasts.
  */
-import { BranchingSearch, type SearchedRun } from "../../scenarios/search/branching-search.ts";
-import { readCorpus, readLearned, writeCorpus, writeLearned } from "../campaign/corpus-files.ts";
+import { PlanSearch } from "../../scenarios/search/plan-search.ts";
+import { readCorpus, writeCorpus } from "../campaign/corpus-files.ts";
 import type { FinishedTask } from "../campaign/pool.ts";
 import { GuidedSearch } from "../campaign/search/guided-search.ts";
 import type { RunTask } from "../campaign/worker.ts";
@@ -35,7 +35,7 @@ function* firstRuns(batches: CampaignSearch["batches"], runs: number): Generator
 
 function endlessSearchOf(options: ChosenSearch, { guest, known }: Campaign): CampaignSearch {
   if (options.turns.length > 0) return { batches: inTurn(options) };
-  return guest === undefined ? ofCore(options, known) : ofGuest(options, guest, known);
+  return guest === undefined ? ofCore(options, known) : { batches: ofGuest(options, guest) };
 }
 
 function* inTurn({ turns, firstSeed, seedStep }: ChosenSearch): Generator<readonly RunTask[]> {
@@ -57,33 +57,11 @@ function ofCore(options: ChosenSearch, known: string | undefined): CampaignSearc
   };
 }
 
-function ofGuest(
-  options: ChosenSearch,
-  guest: NonNullable<Campaign["guest"]>,
-  known: string | undefined,
-): CampaignSearch {
+function* ofGuest(options: ChosenSearch, guest: NonNullable<Campaign["guest"]>): Generator<readonly RunTask[]> {
   const { searched: scenario, profile, complete } = subjectOf(guest);
-  const search = new BranchingSearch(
-    { ...options, scenario, profile, randomOf: (seed) => new SimRandom(seed) },
-    known === undefined ? [] : readLearned(known, scenario.name),
-  );
-  const runs = new WeakMap<RunTask, SearchedRun>();
-  function* batches(): Generator<readonly RunTask[]> {
-    for (;;) {
-      const run = search.next();
-      const variations = run.branches.map(({ atMs, seed }) => ({ at: atMs, seed }));
-      const origin = { scope: scenarioScope, scenario: scenario.name, seed: run.seed, variations };
-      const task = { ...origin, guest, plan: complete(run.plan) };
-      runs.set(task, run);
-      yield [task];
-    }
+  const search = new PlanSearch({ ...options, scenario, profile, randomOf: (seed) => new SimRandom(seed) });
+  for (;;) {
+    const plan = complete(search.next());
+    yield [{ scope: scenarioScope, scenario: scenario.name, seed: plan.seed, variations: [], guest, plan }];
   }
-  return {
-    batches: batches(),
-    learn({ task, feedback, result }) {
-      const run = runs.get(task);
-      if (run !== undefined) search.learn(run, feedback?.landmarks ?? [], result.verdict === "violated");
-    },
-    ...(known !== undefined && { save: () => writeLearned(known, scenario.name, search.learned) }),
-  };
 }

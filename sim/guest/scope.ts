@@ -33,16 +33,13 @@ export const guestScope = {
   focus: focusedOn,
 } satisfies PlanScope<Plan>;
 
-/** @returns also the assertions that the run has met, and its landmarks */
+/** @returns also the assertions that the run has met */
 export async function runOnGuests(plan: Plan, { verify, untilMs, isAttempt }: RunMode = defaultMode) {
   const repetition = new Repetition();
   const { result, seen: reached } = await checkedRunOf(
     plan,
     { untilMs, runsOn: !isAttempt, ...(verify && { onEffect: repetition.addFirst }) },
-    (world) => ({
-      landmarks: world.server.nodes.flatMap(({ landmarks }) => landmarks?.all ?? []).sort((a, b) => a.atMs - b.atMs),
-      points: world.assertions.met,
-    }),
+    (world) => ({ points: world.assertions.met }),
   );
   if (!verify) return { result, reached };
   await checkedRunOf(plan, { untilMs, onEffect: repetition.addSecond }, () => undefined);

@@ -19,7 +19,6 @@ export function subjectOf({ builds, store, fileSystem }: GuestTarget): GuestSubj
   const complete = (generated: Plan): Plan => ({
     ...subject.complete(generated),
     machine: newestMachine,
-    notesLandmarks: true,
     ...(hasHazards && { hazards: someHazards(new SimRandom(generated.seed).fork("hazards")) }),
     ...(store && { asksSeldom: true }),
     ...(fileSystem && { fileSystem }),

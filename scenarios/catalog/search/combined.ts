@@ -2,10 +2,8 @@
  * The scenario of the search for the API of etcd: how its topics meet, and which exercises follow them.
  */
 import type { Random } from "../../../core/index.ts";
-import { sequenceClasses, singleClasses } from "../../generate/fault-classes.ts";
 import {
   type Recipe as AnyRecipe,
-  type Branching,
   faultsOfTopic,
   featuresFor,
   fromMenu,
@@ -64,9 +62,7 @@ export const combined: GuidedScenario = {
   name: "combined",
   why: "Any load must stay consistent under any faults and settings.",
   worlds: ["sim", "real"],
-  ...fromMenu({ kinds: featureKinds, choose, combine, branchingOf }),
-  // The topics need about 70 runs for one round, and have shown more bugs than anything else.
-  branches: { afterRuns: 100, percent: 30 },
+  ...fromMenu({ kinds: featureKinds, choose, combine }),
   settleMs: 100,
   awaitsRestarts: true,
 };
@@ -125,13 +121,6 @@ function auditsOf(random: Random, { abilities, pace }: WorldProfile, exercises: 
     : { majority: 20, restarts: exercises === undefined ? 20 : 0, idle: 20 };
   const names = ["majority", "restarts", "idle"] as const;
   return { audits: names.filter((name) => withProbability(random, percents[name])) };
-}
-
-function branchingOf(random: Random, profile: WorldProfile, recipe: Recipe): Branching | undefined {
-  const { excludesFaults, load } = mainTopicOf(recipe, random, profile);
-  // Without a watcher, the checks often cannot place the further writes that get no answer.
-  if (excludesFaults === true || load?.isWatched === false) return undefined;
-  return { rows: Object.values({ ...singleClasses, ...sequenceClasses }) };
 }
 
 /** Each member of etcd raises a short TTL by its own election timeout. With unequal timeouts, a lease has no single TTL. */

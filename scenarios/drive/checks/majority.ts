@@ -1,7 +1,7 @@
 /*
  * The check `majority`: connected nodes that no fault disturbs take writes, also before the healing. The audit writes
- * when they have had some time. While that fails, the next fault waits, because it could cure the cluster by chance. At the
- * end it writes once more for each follower, with a majority that needs that follower.
+ * when they have had some time. While that fails, the next fault waits, because it could cure the cluster by chance. After
+ * each round it writes once more for each follower, with a majority that needs that follower.
  */
 
 import type { Violation } from "../../check/verdict.ts";
@@ -83,6 +83,13 @@ export class MajorityAudit implements Observer {
     yield* making;
     faults.open -= 1;
     if (faults.open === 0) this.#world.launch(this.#audit(faults.begun));
+  }
+
+  *atCheckpoint(): Work {
+    // Its pauses end the period that the healing has begun.
+    this.#faults.begun += 1;
+    yield* this.#needEachFollower();
+    this.#hasNeededFollowers = false;
   }
 
   /** The healing begins, after which the check `progress` takes over. */

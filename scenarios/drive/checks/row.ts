@@ -96,6 +96,8 @@ export interface Observer {
   /** May delay the next fault of the plan. Returns false if only repairs may follow. */
   mayGoOn?(): Work<boolean>;
   aroundFault?(making: Work): Work;
+  /** A round has ended, and all nodes serve. */
+  atCheckpoint?(): Work;
   beforeHealing?(): void;
   /** Returns the nodes that it has restarted. If there are any, the final reads and this step are repeated. */
   afterFinalReads?(): Work<readonly string[]>;

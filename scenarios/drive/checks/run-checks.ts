@@ -36,7 +36,7 @@ export class RunChecks {
     for (const observer of this.#observers.values()) observer.note?.(event);
   }
 
-  *enter(phase: "beforePlan" | "beforeRestarts"): Work {
+  *enter(phase: "beforePlan" | "atCheckpoint" | "beforeRestarts"): Work {
     for (const observer of this.#observers.values()) if (observer[phase]) yield* observer[phase]();
   }
 
@@ -47,6 +47,12 @@ export class RunChecks {
 
   aroundFault(making: Work): Work {
     return [...this.#observers.values()].reduce((inner, observer) => observer.aroundFault?.(inner) ?? inner, making);
+  }
+
+  /** Returns whether the next round may begin. */
+  *atCheckpoint(): Work<boolean> {
+    yield* this.enter("atCheckpoint");
+    return yield* this.mayGoOn();
   }
 
   beforeHealing(): void {

@@ -96,6 +96,10 @@ export class PlannedSessions {
     return [...this.#sessions.values()].every(({ kind, session }) => kind !== "client" || session.finished);
   }
 
+  get hasCallsInFlight(): boolean {
+    return [...this.#sessions.values()].some(({ kind, session }) => kind === "client" && session.isCalling);
+  }
+
   get watches(): readonly (readonly [CallerId, WatchSession])[] {
     return [...this.#sessions].flatMap(([caller, { kind, session }]) => (kind === "watch" ? [[caller, session]] : []));
   }

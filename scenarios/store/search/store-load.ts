@@ -26,6 +26,15 @@ export const writes = (weight: number): OperationSource => ({
     (call) => ({ op: "put", key: oneOf(call.random, keys), value: uniqueValue(call) }),
 });
 
+/** Deletes of the shared keys. A store that cannot delete gets puts in their place. */
+export const deletes = (weight: number): OperationSource => ({
+  name: "deletes",
+  weight,
+  begin:
+    ({ keys }) =>
+    (call) => ({ op: "deleteRange", key: oneOf(call.random, keys) }),
+});
+
 /** Puts of a hundred further keys, with values of that size. */
 export const largeWrites = (weight: number, valueBytes: number): OperationSource => ({
   name: "largeWrites",
@@ -59,28 +68,21 @@ const updates = (weight: number): OperationSource => ({
 });
 
 export interface LoadShape {
-  /** The run is so many times as long as usual. Absent: 1. */
-  readonly stretch?: number;
   /** The number of keys that all clients share. */
   readonly keys: number;
   readonly sources: readonly OperationSource[];
-  /** The calls of each such period are due together, so that they overlap. */
-  readonly burstEveryMs: number;
   /** Aimed writes have at least this size. A power loss tears only a record that spans two sectors. */
   readonly valueBytes?: number;
-  /** As in the store file. */
-  readonly valueBytesMax?: number | undefined;
 }
 
-const mixed: LoadShape = { keys: 3, sources: [gets(1), writes(2), newKeys(2), updates(8)], burstEveryMs: 50 };
+const mixed: LoadShape = { keys: 3, sources: [gets(1), writes(2), newKeys(2), updates(8)] };
 
-/** Mixed, in bursts, mostly writes, one key, and mostly reads. */
+/** Mixed, mostly writes, one key, and mostly reads. */
 export const loadShapes: readonly [LoadShape, ...LoadShape[]] = [
   mixed,
-  { ...mixed, burstEveryMs: 500 },
-  { keys: 5, sources: [writes(6), newKeys(3), updates(4)], burstEveryMs: 1 },
-  { keys: 1, sources: [writes(3), newKeys(1), updates(8)], burstEveryMs: 200 },
-  { keys: 2, sources: [gets(4), writes(4), newKeys(1), updates(3)], burstEveryMs: 1 },
+  { keys: 5, sources: [writes(6), newKeys(3), updates(4)] },
+  { keys: 1, sources: [writes(3), newKeys(1), updates(8)] },
+  { keys: 2, sources: [gets(4), writes(4), newKeys(1), updates(3)] },
 ];
 
 /** Limits for the calls during the faults and after them, however long a run is and however fast its world. */
@@ -92,9 +94,10 @@ const probesMax = 200;
  * write would block it.
  */
 export const storeLoad =
-  (callsPerSecond: number, { keys, sources, burstEveryMs }: LoadShape = mixed): Workload =>
+  (callsPerSecond: number): Workload =>
   (context) => {
-    const moving = { clients: 3, callsPerSecond: callsPerSecond / 3, sources, burstEveryMs, timeoutMs: 2_000 };
+    const { keys, sources } = mixed;
+    const moving = { clients: 3, callsPerSecond: callsPerSecond / 3, sources, burstEveryMs: 50, timeoutMs: 2_000 };
     const staying = { ...moving, clients: context.members.length, stays: true };
     const load = grouped({ keys, groups: [staying, { ...staying, sources: [gets(1)] }, moving], isWatched: false });
     const { pace, safetyMs, callsUntilMs } = context;

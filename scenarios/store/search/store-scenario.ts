@@ -1,44 +1,22 @@
 /*
- * The scenario of a store's search: its loads, and how they meet the topics of faults. Its times grow with `failoverMs`.
+ * The scenario of a store's search: what a seed chooses for a whole run. rounds.ts generates its faults and calls.
  */
 
-import type { Random } from "../../../core/index.ts";
-import {
-  faultsOfTopic,
-  featuresFor,
-  fromMenu,
-  type GuidedScenario,
-  type MainTopic,
-  type Menu,
-} from "../../generate/recipe.ts";
-import { joinTopics } from "../../generate/topic.ts";
-import type { Plan, PlannedClient } from "../../plan/plan.ts";
+import { defaultMemberConfig, type Random } from "../../../core/index.ts";
+import { linkOf, memberNames } from "../../generate/generate-plan.ts";
+import type { GuidedScenario } from "../../generate/recipe.ts";
+import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
-import type { Scenario, Workload } from "../../plan/scenario.ts";
-import { oneOf, someOf, withProbability } from "../../random-values.ts";
+import type { Scenario, Variant, Workload } from "../../plan/scenario.ts";
+import { oneOf, withProbability } from "../../random-values.ts";
 import { excepts } from "../contract.ts";
 import type { StoreFacts } from "../facts.ts";
-import {
-  type AimedLoad,
-  backlogs,
-  besideSteady,
-  commits,
-  contention,
-  floods,
-  nearFaults,
-  onEachSide,
-  opening,
-} from "./aimed-load.ts";
-import { callsPerSecond, type LoadShape, loadShapes, storeLoad } from "./store-load.ts";
-import {
-  broadTopic,
-  canTearCommits,
-  classRowsOf,
-  type StoreTopic,
-  storeFeatures,
-  storeTopics,
-  tornCommits,
-} from "./store-topics.ts";
+import { contention } from "./contention.ts";
+import { isCrash, type Repertoire, repertoireOf } from "./repertoire.ts";
+import { anyChoice, failovers, inRounds, restarts } from "./rounds.ts";
+import { type Stage, several } from "./scene.ts";
+import { callsPerSecond, deletes, type LoadShape, loadShapes, newKeys, storeLoad, writes } from "./store-load.ts";
+import { clientsOf, type Volley } from "./volleys.ts";
 
 /** What lists and commands know of the scenario without a store file. */
 export const storeFaults = {
@@ -51,135 +29,104 @@ export const failoverMsOf = ({ failoverMs = 1_000 }: StoreFacts): number => fail
 /** Time limit for progress after healing, and for each node's final reads. */
 export const recoveryMsOf = (store: StoreFacts): number => Math.max(20_000, 15 * failoverMsOf(store));
 
-const steadily: AimedLoad = (_, context, shape) => [...storeLoad(callsPerSecond, shape)(context).clients];
+const anyChoices = (stage: Stage) => several(stage.pace.rounds, () => anyChoice(stage));
 
-/** The parts of each load. */
-const loads = {
-  light: [opening, nearFaults],
-  sides: [opening, onEachSide],
-  backlogs: [opening, backlogs],
-  commits: [opening, commits],
-  steady: [steadily, besideSteady],
-  heavy: [opening, nearFaults, floods],
-} as const;
-
-/**
- * Light runs count for the topic of their faults. The others count for their load, which costs several times as much. The
- * first run of a search has all kinds of faults, and enough calls to give each check its evidence.
- */
-const turns = {
-  broad: { name: "broad", share: 0.5, isFirst: true },
-  heavy: { name: "heavy", share: 1 },
+/** The kinds of runs. A search begins with those whose rounds are fixed, so that plain bugs do not depend on the seed. */
+const kinds = {
+  failovers: { name: "failovers", share: 1, isFirst: true, choicesOf: failovers },
+  restarts: { name: "restarts", share: 1, isFirst: true, choicesOf: restarts },
+  mixed: { name: "mixed", share: 25, choicesOf: anyChoices },
 } as const;
 
 const electionTicks = 10;
-/** About the election timeout of a searched etcd, for which the rhythm of further faults is made. */
-const unitMs = 400;
+/** The time for the writes before the first round. A store that is slow to recover may acknowledge nothing else for long. */
+const openingMs = 100;
+/** Larger values would make plans and histories too large to handle. */
+const valueBytesCap = 4 * 2 ** 20;
+
+/** No node gets these settings. Fault classes take their times from the election timeout. */
+const configOf = (store: StoreFacts) => ({ tickMs: Math.ceil(failoverMsOf(store) / electionTicks), electionTicks });
 
 /** @param Refusal is thrown for a world in which the store can have no fault */
 export function storeScenario(store: StoreFacts, Refusal: new (problem: string) => Error = Error): GuidedScenario {
-  const tickMs = Math.ceil(failoverMsOf(store) / electionTicks);
   return {
     ...storeFaults,
-    // No node gets these settings. Fault classes take their times from the election timeout.
-    cluster: { voters: store.nodes, swarm: false, config: { tickMs, electionTicks } },
-    workload: workloadOf([steadily], loadShapes[0], store),
+    cluster: { voters: store.nodes, swarm: false, config: configOf(store) },
+    workload: storeLoad(callsPerSecond),
     faults: [],
-    ...fromMenu(menuOf(store, Refusal)),
-    // Until then, new seeds find more than branches.
-    branches: { afterRuns: 100, percent: 25 },
+    outlineOf: (random) => outlineOf(random, store),
+    variant(random, profile) {
+      const repertoire = repertoireOf(store, profile, `n${1 + random.fork("damaged").below(store.nodes)}`);
+      if (repertoire.classes.length + repertoire.operations.length === 0)
+        throw new Refusal("the store file excludes each fault that this machine supports; remove one from except");
+      return variantOf(random, profile, store, repertoire);
+    },
     durationMs: { sim: 0, real: 0 },
     healAllAtOnce: true,
-    awaitsRestarts: true,
     checks: [],
   };
 }
 
-function menuOf(store: StoreFacts, Refusal: new (problem: string) => Error): Menu<Omit<StoreTopic, "share">> {
-  const failoverMs = failoverMsOf(store);
-  const shapeOf = (random: Random): LoadShape => ({
-    ...oneOf(random, loadShapes),
-    valueBytesMax: store.limits?.valueBytesMax,
-    valueBytes: oneOf(random, [0, 0, 1_000]),
-  });
-  const loadOf = (name: keyof typeof loads, stretch = 1): MainTopic => ({
-    name,
-    generate: (random) => ({ workload: workloadOf(loads[name], { ...shapeOf(random), stretch }, store) }),
-  });
-  // A search chooses among hundreds of recipes for each run.
-  const known = new Map<WorldProfile, readonly StoreTopic[]>();
-  const topicsIn = (profile: WorldProfile): readonly StoreTopic[] => {
-    const topics =
-      known.get(profile) ?? storeTopics(store, profile).flatMap((it) => Array.from({ length: it.share }, () => it));
-    known.set(profile, topics);
-    return topics;
+function outlineOf(variant: Random, { varied = {} }: StoreFacts) {
+  const random = variant.fork("outline");
+  const turn = kinds[withProbability(random, 16) ? oneOf(random, ["failovers", "restarts"]) : "mixed"];
+  const settings = Object.entries(varied).map(([name, values]) => [name, oneOf(random, values)] as const);
+  return { turn, settings, names: settings.map((it) => it.join("=")) };
+}
+
+function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, repertoire: Repertoire): Variant {
+  const { turn, settings } = outlineOf(random, store);
+  const shape = { ...oneOf(random, loadShapes), valueBytes: oneOf(random, [0, 0, 1_000]) };
+  // A restart cures what is wrong in a process, and costs time. So many runs have other outages only.
+  const gentle = repertoire.outages.filter((by) => !isCrash(by));
+  const isGentle = turn === kinds.mixed && gentle.includes("isolate") && withProbability(random, 45);
+  const stage: Stage = {
+    ...repertoire,
+    ...(isGentle && { outages: gentle }),
+    random,
+    world: profile.world,
+    pace: profile.pace,
+    members: memberNames(store.nodes),
+    spares: [],
+    config: { ...defaultMemberConfig, ...configOf(store) },
+    link: linkOf(random.fork("link"), profile.pace),
+    // The rounds decide the length of the run.
+    safetyMs: Number.POSITIVE_INFINITY,
+    callsUntilMs: Number.POSITIVE_INFINITY,
+    unitMs: failoverMsOf(store),
+    sources: [...shape.sources, ...(withProbability(random, 50) ? [deletes(4)] : [])],
+    valueBytesMax: Math.min(valueBytesCap, store.limits?.valueBytesMax ?? 1_024),
   };
+  const own = turn.choicesOf(stage);
+  const choices = own.length > 0 ? own : anyChoices(stage);
+  const { faults, volleys, untilMs } = inRounds(choices, stage, openingMs);
   return {
-    kinds: storeFeatures(store),
-    choose({ recipe: random, variant }, profile) {
-      const percent = random.below(100);
-      const [usual] = someOf(random, topicsIn(profile), 1);
-      const tears = withProbability(random.fork("torn-commits"), 5) && canTearCommits(store, profile);
-      const faults = tears ? tornCommits : usual;
-      if (faults === undefined)
-        throw new Refusal("the store file excludes each fault that this machine supports; remove one from except");
-      if (percent < 4) return { load: loadOf("heavy"), faults, turn: turns.heavy, isTuned: true };
-      if (percent < 16)
-        return { load: loadOf("steady"), faults: broadTopic(store, profile), turn: turns.broad, isTuned: true };
-      // In real time, calls cost little, and faults come too late for calls that are aimed at them.
-      if (profile.pace.awaitsRestarts) return { load: loadOf("steady"), faults, turn: faults };
-      const stretch = oneOf(variant.fork("stretch"), profile.pace.stretches ?? [1]);
-      return { load: loadOf(faults.load ?? "light", stretch), faults, turn: faults, isTuned: true, stretch };
-    },
-    combine(random, profile, recipe) {
-      const { pace } = profile;
-      const main = joinTopics([
-        recipe.load.generate(random.fork("load"), pace),
-        recipe.faults.generate(random.fork("faults"), pace),
-        { timeFactor: failoverMs / unitMs, timersMs: [failoverMs] },
-      ]);
-      const { added, names: features } = featuresFor(main, recipe, random, pace);
-      const { settings = {}, ...topic } = joinTopics([...added, main]);
-      const { faults, waitsMs } = faultsOfTopic(topic, random, profile);
-      const { elections = 4, isLong } = recipe.faults;
-      const aimedMs = (recipe.stretch ?? 1) * (1_000 + elections * failoverMs);
-      const lengthMs = recipe.load.name === "steady" ? 6_000 + 8 * failoverMs : aimedMs;
-      const factor = Math.max(isLong ? 1 : 0, oneOf(random.fork("length"), pace.lengthFactors));
-      const ms = waitsMs + Math.round(lengthMs * factor);
-      return {
-        ...(Object.keys(settings).length > 0 && { settings }),
-        ...(main.workload && { workload: main.workload }),
-        ...{
-          faults,
-          features,
-          audits: auditsOf(random.fork("audits"), profile, store).filter((name) => !excepts(store, name)),
-          durationMs: { sim: ms, real: ms },
-          awaitsFaults: true,
-        },
-        ...(!pace.awaitsRestarts && { restMs: 2 * failoverMs }),
-      };
-    },
-    branchingOf: (random) => ({
-      rows: Object.values(classRowsOf(store)),
-      operations: store.operations,
-      load: (past, context) => nearFaults(past, context, shapeOf(random.fork("load"))),
-    }),
+    ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),
+    link: stage.link,
+    faults,
+    workload: workloadOf(volleys, shape, store),
+    features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(({ parts }) => parts.map((name) => `part/${name}`)))],
+    audits: auditsOf(random.fork("audits"), profile, store).filter((name) => !excepts(store, name)),
+    durationMs: { sim: untilMs, real: untilMs },
   };
 }
 
-/** Restarts and idle time can cost as much as a light run itself, so only some runs have them. Only the simulator has "idle". */
+/** Restarts and idle time cost as much as some rounds, so few runs have them. Only the simulator has "idle". */
 const auditsOf = (random: Random, { pace }: WorldProfile, store: StoreFacts): NonNullable<Plan["audits"]> => [
+  "checkpoints",
   "majority",
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
-  ...(withProbability(random, 40) ? (["restarts"] as const) : []),
-  ...(withProbability(random, 15) && !pace.awaitsRestarts ? (["idle"] as const) : []),
+  ...(withProbability(random, 10) ? (["restarts"] as const) : []),
+  ...(withProbability(random, 25) && !pace.awaitsRestarts ? (["idle"] as const) : []),
 ];
 
+/** The writes after the healing end with the first one that succeeds. They overwrite no key in which the nodes may differ. */
 const workloadOf =
-  (parts: readonly AimedLoad[], shape: LoadShape, store: StoreFacts): Workload =>
-  (given) => {
-    const context = { ...given, callsUntilMs: given.safetyMs + recoveryMsOf(store) };
-    const clients: PlannedClient[] = [];
-    for (const part of [...parts, contention(store)]) clients.push(...part(clients, context, shape));
-    return { clients, watches: [] };
+  (volleys: readonly Volley[], shape: LoadShape, store: StoreFacts): Workload =>
+  (context) => {
+    const { safetyMs } = context;
+    const opening = { fromMs: 0, calls: 5, sources: [writes(8), ...shape.sources] };
+    const probes = { fromMs: safetyMs, untilMs: safetyMs + recoveryMsOf(store), calls: 40, sources: [newKeys(1)] };
+    const clients = clientsOf([opening, ...volleys, probes, probes], [], shape, context);
+    return { clients: [...clients, ...contention(store)(clients, context, shape)], watches: [] };
   };

@@ -15,8 +15,8 @@ export interface Volley {
   readonly untilMs?: number;
   readonly calls: number;
   readonly sources: readonly OperationSource[];
-  /** Absent: it uses all shared keys. */
-  readonly key?: string;
+  /** It uses only so many of the shared keys. Absent: all. */
+  readonly keys?: number;
   /** The position of its first node. Absent: any. */
   readonly home?: number;
   /** Absent: it moves on to the next node after an error. */
@@ -37,14 +37,13 @@ export const lastNumbersOf = (clients: readonly PlannedClient[]) => ({
 export function clientsOf(
   volleys: readonly Volley[],
   others: readonly PlannedClient[],
-  { keys, valueBytes = 0 }: LoadShape,
+  { keys: sharedKeys, valueBytes = 0 }: LoadShape,
   { random, members }: GenerationContext,
 ): PlannedClient[] {
-  const shared = keyNames(keys);
   let { lastClient, lastId } = lastNumbersOf(others);
-  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, key, home, stays, followsLog }) => {
+  return volleys.map(({ fromMs, untilMs = fromMs, calls, sources, keys = sharedKeys, home, stays, followsLog }) => {
     const client = ++lastClient;
-    const generators = sources.map((source) => source.begin({ client, keys: key === undefined ? shared : [key] }));
+    const generators = sources.map((source) => source.begin({ client, keys: keyNames(keys) }));
     const weights = sources.map(({ weight }) => weight);
     const total = weights.reduce((sum, weight) => sum + weight, 0);
     return {

@@ -47,9 +47,8 @@ interface SiteState {
 }
 
 export class Stalls {
-  /** Receives each site when a goroutine first passes it. */
-  onFirstPass: ((site: number) => void) | undefined;
-  readonly #passed = new Set<number>();
+  /** The guest reports its sites even without a stall. See `notesLandmarks` of a plan. */
+  seesAllPasses = false;
   readonly #isOwnFunction: (name: string) => boolean;
   /** Each site has its own stream, so a stall with a narrower range makes the same decisions there. */
   #active: { readonly stall: Stall; readonly sites: Map<number, SiteState> }[] = [];
@@ -62,7 +61,7 @@ export class Stalls {
 
   /** Whether the guest must report the sites that it passes. */
   get isActive(): boolean {
-    return this.#active.length > 0 || this.onFirstPass !== undefined;
+    return this.#active.length > 0 || this.seesAllPasses;
   }
 
   /** Returns the function that ends it. Goroutines that sleep already do not wake earlier. */
@@ -86,10 +85,6 @@ export class Stalls {
 
   /** Returns the nanoseconds for which the goroutine sleeps, negated if the guest must report its stack first. */
   pass(site: number, nowNs: number): number {
-    if (this.onFirstPass !== undefined && site <= lastSite && !this.#passed.has(site)) {
-      this.#passed.add(site);
-      this.onFirstPass(site);
-    }
     for (const { stall, sites } of this.#active) {
       if (site < stall.firstSite || site > stall.lastSite) continue;
       const isFirst = !sites.has(site);

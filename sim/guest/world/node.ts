@@ -15,7 +15,6 @@ import type { Belief } from "../../../scenarios/history/trace.ts";
 import { type Goroutine, goroutinesIn } from "../../../scenarios/log/go-stacks.ts";
 import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
-import { formOfPath, type Landmark, Landmarks } from "../../../scenarios/search/landmarks.ts";
 import { Clock } from "../machine/clock.ts";
 import { Disk } from "../machine/disk.ts";
 import type { Machine } from "../machine/machine.ts";
@@ -48,8 +47,6 @@ export abstract class GuestNode {
   process: GuestProcess | undefined;
   /** Undefined while it is down, or has told no role. */
   belief: Belief | undefined;
-  /** Undefined until `noteLandmarks`. */
-  landmarks: Landmarks | undefined;
   protected readonly stage: Stage;
   protected readonly planned: PlannedMember;
   #lines: string[] = [];
@@ -121,20 +118,6 @@ export abstract class GuestNode {
     return this.process?.isRunning === false ? goroutinesIn(this.process.stacks?.() ?? []) : [];
   }
 
-  /** Notes what the node reaches from now on, as feedback for a search. */
-  noteLandmarks(): void {
-    const { stalls, disk } = this.machine;
-    this.landmarks = new Landmarks();
-    stalls.onFirstPass = (site) => this.reach({ kind: "site", name: String(site), site });
-    disk.onChange = ({ call, path }) =>
-      this.reach({ kind: "file", name: `${call} ${formOfPath(path)}`, call: this.stage.hostCalls() });
-  }
-
-  reach(reached: Omit<Landmark, "member" | "atMs">): void {
-    if (this.landmarks?.isOpen(reached.name))
-      this.landmarks.note({ ...reached, member: this.name, atMs: this.stage.nowMs() });
-  }
-
   /** Lets all timers of that time expire at once. */
   skipTime(byMs: number): void {
     this.machine.clock.skip(byMs);
@@ -176,7 +159,6 @@ export abstract class GuestNode {
         stage.notice(name, "hostCalled");
       },
       onAssertion: (assertion) => {
-        if (assertion !== undefined) this.reach({ kind: "line", name: `${assertion.message}: ${assertion.condition}` });
         stage.emit({ type: "assertion", node: name, assertion, ...circumstances() });
       },
       onRemark: (text) => this.#remark(text),
@@ -260,7 +242,7 @@ export abstract class GuestNode {
   }
 
   #remark(text: string): void {
-    this.stage.log(this.name, { text, place: undefined, describe: () => ({ label: text, isNotable: false }) });
+    this.stage.log(this.name, { text, describe: () => ({ label: text, isNotable: false }) });
   }
 
   #endOf(exit: GuestExit): End {

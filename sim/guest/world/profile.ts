@@ -26,6 +26,7 @@ export const profileWith = (...further: (Ability | Facility)[]): WorldProfile =>
     valueBytesMax: 100_000,
     waitsMsMax: 40_000,
     lengthFactors: [0.5, 1, 1, 2],
+    rounds: 6,
     plansDelays: true,
     awaitsRestarts: false,
   },

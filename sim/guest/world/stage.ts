@@ -31,8 +31,6 @@ export interface Stage {
   readonly log: (node: string, line: LogLine) => void;
   /** Runs inside a call of the node to its host. */
   readonly notice: (node: string, moment: CriticalMoment) => void;
-  /** How often the nodes have noticed `hostCalled` in this millisecond of the history. */
-  readonly hostCalls: () => number;
   readonly started: (node: string) => void;
   readonly ended: (node: string, end: End) => void;
   /** Ends the run without a verdict. */
@@ -42,8 +40,6 @@ export interface Stage {
 /** A line of a node's log, as its server understands it. */
 export interface LogLine {
   readonly text: string;
-  /** Equal for all lines from one place in the code. It is feedback for the search. */
-  readonly place: string | undefined;
   /** Its message, and whether that often explains a failure. Only a recorded run asks. */
   describe(): { readonly label: string; readonly isNotable: boolean };
 }

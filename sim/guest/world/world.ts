@@ -76,7 +76,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   /** Only if the run is recorded. */
   readonly trace: TraceRecorder | undefined;
   readonly logs = new NodeLogs((event) => this.#emit(event));
-  /** Those that the run meets guide the search. */
+  /** A search counts those that its runs meet. */
   readonly assertions = new Assertions();
   /** The goroutines of each node before the first call. */
   readonly calm = new Map<GuestNode, readonly Goroutine[]>();
@@ -95,7 +95,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   /** Set when the checks after the plan begin. That time is in no trace and in no digest. */
   #ending: Ending | undefined;
   #hasEnded = false;
-  readonly #hostCalls = { atMs: 0, count: 0 };
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
 
@@ -125,7 +124,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs },
       ...{ log: this.#log, notice: this.#notice, ended: this.#noteEnd },
       emit: (event) => this.#emit(event),
-      hostCalls: () => this.#hostCalls.count,
       record: (event) => this.run.record(event),
       started: (name) => this.run.started(name),
       giveUp: (reason) => {
@@ -260,7 +258,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     );
     for (const { name: member, belief } of initial)
       if (belief) run.record({ type: "role", atMs: 0, member, ...belief });
-    if (plan.notesLandmarks) for (const node of server.nodes) node.noteLandmarks();
+    if (plan.notesLandmarks) for (const node of server.nodes) node.machine.stalls.seesAllPasses = true;
     server.begin();
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
     this.leaks?.countCalm();
@@ -285,19 +283,11 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   readonly #notice = (name: string, moment: CriticalMoment): void => {
     if (moment === "snapshotInstalled" && this.#ending === undefined) this.installedSnapshots += 1;
-    if (moment === "hostCalled") this.#countHostCall();
     this.#machines?.notice(name, moment);
   };
 
-  #countHostCall(): void {
-    const [calls, atMs] = [this.#hostCalls, Math.floor(this.nowMs())];
-    calls.count = atMs === calls.atMs ? calls.count + 1 : 1;
-    calls.atMs = atMs;
-  }
-
-  readonly #log = (lane: string, { text, place, describe }: LogLine): void => {
+  readonly #log = (lane: string, { text, describe }: LogLine): void => {
     if (this.#ending !== undefined) return;
-    if (place !== undefined) this.server.nodes.find(({ name }) => name === lane)?.reach({ kind: "line", name: place });
     if (this.trace === undefined) return;
     const { label, isNotable } = describe();
     this.trace.note({

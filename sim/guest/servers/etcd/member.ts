@@ -115,10 +115,12 @@ export class EtcdMember extends GuestNode {
 }
 
 function logLineOf(text: string): LogLine {
-  const place = /"caller":"([^"]+)"/.exec(text)?.[1];
   const describe = () => {
     const label = logMessageOf(text);
-    return { label, isNotable: place !== undefined && notableMessage.test(label) && !label.startsWith("starting") };
+    return {
+      label,
+      isNotable: text.includes('"caller":"') && notableMessage.test(label) && !label.startsWith("starting"),
+    };
   };
-  return { text, place, describe };
+  return { text, describe };
 }

@@ -5,7 +5,6 @@
 import { posix } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { matcherOf } from "../../../../scenarios/drive/log-files.ts";
-import { wordsOf } from "../../../../scenarios/log/identity.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
@@ -86,7 +85,6 @@ export function logLineOf(written: string): LogLine {
   const label = (): string => text.replace(/^(?:\[\d+\] )?[\d/:.TZ+ -]{15,}/, "").trim();
   return {
     text,
-    place: wordsOf(text) || undefined,
     describe: () => ({ label: label(), isNotable: notableLine.test(text) }),
   };
 }

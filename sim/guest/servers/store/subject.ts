@@ -8,7 +8,7 @@ import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
 import { fitPlan } from "../../../../scenarios/server/fit-plan.ts";
 import { withBaseline } from "../../../../scenarios/store/baseline.ts";
 import type { StoreFacts } from "../../../../scenarios/store/facts.ts";
-import { contendedOf } from "../../../../scenarios/store/search/aimed-load.ts";
+import { contendedOf } from "../../../../scenarios/store/search/contention.ts";
 import { storeScenario } from "../../../../scenarios/store/search/store-scenario.ts";
 import { storeFitting } from "../../../../scenarios/store/store-fitting.ts";
 import { trialOf } from "../../../../scenarios/store/trial.ts";
@@ -23,13 +23,10 @@ import { keptScript } from "./store-script.ts";
 const usualProfile = profileWith("diskDamage", "operations");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
-/**
- * The start of a native cluster costs as much as several faults, so its runs are longer. On a costly one, a short run would save
- * little. Overlapping calls lie mostly at the start of a run, so a longer run would have no more of them.
- */
+/** A costly start must pay for more rounds. Overlapping calls lie mostly in the first round, so they need short runs. */
 function profileOf({ native }: PlannedStore, facts: StoreFacts): WorldProfile {
-  if (native === undefined || contendedOf(facts).length > 0) return usualProfile;
-  return { ...usualProfile, pace: { ...usualProfile.pace, stretches: native.isCostly ? [3] : [1, 3] } };
+  const rounds = contendedOf(facts).length > 0 ? 2 : native?.isCostly ? 9 : usualProfile.pace.rounds;
+  return { ...usualProfile, pace: { ...usualProfile.pace, rounds } };
 }
 
 /** @throws BuildError */

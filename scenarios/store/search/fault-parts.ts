@@ -1,0 +1,186 @@
+/*
+ * The faults that a round can add to its outage, each with the calls that it needs.
+ */
+import { fileSteps } from "../../generate/fault-classes.ts";
+import { briefStalls, rareStalls, stallMsMax } from "../../generate/host-faults.ts";
+import { anyMember, anyTarget } from "../../generate/swarm.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { isCrash } from "./repertoire.ts";
+import { atEachNode, atTarget, away, type Part, type Scene, type Step, several, writesAround } from "./scene.ts";
+import { newKeys, writes } from "./store-load.ts";
+
+/** By the name that `features` of a plan has. */
+export const faultParts = {
+  operations: { percent: 55, stepsOf: operations },
+  secondOutage: { percent: 35, stepsOf: secondOutage },
+  handovers: { percent: 25, stepsOf: handovers },
+  outageAtFileStep: { percent: 30, stepsOf: outageAtFileStep },
+  diskError: { percent: 10, stepsOf: diskError },
+  anyFault: { percent: 10, stepsOf: (it) => anyFault({ ...it, ...episodeFrom(anyMomentMs(it), it) }) },
+  lateRestart: { percent: 25, stepsOf: lateRestart },
+  sleepers: { percent: 30, stepsOf: sleepThroughOutage },
+  briefStalls: { percent: 25, stepsOf: (it) => throughout(briefStalls, it) },
+  rareStalls: { percent: 10, stepsOf: (it) => throughout(rareStalls, it) },
+  stalledReturn: { percent: 20, stepsOf: stalledReturn },
+  laggingConnections: { percent: 12, stepsOf: laggingConnections },
+  slowLinks: { percent: 20, stepsOf: slowLinks },
+  slowDisks: { percent: 20, stepsOf: slowDisks },
+} as const satisfies { readonly [name: string]: Part };
+
+/** An episode of any class of faults. It mostly hits the victim. */
+export function anyFault(scene: Scene): Step[] {
+  const faults = someOf(scene.random, scene.classes, 1).flatMap((it) => it.generate(scene, scene));
+  return [...faults, ...writesAround(scene, scene.fromMs)];
+}
+
+/** The victim, for a fault that takes only one node. */
+const oneVictim = (scene: Scene): string => (scene.victim === "all" ? anyMember(scene) : scene.victim);
+
+/** Soon after the outage begins, anywhere within it, at its end, or while the victim catches up. */
+const anyMomentMs = ({ random, fromMs, untilMs, unitMs }: Scene): number =>
+  oneOf(random, [
+    fromMs + upTo(random, unitMs, 8),
+    between(random, { min: fromMs, max: untilMs }),
+    untilMs,
+    untilMs + upTo(random, unitMs, 8),
+  ]);
+
+const episodeFrom = (fromMs: number, { random, unitMs }: Scene) => ({
+  fromMs,
+  untilMs: fromMs + oneOf(random, [upTo(random, unitMs, 8), between(random, { min: unitMs >> 1, max: 2 * unitMs })]),
+});
+
+/** An operation may be repeated, because its second call meets what the first has left. */
+function operations(scene: Scene): Step[] {
+  const { random, fromMs, unitMs } = scene;
+  return someOf(random, scene.operations, oneOf(random, [1, 1, 2])).flatMap((name) => {
+    const target = oneOf(random, [oneVictim(scene), oneVictim(scene), anyMember(scene), "leader"]);
+    const timesMs = several(oneOf(random, [1, 2, 4]), () =>
+      withProbability(random, 30) ? fromMs - upTo(random, unitMs >> 3) : anyMomentMs(scene),
+    );
+    const meeting = someOf(random, timesMs, random.below(2)).flatMap((ms) => writesAround(scene, ms));
+    return [...timesMs.map((ms) => at(ms).operation(target, name)), ...meeting];
+  });
+}
+
+function secondOutage(scene: Scene): Step[] {
+  const { random, outages, members } = scene;
+  const episode = episodeFrom(anyMomentMs(scene), scene);
+  const target = oneOf(random, [oneVictim(scene), "leader", ...someOf(random, members, 1)]);
+  const write = { fromMs: episode.fromMs + upTo(random, 32) - 4, calls: 1, sources: [newKeys(1)] };
+  return [write, ...someOf(random, outages, 1).flatMap((by) => away(scene, { by, target }, episode))];
+}
+
+/**
+ * Each node returns just as the next one goes. So each majority has a node that has missed the last one, and logs conflict
+ * again and again. A short turn ends about when the others elect a leader.
+ */
+function handovers(scene: Scene): Step[] {
+  const { random, outages, unitMs } = scene;
+  const lengthsMs = [
+    { min: unitMs >> 1, max: (5 * unitMs) >> 2 },
+    { min: unitMs, max: 2 * unitMs },
+  ] as const;
+  let nextMs = scene.untilMs;
+  return several(between(random, { min: 1, max: 4 }), () => {
+    const turn = { fromMs: nextMs, untilMs: nextMs + between(random, oneOf(random, lengthsMs)) };
+    nextMs = turn.untilMs + oneOf(random, [0, 0, upTo(random, unitMs >> 1)]);
+    const target = anyTarget({ ...scene, aim: undefined });
+    const write = { calls: 1, sources: [newKeys(1)] };
+    return [
+      ...someOf(random, outages, 1).flatMap((by) => away(scene, { by, target }, turn)),
+      ...atEachNode(scene, { ...write, fromMs: turn.fromMs + upTo(random, 32) - 2 }),
+      { ...write, fromMs: turn.untilMs - upTo(random, unitMs >> 2, 8) },
+    ];
+  }).flat();
+}
+
+/** The first changes of files after an outage begins belong to an election. Those after its end belong to a catch-up. */
+function outageAtFileStep({ random, outages, fromMs, untilMs, unitMs }: Scene): Step[] {
+  const ms = oneOf(random, [fromMs + (unitMs >> 2), untilMs]);
+  const after = oneOf(random, ["synced", ...someOf(random, fileSteps, 1)]);
+  const how = { after, count: upTo(random, after === "synced" ? 8 : 3), forMs: upTo(random, 2 * unitMs, 4) };
+  const interrupts = someOf(random, [...outages, ...outages.filter(isCrash)], 1).map((by) =>
+    at(ms).interrupt({ ...how, by }),
+  );
+  return [...interrupts, { waitsUntilMs: ms + (unitMs >> 1) + how.forMs }];
+}
+
+/** One call fails: that of a plain write, or a later step of an election, a snapshot or a catch-up. */
+function diskError(scene: Scene): Step[] {
+  const { random, beginMs, unitMs } = scene;
+  const ms = oneOf(random, [beginMs + 4, anyMomentMs(scene)]);
+  const error = oneOf(random, [
+    at(ms).failFile(oneVictim(scene), { call: oneOf(random, ["any", "sync"]) }),
+    at(ms).interrupt({ after: "synced", by: "failDisk", count: upTo(random, 6), forMs: unitMs }),
+  ]);
+  return [error, ...writesAround(scene, ms), { waitsUntilMs: ms + (unitMs >> 1) }];
+}
+
+/** Only a restart shows what the round has left on a disk. If all nodes restart, no other can hide a loss. */
+function lateRestart(scene: Scene): Step[] {
+  const { random, outages, unitMs } = scene;
+  const fromMs = scene.untilMs + upTo(random, 2 * unitMs, 1 + (unitMs >> 3));
+  const episode = { fromMs, untilMs: fromMs + upTo(random, unitMs >> 2) };
+  const target = withProbability(random, 30) ? "all" : anyMember(scene);
+  return someOf(random, outages.filter(isCrash), 1).flatMap((by) => away(scene, { by, target }, episode));
+}
+
+/** Some event loops of the victim sleep through its outage, and then find several of their events ready. */
+function sleepThroughOutage(scene: Scene): Step[] {
+  const { random, beginMs, fromMs, unitMs } = scene;
+  const untilMs = scene.untilMs + between(random, { min: 0, max: (3 * unitMs) >> 1 });
+  const target = oneVictim(scene);
+  return [
+    at(beginMs).stall(target, {
+      byMs: Math.min(stallMsMax, (3 * (untilMs - beginMs)) >> 1),
+      restMs: 60000,
+      forMs: unitMs >> 1,
+      percent: 20,
+    }), //SLEEP
+    { fromMs: beginMs + 1, untilMs: fromMs, calls: 2, sources: [writes(1)] },
+    ...atTarget(scene, target, { fromMs: untilMs - upTo(random, unitMs), calls: 1, sources: [newKeys(1)] }),
+    { waitsUntilMs: untilMs },
+  ];
+}
+
+/** Moves faults that are made for a whole run into the round. */
+const throughout = (faultsOf: (scene: Scene) => readonly PlannedFault[], scene: Scene): PlannedFault[] =>
+  faultsOf({ ...scene, safetyMs: scene.untilMs + scene.unitMs - scene.beginMs }).map(({ atMs, fault }) => ({
+    atMs: atMs + scene.beginMs,
+    fault,
+  }));
+
+/** A large server needs a small share of sites, so that its other threads go on. A small server needs a large one. */
+function stalledReturn(scene: Scene): Step[] {
+  const { random, untilMs, unitMs } = scene;
+  const byMs = Math.min(stallMsMax, between(random, { min: unitMs >> 2, max: 3 * unitMs }));
+  const how = { byMs, restMs: 8 * byMs, forMs: unitMs, percent: oneOf(random, [3, 10, 30]) };
+  return [at(untilMs).stall(oneOf(random, [anyMember(scene), "leader"]), how), { waitsUntilMs: untilMs + (byMs >> 1) }];
+}
+
+/** The old requests on these connections arrive after the newer ones that have replaced them. */
+function laggingConnections(scene: Scene): Step[] {
+  const { random, unitMs } = scene;
+  const ms = anyMomentMs(scene);
+  return [
+    at(ms).lagConnections(anyMember(scene), { percent: oneOf(random, [30, 60, 100]) }),
+    at(ms + between(random, { min: unitMs >> 1, max: 3 * unitMs })).healNetwork(),
+  ];
+}
+
+/** A delay widens the moments in which only one node has an entry or an answer. The end of a cut also ends the delay. */
+function slowLinks({ random, beginMs, untilMs, unitMs }: Scene): Step[] {
+  const delayMs = between(random, { min: unitMs >> 6, max: unitMs >> 3 });
+  return [
+    ...[beginMs, untilMs].map((ms) => at(ms).slowLinks("all", { delayMs })),
+    { waitsUntilMs: untilMs + (unitMs >> 1) },
+  ];
+}
+
+/** Other faults and calls then fall between the steps of a write. */
+function slowDisks({ random, members, beginMs, unitMs }: Scene): Step[] {
+  return members.map((name) => at(beginMs).slowDisk(name, upTo(random, Math.min(200, unitMs >> 4), 8)));
+}

@@ -1,0 +1,83 @@
+/*
+ * The faults that the search of a store can use: those that its file promises to survive, and that its world can make.
+ */
+
+import {
+  type ClassRow,
+  type ClassRows,
+  classesOf,
+  sequenceClasses,
+  singleClasses,
+} from "../../generate/fault-classes.ts";
+import { laggingConnections } from "../../generate/host-faults.ts";
+import { bridges, type Outage, powerLossesAfterErrors } from "../../generate/outages.ts";
+import type { FaultClass } from "../../generate/sequence.ts";
+import type { DamageKind } from "../../plan/fault-fields.ts";
+import type { Fault } from "../../plan/faults.ts";
+import { allAbilitiesOf, faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
+import { at } from "../../plan/timeline.ts";
+import { upTo } from "../../random-values.ts";
+import { excepts, survives } from "../contract.ts";
+import type { StoreFacts } from "../facts.ts";
+import { faultKinds } from "../fault-kinds.ts";
+import type { StoreFault } from "../store.ts";
+
+/** A sole node has no links. */
+const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
+  survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
+
+/** The classes that only stores get. */
+const ownRows: ClassRows = {
+  lagConnections: { kind: "slowLinks", needs: "oneWayDelay", weight: 2, faults: laggingConnections },
+  bridges: { kind: "partition", needs: "cut", weight: 2, faults: bridges },
+};
+const ofPowerLosses: ClassRows = {
+  powerLossesAfterErrors: { kind: "failingDisk", needs: "failingSync", weight: 2, faults: powerLossesAfterErrors },
+};
+
+/** What the rounds of a run can choose from. Outages and classes stand as often as they are to be chosen. */
+export interface Repertoire {
+  readonly outages: readonly Outage[];
+  readonly classes: readonly FaultClass[];
+  /** Those of the store file. */
+  readonly operations: readonly string[];
+  readonly allows: (fault: Fault) => boolean;
+}
+
+/** Whether the outage ends the process. */
+export const isCrash = (by: Outage): boolean => by === "kill" || by === "powerLoss" || by === "terminate";
+
+/** @param damaged the only node whose files get damage, because the damaged nodes must stay a minority */
+export function repertoireOf(store: StoreFacts, profile: WorldProfile, damaged: string): Repertoire {
+  const { survivesDamage = [], operations = [] } = store;
+  const all = { ...singleClasses, ...sequenceClasses, ...ownRows, ...(survives(store, "powerLoss") && ofPowerLosses) };
+  const rows = [
+    ...Object.values(all).filter(({ kind }) => kind !== undefined && canHave(store, kind)),
+    ...survivesDamage.map((how): ClassRow => ({ needs: "diskDamage", faults: damages(how, damaged), weight: 8 })),
+  ].filter(({ needs }) => profile.abilities.has(needs));
+  return {
+    outages: rows.flatMap(({ outage, weight = 1 }) => Array.from({ length: weight }, () => outage ?? []).flat()),
+    classes: classesOf(rows, profile),
+    operations: profile.abilities.has("operations") ? operations : [],
+    allows: (fault) => isPromised(fault, store) && allAbilitiesOf(fault).every((need) => profile.abilities.has(need)),
+  };
+}
+
+/** Whether the file of the store allows the fault. */
+export function isPromised(fault: Fault, store: StoreFacts): boolean {
+  if (excepts(store, fault.fault)) return false;
+  if (fault.fault === "interrupt") return isPromised(faultsOfInterrupt(fault, fault.target).fault, store);
+  if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
+  if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;
+  const kind = faultKinds[fault.fault];
+  return kind === "repair" || (kind !== undefined && canHave(store, kind));
+}
+
+const damages = (how: DamageKind, victim: string): FaultClass => ({
+  name: `damages/${how}`,
+  generate: ({ fromMs, untilMs }, { random }) => [
+    at(fromMs).damageDisk(victim, { how, seed: random.below(1_000_000) }),
+    at(fromMs + upTo(random, untilMs - fromMs)).restart(victim),
+  ],
+});

@@ -1,0 +1,122 @@
+/*
+ * The rounds of a run. Each has one outage, chooses each further part independently, and ends at a checkpoint. So any two
+ * parts can meet, and each round begins with a healthy cluster.
+ */
+import type { Outage } from "../../generate/outages.ts";
+import { anyMember } from "../../generate/swarm.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, someOf, upTo, withProbability } from "../../random-values.ts";
+import { anyFault, faultParts } from "./fault-parts.ts";
+import { loadParts } from "./load-parts.ts";
+import { isCrash } from "./repertoire.ts";
+import { away, type Scene, type Stage, type Step } from "./scene.ts";
+import type { Volley } from "./volleys.ts";
+
+const parts = { ...faultParts, ...loadParts };
+type PartName = keyof typeof parts;
+
+/** All parts, in the order in which a round adds them. */
+export const partNames = Object.keys(parts).filter((name): name is PartName => name in parts);
+
+/** What distinguishes one round from another. */
+export interface Choice {
+  /** Undefined: an episode of any class of faults takes the place of the outage. */
+  readonly by: Outage | undefined;
+  readonly victim: string;
+  readonly lengthMs: number;
+  readonly parts: readonly PartName[];
+}
+
+/** The faults and calls of some rounds. */
+export interface Rounds {
+  readonly faults: readonly PlannedFault[];
+  readonly volleys: readonly Volley[];
+  readonly untilMs: number;
+}
+
+/** A round in which everything is left to chance. */
+export function anyChoice(stage: Stage): Choice {
+  const { random, outages, unitMs, pace } = stage;
+  const [by] = someOf(random, outages, withProbability(random, 80) ? 1 : 0);
+  const hitsAll = by !== undefined && isCrash(by) && withProbability(random, 20);
+  const victim = hitsAll ? "all" : withProbability(random, 35) ? "leader" : anyMember(stage);
+  const chosen = partNames.filter((name) => withProbability(random, parts[name].percent));
+  const [briefMs, usualMs] = [
+    upTo(random, unitMs, unitMs >> 5),
+    between(random, { min: unitMs >> 1, max: 3 * unitMs }),
+  ];
+  const neededMs = chosen.includes("backlog") ? usualMs + unitMs : withProbability(random, 20) ? briefMs : usualMs;
+  // A few outages outlast the long timers of a server, such as those of its sessions.
+  const waitMs = withProbability(random, 2) ? upTo(random, pace.waitsMsMax, 2_000) : 0;
+  return { by, victim, lengthMs: (hitsAll ? briefMs : neededMs) + waitMs, parts: chosen };
+}
+
+/** The leader goes in each way, and for so long that the check `majority` demands a write without it. */
+export const failovers = ({ outages, unitMs }: Stage): Choice[] =>
+  (["isolate", "pause", "kill"] as const)
+    .filter((by) => outages.includes(by))
+    .map((by) => ({
+      by,
+      victim: "leader",
+      lengthMs: (7 * unitMs) >> 1,
+      parts: ["steadyLoad", "readsAtReturn", "readsAfterNews"],
+    }));
+
+/** About so many nodes start again in a run of `restarts`, which is most of its cost. */
+const restartsMax = 9;
+
+/**
+ * All nodes crash again and again, while slow syncs keep writes in flight, and start under dense reads. A single power loss
+ * would rarely show a missing sync between data and its commit record.
+ */
+export function restarts({ outages, members }: Stage): Choice[] {
+  const by = (["powerLoss", "kill"] as const).find((it) => outages.includes(it));
+  return Array.from({ length: by === undefined ? 0 : Math.ceil(restartsMax / members.length) }, (_, round) => ({
+    by,
+    victim: "all",
+    lengthMs: 1,
+    parts: ["slowDisks", "commits", "readsAfterNews", ...(round < 2 ? (["steadyLoad"] as const) : [])],
+  }));
+}
+
+/** Puts the rounds one after the other. The end of the run takes the place of the last checkpoint. */
+export function inRounds(choices: readonly Choice[], stage: Stage, firstMs: number): Rounds {
+  let rounds: Rounds = { faults: [], volleys: [], untilMs: firstMs };
+  for (const [position, choice] of choices.entries()) {
+    const next = roundOf(choice, { ...stage, random: stage.random.fork(`round/${position}`) }, rounds.untilMs + 1);
+    rounds = {
+      faults: [...rounds.faults, ...(position > 0 ? [at(rounds.untilMs).healAll()] : []), ...next.faults],
+      volleys: [...rounds.volleys, ...next.volleys],
+      untilMs: next.untilMs,
+    };
+  }
+  return rounds;
+}
+
+function roundOf({ by, victim, lengthMs, parts: chosen }: Choice, stage: Stage, beginMs: number): Rounds {
+  const { random, members, unitMs, pace, allows } = stage;
+  const fromMs = beginMs + Math.max(leadMsMin, unitMs >> 2);
+  const aim = members.includes(victim) ? victim : undefined;
+  const scene: Scene = { ...stage, aim, victim, beginMs, fromMs, untilMs: fromMs + lengthMs };
+  // In real time, calls cost little, and faults come too late for calls that are aimed at them.
+  const names = new Set<PartName>(pace.plansDelays ? chosen : [...chosen, "steadyLoad"]);
+  const added = [...names].map((name) => parts[name].stepsOf({ ...scene, random: random.fork(name) }));
+  const steps = [
+    ...(by === undefined ? anyFault(scene) : away(scene, { by, target: victim }, scene)),
+    ...added.filter((own) => own.every((step) => !("fault" in step) || allows(step.fault))).flat(),
+  ];
+  // The healing also undoes operations, so some rounds first give the nodes time to act on them.
+  const restMs = withProbability(random, 20) ? 2 * unitMs : unitMs >> 3;
+  return {
+    faults: steps.filter((step) => "fault" in step),
+    volleys: steps.filter((step) => "calls" in step),
+    untilMs: Math.max(...steps.map(lastMsOf)) + restMs,
+  };
+}
+
+/** The calls that precede an outage need this time. */
+const leadMsMin = 220;
+
+const lastMsOf = (step: Step): number =>
+  "fault" in step ? step.atMs : "calls" in step ? (step.untilMs ?? step.fromMs) : step.waitsUntilMs;

@@ -1,0 +1,70 @@
+/*
+ * What the parts of one round know of it. They all aim at its outage, and know nothing of each other.
+ */
+import { type Outage, outageOf } from "../../generate/outages.ts";
+import type { Episode } from "../../generate/sequence.ts";
+import type { OperationSource } from "../../generate/workload/source.ts";
+import { isRole } from "../../plan/fault-fields.ts";
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { GenerationContext } from "../../plan/scenario.ts";
+import type { Repertoire } from "./repertoire.ts";
+import { newKeys, writes } from "./store-load.ts";
+import type { Volley } from "./volleys.ts";
+
+/** What all rounds of one run have in common. */
+export interface Stage extends GenerationContext, Repertoire {
+  /** The `failoverMs` of the store. Nearly all times are multiples of it. */
+  readonly unitMs: number;
+  /** The usual calls of this run. */
+  readonly sources: readonly OperationSource[];
+  readonly valueBytesMax: number;
+}
+
+/** One round. Its episode is the time of its outage. */
+export interface Scene extends Stage, Episode {
+  /** The cluster is healthy from then until the outage. */
+  readonly beginMs: number;
+  /** A name, "leader" or "all". */
+  readonly victim: string;
+}
+
+/** The round lasts at least until then. */
+export interface Wait {
+  readonly waitsUntilMs: number;
+}
+
+/** What a part adds to its round. */
+export type Step = PlannedFault | Volley | Wait;
+
+/** Something that a round can have beside its outage. A round leaves it out if the store cannot have one of its faults. */
+export interface Part {
+  /** The share of the rounds that have it. */
+  readonly percent: number;
+  readonly stepsOf: (scene: Scene) => readonly Step[];
+}
+
+/** Calls `make` so many times. */
+export const several = <Item>(count: number, make: () => Item): Item[] => Array.from({ length: count }, make);
+
+/** A copy of the volley for each node. Its client stays there, and so sees what a node answers while it is cut off. */
+export const atEachNode = ({ members }: Stage, volley: Volley): Volley[] =>
+  members.map((_, home) => ({ ...volley, home, stays: true }));
+
+/** A plan does not know which node will have a role, so each node gets the volley then. */
+export const atTarget = (stage: Stage, target: string, volley: Volley): Volley[] =>
+  stage.members.includes(target)
+    ? [{ ...volley, home: stage.members.indexOf(target), stays: true }]
+    : atEachNode(stage, volley);
+
+/** Writes that are in flight from about then on. An operation or an error of a disk may last only some milliseconds. */
+export const writesAround = ({ random }: Stage, ms: number): Volley[] =>
+  several(2, () => ({ fromMs: ms + random.below(8) - 3, calls: 2, sources: [newKeys(1), writes(1)] }));
+
+/** Takes a node, the holder of a role, or "all" away for the episode. */
+export function away({ members }: Stage, how: { by: Outage; target: string }, episode: Episode): PlannedFault[] {
+  const { by, target } = how;
+  if (target !== "all" && !isRole(target)) return outageOf(by, target, episode);
+  const faults = (target === "all" ? members : [target]).flatMap((each) => outageOf(by, each, episode).slice(0, 1));
+  // A role may belong to another node by the time of the repair.
+  return [...faults, ...outageOf(by, "all", episode).slice(1)];
+}
