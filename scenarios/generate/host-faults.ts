@@ -7,7 +7,7 @@ import type { Interrupt, PlannedFault } from "../plan/faults.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
 import { anyMagnitude, between, oneOf, someOf, withProbability } from "../random-values.ts";
-import { electionMsOf, type FaultClass } from "./sequence.ts";
+import { type Episode, electionMsOf, type FaultClass } from "./sequence.ts";
 import { anyMember, anyTarget } from "./swarm.ts";
 
 /** The longest stall that a plan may have. */
@@ -57,6 +57,17 @@ export const singleStalls: FaultClass = {
     return [at(fromMs).stall(withProbability(random, 50) ? "all" : anyTarget(context), how)];
   },
 };
+
+/**
+ * A few of the goroutines or threads that wait for work at the target sleep through the episode, and then find several
+ * events ready. Each falls asleep when it gets work in the first third of the episode. It wakes at most a third of the
+ * episode after its end.
+ */
+export function sleepers(target: string, { fromMs, untilMs }: Episode, random: Random): PlannedFault[] {
+  const byMs = Math.min(stallMsMax, Math.max(1, Math.ceil(untilMs - fromMs)));
+  const percent = oneOf(random, [20, 35, 50]);
+  return [at(fromMs).stall(target, { where: "waiting", byMs, forMs: Math.ceil(byMs / 3), percent })];
+}
 
 /** For the whole fault phase, so that rare steps such as the installation of a snapshot meet a stall. */
 export function lastingStalls({ random: root, safetyMs }: GenerationContext): readonly PlannedFault[] {

@@ -49,10 +49,12 @@ export interface RecordedFault {
   readonly isOfThread?: true;
 }
 
-interface FaultRow<Own extends FaultFields = FaultFields> {
+interface FaultRow<Own extends FaultFields = FaultFields, Optional = FaultFields> {
   /** One sentence for lists and reports. */
   readonly meaning: string;
   readonly fields: Own;
+  /** The fields that a plan may leave out. */
+  readonly optional?: Optional;
   /** One plain sentence for a step of a report. The values of the fields are absent if only the history is known. */
   phrase(made: RecordedFault & Partial<ValuesOf<Own>>): string;
   /** What a drill must be able to do. The ability says which targets have it. */
@@ -67,12 +69,13 @@ interface FaultRow<Own extends FaultFields = FaultFields> {
   readonly mayStop?: true;
 }
 
-const row = <Own extends FaultFields>(described: FaultRow<Own>): FaultRow<Own> => described;
+const row = <Own extends FaultFields, Optional extends FaultFields = Record<never, never>>(described: FaultRow<Own, Optional>): FaultRow<Own, Optional> => described;
 
 const moment = oneOfTexts(momentNames);
 const interruptKind = oneOfTexts(interruptKinds);
 const diskError = oneOfTexts(["EIO", "ENOSPC"]);
 const failpointAction = oneOfTexts(["panic", "sleep"]);
+const stalledPlaces = oneOfTexts(["waiting"]);
 const damageKind = oneOfTexts(damageKinds);
 const seed = wholeNumber({ min: 0, max: 2 ** 32 - 1 });
 const target = naming("target");
@@ -463,6 +466,13 @@ const rows = {
       /** The share of the sites that stall. Each site decides once. */
       percent: wholeNumber({ min: 1, max: 100 }),
     },
+    optional: {
+      /**
+       * "waiting": only those that wait for work sleep, once at each site. They wake between `byMs` and `byMs + forMs`
+       * after the fault has begun. `restMs` and `watchMs` have no effect, and `percent` falls after the first eight sites.
+       */
+      where: stalledPlaces,
+    },
     phrase: ({ members, detail, isOfThread }) =>
       `a ${isOfThread ? "thread" : "goroutine"} of ${members} stalls for ${detail}`,
     needs: "goroutines",
@@ -518,7 +528,7 @@ const rows = {
 export type FaultName = keyof typeof rows;
 /** The faults with these names. */
 export type FaultOf<Names extends FaultName> = {
-  [Name in Names]: ValuesOf<{ fault: Shape<Name> } & (typeof rows)[Name]["fields"]>;
+  [Name in Names]: ValuesOf<{ fault: Shape<Name> } & (typeof rows)[Name]["fields"]> & Partial<ValuesOf<NonNullable<(typeof rows)[Name]["optional"]>>>;
 }[Names];
 /** One fault as plain data. `fault` names it, and `faultline list faults` explains it. */
 export type Fault = FaultOf<FaultName>;
@@ -539,7 +549,7 @@ export const isFaultName = (text: string): text is FaultName => Object.hasOwn(ro
 
 /** By the name of the fault. */
 export const faultShapes: Fields = Object.fromEntries(
-  faultNames.map((fault) => [fault, objectOf({ fault: oneOfTexts(faultNames), ...faultTable[fault].fields })]),
+  faultNames.map((fault) => [fault, objectOf({ fault: oneOfTexts(faultNames), ...faultTable[fault].fields }, faultTable[fault].optional ?? {})]),
 );
 export const faultShape = byTag("fault", faultShapes);
 

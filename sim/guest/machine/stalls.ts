@@ -38,6 +38,26 @@ export interface Stall {
   }): void;
 }
 
+/** A site that a goroutine or a thread is about to pass. */
+export interface Point {
+  readonly site: number;
+  /** Its function, or its system call. */
+  readonly name: string;
+  /** It is a system call that waits for work. */
+  readonly waits: boolean;
+}
+
+/** The guest reports its stack, and then sleeps. */
+export interface Sleep {
+  readonly durationNs: number;
+  onStack(stack: readonly StalledFrame[]): void;
+}
+
+/** Selects its sites by what happens at them, and not only by their numbers. */
+export interface SleepRule {
+  sleepAt(point: Point, nowNs: number): Sleep | undefined;
+}
+
 /** Sites for each kind of goroutine, and kinds of goroutines. */
 const hashValues = Math.sqrt(lastSite);
 
@@ -52,6 +72,8 @@ export class Stalls {
   readonly #isOwnFunction: (name: string) => boolean;
   /** Each site has its own stream, so a stall with a narrower range makes the same decisions there. */
   #active: { readonly stall: Stall; readonly sites: Map<number, SiteState> }[] = [];
+  readonly #rules = new Set<SleepRule>();
+  readonly #names = new Map<number, string>();
   #reporting: { readonly frames: StalledFrame[]; readonly end: (stack: readonly StalledFrame[]) => void } | undefined;
 
   /** @param isOwnFunction a stall in a library, such as gRPC, differs little from a slow network */
@@ -61,7 +83,11 @@ export class Stalls {
 
   /** Whether the guest must report the sites that it passes. */
   get isActive(): boolean {
-    return this.#active.length > 0 || this.seesAllPasses;
+    return this.#active.length > 0 || this.hasRules;
+  }
+
+  get hasRules(): boolean {
+    return this.#rules.size > 0;
   }
 
   /** Returns the function that ends it. Goroutines that sleep already do not wake earlier. */
@@ -72,7 +98,14 @@ export class Stalls {
     };
   }
 
+  /** As `add`. */
+  addRule(rule: SleepRule): () => void {
+    this.#rules.add(rule);
+    return () => void this.#rules.delete(rule);
+  }
+
   clear(): void {
+    this.#rules.clear();
     this.#active = [];
   }
 
@@ -80,7 +113,9 @@ export class Stalls {
   siteOf(name: string, goroutine: string): number {
     // Reading a directory takes a lock, which is the only point before some changes of files.
     if (!this.#isOwnFunction(name.startsWith("os.") ? goroutine : name)) return 0;
-    return 1 + (hashName(goroutine) % hashValues) * hashValues + (hashName(name) % hashValues);
+    const site = 1 + (hashName(goroutine) % hashValues) * hashValues + (hashName(name) % hashValues);
+    this.#names.set(site, name);
+    return site;
   }
 
   /** Returns the nanoseconds for which the goroutine sleeps, negated if the guest must report its stack first. */
@@ -98,6 +133,19 @@ export class Stalls {
       if (isFirst) this.#reporting = { frames: [], end: (stack) => stall.onStall({ ...stalled, stack }) };
       else stall.onStall(stalled);
       return isFirst ? -durationNs : durationNs;
+    }
+    return 0;
+  }
+
+  /** As `pass`, for the rules. They also see the calls that only wait, at which no other stall applies. */
+  passRules(site: number, nowNs: number, waits = false): number {
+    const name = this.hasRules ? this.#names.get(site) : undefined;
+    if (name === undefined) return 0;
+    for (const rule of this.#rules) {
+      const sleep = rule.sleepAt({ site, name, waits }, nowNs);
+      if (sleep === undefined) continue;
+      this.#reporting = { frames: [], end: sleep.onStack };
+      return -sleep.durationNs;
     }
     return 0;
   }

@@ -361,7 +361,7 @@ export class WasmProcess implements GuestProcess {
         (this.#spin === undefined ? 0 : countedSite),
       stall: (site: number) => {
         this.#spin?.noteStep();
-        const durationNs = stalls.pass(site, timeline.nowNs);
+        const durationNs = stalls.passRules(site, timeline.nowNs) || stalls.pass(site, timeline.nowNs);
         this.#unwindIfEnded();
         return durationNs;
       },

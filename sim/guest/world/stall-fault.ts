@@ -2,7 +2,8 @@
  * Makes the fault `stall`, and names each place at which a goroutine sleeps by its Go function, file and line.
  */
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
-import { placeOf } from "../machine/stalls.ts";
+import { Sleepers } from "../machine/sleepers.ts";
+import { placeOf, type Stall } from "../machine/stalls.ts";
 import { nsPerMs } from "../machine/timeline.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
@@ -16,9 +17,10 @@ export function beginStall(fault: FaultOf<"stall">, member: GuestNode, stage: St
   const places = new Map<number, string>();
   let stalls = 0;
   let isOfThread: true | undefined;
-  const end = member.machine.stalls.add({
-    ...{ firstSite, lastSite, byMs, restMs, percent },
-    fromNs: stage.timeline.nowNs + watchMs * nsPerMs,
+  const nsAfter = (ms: number): number => stage.timeline.nowNs + ms * nsPerMs;
+  const stall: Required<Stall> = {
+    firstSite, lastSite, byMs, restMs, percent,
+    fromNs: nsAfter(watchMs),
     random: stage.random.fork(`stall/${member.name}/${byMs}`),
     onStall: ({ site, durationMs, stack }) => {
       member.times.stalled(durationMs);
@@ -31,6 +33,11 @@ export function beginStall(fault: FaultOf<"stall">, member: GuestNode, stage: St
       }
       onStall();
     },
-  });
+  };
+  const { machine, isOwn } = member;
+  const wakeNs = { min: nsAfter(byMs), max: nsAfter(byMs + forMs) };
+  const end = fault.where === "waiting"
+    ? machine.stalls.addRule(new Sleepers({ ...stall, wakeNs, goroutines: member.goroutines(), isOwn }))
+    : machine.stalls.add(stall);
   stage.timeline.later(forMs, end);
 }

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { type SleeperOptions, Sleepers } from "../../../sim/guest/machine/sleepers.ts";
 import { type Stall, Stalls } from "../../../sim/guest/machine/stalls.ts";
 import { SimRandom } from "../../../sim/random.ts";
 
@@ -29,4 +30,44 @@ test("a library has sites only where the program reads a directory", () => {
   const stalls = stalling({});
   expect([stalls.siteOf("grpc.write", "own.run"), stalls.siteOf("os.readdir", "grpc.serve")]).toEqual([0, 0]);
   expect(stalls.siteOf("os.readdir", "own.run")).not.toBe(0);
+});
+
+const framesOf = (...names: string[]) => names.map((name) => ({ function: name, file: "own.go", line: 1 }));
+
+const sleepersOf = (how: Partial<SleeperOptions>) => new Sleepers({
+  firstSite: 1, lastSite: 1_000, percent: 100, wakeNs: { min: 5e9, max: 5e9 }, random: new SimRandom(1),
+  goroutines: [], isOwn: (name) => name.startsWith("own."), onStall: () => undefined, ...how });
+
+test("only a function in which a goroutine waits for work gets a sleeper, once, and until the planned time", () => {
+  const rule = sleepersOf({ goroutines: [
+    { state: "select", frames: framesOf("own.loop", "own.main") },
+    { state: "sync.Mutex.Lock", frames: framesOf("sync.Lock", "own.get") },
+  ] });
+  const names = ["own.loop", "own.loop", "own.main", "own.get"];
+  const sleeps = names.map((name) => rule.sleepAt({ site: 1 + names.indexOf(name), name, waits: false }, 1e9));
+  expect(sleeps.map((it) => it?.durationNs)).toEqual([4e9, undefined, undefined, undefined]);
+});
+
+test("a loop that only receives sleeps at the first site that it calls", () => {
+  const rule = sleepersOf({ goroutines: [{ state: "chan receive", frames: framesOf("own.loop") }] });
+  const pass = (site: number) => rule.sleepAt({ site, name: "own.apply", waits: false }, 0);
+  pass(1)?.onStack(framesOf("own.apply", "own.serve"));
+  pass(2)?.onStack(framesOf("own.apply", "own.loop"));
+  expect([1, 2, 3].map((site) => pass(site)?.durationNs)).toEqual([undefined, 5e9, undefined]);
+});
+
+function sleepingSites(places: number, how: Partial<SleeperOptions>): number[] {
+  const rule = sleepersOf({ percent: 35, ...how });
+  const sites = Array.from({ length: places }, (_, position) => position + 1);
+  return sites.filter((site) => rule.sleepAt({ site, name: "futex", waits: true }, 0));
+}
+
+test.for([[8, 3], [200, 12]] as const)("of %i places that wait, about %i sleep", ([places, mean]) => {
+  const all = Array.from({ length: 200 }, (_, seed) => sleepingSites(places, { random: new SimRandom(seed) }));
+  expect(Math.round(all.flat().length / all.length)).toBe(mean);
+});
+
+test("each sleeper stays if its stall is narrowed to its site", () => {
+  const sites = sleepingSites(200, {});
+  expect(sites.flatMap((site) => sleepingSites(200, { firstSite: site, lastSite: site }))).toEqual(sites);
 });

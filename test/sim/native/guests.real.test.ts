@@ -13,6 +13,7 @@ import type { GuestExit } from "../../../sim/guest/machine/process.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { NativeGuest, type NativeOptions } from "../../../sim/guest/native/guest.ts";
 import { whyNoNativeGuests } from "../../../sim/guest/native/support.ts";
+import { Sleepers } from "../../../sim/guest/machine/sleepers.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { compiledC, whyNotNative } from "./native.ts";
@@ -77,6 +78,19 @@ test("a thread stalls before a call, and the stall names both", () => {
   expect(run(["echo", "late"], {}, machine).lines).toEqual(["late"]);
   expect(places).toContain("write in thread echo");
   expect(machine.timeline.nowMs).toBeGreaterThan(2_000);
+});
+
+test("of the threads of a pipeline, only those that wait become sleepers", () => {
+  const machine = machineWithData();
+  const places: string[] = [];
+  machine.stalls.addRule(new Sleepers({
+    firstSite: 1, lastSite: Number.MAX_SAFE_INTEGER, percent: 100, random: new SimRandom(1),
+    wakeNs: { min: 9e9, max: 9e9 }, goroutines: [], isOwn: () => true,
+    onStall: ({ stack = [] }) => places.push(...stack.map((frame) => `${frame.function} in ${frame.file}`)),
+  }));
+  expect(run(["sh", "-c", "(sleep 1; echo late) | head -1"], {}, machine).lines).toEqual(["late"]);
+  expect(places).toEqual(["read in thread head"]);
+  expect(Math.floor(machine.timeline.nowMs / 1_000)).toBe(9);
 });
 
 test("a node ends with the first of its commands", () => {

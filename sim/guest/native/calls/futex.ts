@@ -26,6 +26,10 @@ const operations = {
 } as const;
 const [operationMask, onWallClock, allBits] = [127, 256, -1];
 
+/** Whether this operation of futex(2) is one with which a thread waits for a condition. */
+export const isFutexWait = (operation: number): boolean =>
+  (operation & operationMask) === operations.wait || (operation & operationMask) === operations.waitBits;
+
 const wordAt = (caller: Caller, at: number): number => caller.read(at, 4).readInt32LE();
 
 function* wait(caller: Caller, at: number, expected: number, deadline: Deadline, bits: number): Waiting {

@@ -4,6 +4,7 @@
 
 import { assert } from "../../../../core/index.ts";
 import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
+import { O, ready } from "../files/open-file.ts";
 import { type Call, type Caller, resultAfter, type Waiting } from "../kernel/caller.ts";
 import { after } from "../kernel/time.ts";
 import { callNumber, layout } from "../linux/x86-64.ts";
@@ -12,7 +13,7 @@ import { attributeCalls } from "./attributes.ts";
 import { contentCalls } from "./contents.ts";
 import { copyCalls } from "./copies.ts";
 import { descriptorCalls } from "./descriptors.ts";
-import { futexCalls } from "./futex.ts";
+import { futexCalls, isFutexWait } from "./futex.ts";
 import { lockCalls } from "./locks.ts";
 import { memoryCalls } from "./memory.ts";
 import { nameCalls } from "./names.ts";
@@ -33,6 +34,18 @@ import { watchCalls, withEvents } from "./watches.ts";
 /** A thread can stall before these calls, with which it acts on other threads, on its peers or on its disk. */
 const stallingCalls =
   /^(?:futex|p?writev?(?:64)?|send(?:to|msg)|connect|accept4?|close|f(?:data)?sync|rename(?:at2?)?|unlink(?:at)?)$/;
+
+/** Returns the test whether a thread waits for work in this call. Undefined: it never does. */
+function waitTestOf(name: string): ((caller: Caller, first: number, second: number) => boolean) | undefined {
+  if (name === "futex") return (_caller, _at, operation) => isFutexWait(operation);
+  if (/^(?:epoll_p?wait2?|p?poll|select|pselect6)$/.test(name)) return () => true;
+  return /^(?:readv?|recv(?:from|msg)|accept4?)$/.test(name) ? wouldBlock : undefined;
+}
+
+function wouldBlock({ process }: Caller, descriptor: number): boolean {
+  const file = process.descriptors.find(descriptor);
+  return file !== undefined && !(file.flags & O.nonBlocking) && !(file.poll() & ready.in);
+}
 
 const groups = [
   asyncCalls,
@@ -67,15 +80,19 @@ export function callTable(version: MachineVersion): readonly (Call | undefined)[
   for (const [name, newest] of groups.flatMap((group) => Object.entries(group))) {
     assert(table[callNumber(name)] === undefined, "each call has one handler", name);
     const call = withEvents(name, version >= 3 ? newest : releasedCall(name, newest));
-    table[callNumber(name)] = stallingCalls.test(name) ? withStalls(name, call) : call;
+    table[callNumber(name)] = withStalls(name, call);
   }
   tables.set(version, table);
   return table;
 }
 
 function withStalls(name: string, call: Call): Call {
+  const [acts, waitsIn] = [stallingCalls.test(name), waitTestOf(name)];
+  if (!acts && waitsIn === undefined) return call;
   return (caller, a, b, c, d, e, f) => {
-    const durationNs = caller.machine.stalls.isActive ? stallOf(caller, name) : 0;
+    const { isActive, hasRules } = caller.machine.stalls;
+    const waits = hasRules && waitsIn?.(caller, a, b) === true;
+    const durationNs = waits || (acts && isActive) ? stallOf(caller, name, { acts, waits }) : 0;
     return durationNs === 0
       ? call(caller, a, b, c, d, e, f)
       : afterStall(caller, durationNs, () => call(caller, a, b, c, d, e, f));
@@ -87,11 +104,13 @@ function withStalls(name: string, call: Call): Call {
  * apart, and needs no symbols. The threads of a pool differ only by the digits in their names. A program has few such kinds,
  * so each site counts as a kind of its own. Most ranges of sites would otherwise be empty.
  */
-function stallOf({ machine, thread, process }: Caller, name: string): number {
+function stallOf({ machine, thread, process }: Caller, name: string, { acts, waits }: { readonly acts: boolean; readonly waits: boolean }): number {
   const { stalls, timeline } = machine;
   const place = `${name} ${thread.tracee.registers.stackAt % layout.stackAlignment}`;
   const site = stalls.siteOf(place, `${place} ${process.name} ${thread.name.replace(/\d+/g, "")}`);
-  const durationNs = site === 0 ? 0 : stalls.pass(site, timeline.nowNs);
+  if (site === 0) return 0;
+  const ofRulesNs = waits ? stalls.passRules(site, timeline.nowNs, waits) : 0;
+  const durationNs = ofRulesNs === 0 && acts ? stalls.pass(site, timeline.nowNs) : ofRulesNs;
   if (durationNs >= 0) return durationNs;
   // A report shows the thread and its id where Go has a file and a line.
   const frame = { function: name, file: `thread ${thread.name.replaceAll("/", " ")}`, line: thread.id };
