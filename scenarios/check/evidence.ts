@@ -10,7 +10,7 @@
 
 import type { HistoryEvent } from "../history/history.ts";
 import { crashesIn } from "../history/member-crashes.ts";
-import { answerWrote, type CompactHistory, type Op } from "../history/operations.ts";
+import { answerWrote, type CompactHistory, type Op, unreported } from "../history/operations.ts";
 import type { CheckName } from "../plan/checks.ts";
 import { type AnyStoreWorkload, byStoreCheck, isStoreWrite, storeWorkloads, workloadOf } from "../workload/index.ts";
 import { type CheckResult, hasEvidence, lackingResult, noAnswerText, untestedResult } from "./verdict.ts";
@@ -156,8 +156,10 @@ const isAnswered = ({ outcome }: Op): boolean => outcome === "ok";
 
 const hasWritten = ({ answer }: Op): boolean => answer !== undefined && answerWrote(answer) === true;
 
-/** Without revisions, every order explains the answer to a plain put. */
+/** Without revisions, every order explains the answer to a plain put, and to the delete of a store. */
 const showsState = (op: Op): boolean =>
-  isAnswered(op) && (op.step.source.op !== "put" || op.step.source.prevKv === true);
+  isAnswered(op) &&
+  (op.answer?.op !== "deleteRange" || op.answer.deleted !== unreported) &&
+  (op.step.source.op !== "put" || op.step.source.prevKv === true);
 
 const returnsValue = ({ answer }: Op): boolean => answer?.op === "range" && answer.kvs.length > 0;

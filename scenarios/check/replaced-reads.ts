@@ -1,6 +1,6 @@
 /*
  * Finds the stale reads of a history without revisions: linearizable reads of a value that had been replaced before their
- * call. No value is written twice, so a replaced value can never be right again.
+ * call. No value is written twice, so a replaced value can never be right again. Only a delete makes a key absent again.
  */
 import { opText, quoteBytes } from "../history/operation-text.ts";
 import {
@@ -36,6 +36,7 @@ export interface ReplacedRead {
 interface Register {
   readonly writers: Map<string | undefined, Op>;
   readonly proofs: Proof[];
+  readonly deletes: Op[];
 }
 
 export interface ValueReads {
@@ -45,13 +46,13 @@ export interface ValueReads {
   readonly replaced: readonly ReplacedRead[];
 }
 
-/** Finds no reads if values can come back, as after a delete. */
+/** Finds no reads if a value is written twice, or if a call changes several keys. */
 export function valueReadsOf(history: CompactHistory): ValueReads {
-  const registers = [...(registersOf(history)?.values() ?? [])].map(({ writers, proofs }) => {
+  const registers = [...(registersOf(history)?.values() ?? [])].map(({ writers, proofs, deletes }) => {
     // A value that no call has written is a worse violation.
     const isWritten = ({ op, value }: Proof): boolean =>
       value === undefined || (writers.get(value)?.call ?? never) < op.ret;
-    return { writers, proofs: proofs.filter(isWritten) };
+    return { writers, deletes, proofs: proofs.filter(isWritten) };
   });
   return {
     ofWrittenValues: registers.flatMap(({ proofs }) => proofs.flatMap(({ op }) => (op.step.plain ? op : []))),
@@ -63,7 +64,7 @@ export function valueReadsOf(history: CompactHistory): ValueReads {
 function registersOf({ ops }: CompactHistory): Map<number, Register> | undefined {
   const registers = new Map<number, Register>();
   const registerOf = ({ low }: Step): Register => {
-    const register = registers.get(low) ?? { writers: new Map(), proofs: [] };
+    const register = registers.get(low) ?? { writers: new Map(), proofs: [], deletes: [] };
     registers.set(low, register);
     return register;
   };
@@ -72,6 +73,11 @@ function registersOf({ ops }: CompactHistory): Map<number, Register> | undefined
     if (op.role !== "ordered" || op.outcome === "failed") continue;
     if (step.plain && answer?.op === "range") registerOf(step).proofs.push({ op, value: answer.kvs[0]?.value });
     if (!mayWrite(step)) continue;
+    if (step.source.op === "deleteRange" && step.source.rangeEnd === undefined) {
+      registerOf(step).deletes.push(op);
+      if (answer !== undefined) registerOf(step).proofs.push({ op, value: undefined });
+      continue;
+    }
     const put = solePutOf(step);
     if (put === undefined || registerOf(put).writers.has(put.value)) return undefined;
     if (answer?.op === "txn" && !answer.succeeded) continue;
@@ -92,16 +98,22 @@ function solePutOf(step: Step): Step | undefined {
   return isPlain && other === undefined ? put : undefined;
 }
 
-function replacedReadsOfKey({ writers, proofs }: Register): ReplacedRead[] {
+function replacedReadsOfKey({ writers, proofs, deletes }: Register): ReplacedRead[] {
   /** The values that can be the newest, each with the position by which it had been stored. */
   const possible = new Map<string | undefined, number>([[undefined, -1]]);
   const replacedBy = new Map<string | undefined, Proof>();
   const accepted: Proof[] = [];
   const found: ReplacedRead[] = [];
+  /** The first proof of a value that follows each delete which the read can have seen. */
+  const creationBefore = (read: Op): Proof | undefined => {
+    const deletedAt = deletes.reduce((last, { call, ret }) => (call < read.ret ? Math.max(last, ret) : last), -1);
+    return accepted.find(({ op, value }) => value !== undefined && op.call > deletedAt);
+  };
   for (const proof of proofs.toSorted((a, b) => a.op.ret - b.op.ret)) {
     const { op, value, expected } = proof;
-    const [writer, replacing] = [writers.get(value), replacedBy.get(value)];
-    if (op !== writer && replacing !== undefined && replacing.op.ret < op.call) {
+    const writer = writers.get(value);
+    const replacing = value === undefined && deletes.length > 0 ? creationBefore(op) : replacedBy.get(value);
+    if (!mayWrite(op.step) && replacing !== undefined && replacing.op.ret < op.call) {
       const newest = accepted.findLast((it) => it.op.ret < op.call && it.value !== value) ?? replacing;
       found.push({ read: op, value, writer, replacing, newest });
       continue;
@@ -124,9 +136,11 @@ export function violationOfReplacedRead({ read, value, writer, replacing, newest
     writer &&
     `, which call ${writer.id} wrote${timeText(writer.outcome === "ok" ? writer.retMs : writer.callMs, read)}`;
   const shown = value === undefined ? "no such key" : quoteBytes(value);
+  const change = replacing.value === undefined ? "deleted the key" : value === undefined ? "created it" : "replaced it";
+  const newer = replacing.value === undefined ? "no such key" : `the newer value ${quoteBytes(replacing.value)}`;
   const proof = mayWrite(replacing.op.step)
-    ? `${opText(replacing.op)} had ${value === undefined ? "created" : "replaced"} it, and was acknowledged`
-    : `${opText(replacing.op)} had returned the newer value ${quoteBytes(replacing.value ?? "")}`;
+    ? `${opText(replacing.op)} had ${change}, and was acknowledged`
+    : `${opText(replacing.op)} had returned ${newer}`;
   return {
     rule: "stale-read",
     text: `${opText(read)}${place} returned ${shown}${timeText(read.retMs, read)}${written ?? ""}; ${proof}${timeText(replacing.op.retMs, read)}`,

@@ -150,15 +150,18 @@ function wipingCrashesOf(history: readonly HistoryEvent[], crashes: readonly Cra
   // Positions in the history: of the call that wrote a value, and of the first answer to a write of a key.
   const [writtenAt, acknowledgedAt] = [new Map<string, number>(), new Map<string, number>()];
   const reads: { readonly at: number; readonly shownAt?: number; readonly missedAt?: number | undefined }[] = [];
+  const deleted = new Set<string>();
   for (const [at, event] of history.entries()) {
     if (event.type === "call") operations.set(event.id, operationsIn(event.operation));
     if (event.type !== "call" && (event.type !== "return" || event.outcome !== "ok")) continue;
     for (const it of operations.get(event.id) ?? []) {
       if (it.op === "put" && event.type === "call") writtenAt.set(it.value, at);
+      if (it.op === "deleteRange" && it.rangeEnd === undefined) deleted.add(it.key);
       if (event.type === "call") continue;
       if (it.op === "put" && answerWrote(event.answer) && !acknowledgedAt.has(it.key)) acknowledgedAt.set(it.key, at);
       if (it.op !== "range" || event.answer.op !== "range") continue;
       const [kv] = event.answer.kvs;
+      if (kv === undefined && deleted.has(it.key)) continue;
       reads.push(kv ? { at, shownAt: writtenAt.get(kv.value) ?? 0 } : { at, missedAt: acknowledgedAt.get(it.key) });
     }
   }

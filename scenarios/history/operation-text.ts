@@ -151,7 +151,7 @@ export function answerText(answer: OperationAnswer): string {
     case "put":
       return answer.prevKv === undefined ? "done" : `done, was ${kvText(answer.prevKv)}`;
     case "deleteRange":
-      return `deleted ${answer.deleted}`;
+      return answer.deleted === unreported ? "done" : `deleted ${answer.deleted}`;
     case "txn":
       if (answer.isStale) return staleCompare;
       return `${answer.succeeded ? "then" : "else"}: ${answer.responses.length === 0 ? "nothing" : listText(answer.responses.map(answerText))}`;

@@ -69,7 +69,9 @@ interface FaultRow<Own extends FaultFields = FaultFields, Optional = FaultFields
   readonly mayStop?: true;
 }
 
-const row = <Own extends FaultFields, Optional extends FaultFields = Record<never, never>>(described: FaultRow<Own, Optional>): FaultRow<Own, Optional> => described;
+const row = <Own extends FaultFields, Optional extends FaultFields = Record<never, never>>(
+  described: FaultRow<Own, Optional>,
+): FaultRow<Own, Optional> => described;
 
 const moment = oneOfTexts(momentNames);
 const interruptKind = oneOfTexts(interruptKinds);
@@ -528,7 +530,8 @@ const rows = {
 export type FaultName = keyof typeof rows;
 /** The faults with these names. */
 export type FaultOf<Names extends FaultName> = {
-  [Name in Names]: ValuesOf<{ fault: Shape<Name> } & (typeof rows)[Name]["fields"]> & Partial<ValuesOf<NonNullable<(typeof rows)[Name]["optional"]>>>;
+  [Name in Names]: ValuesOf<{ fault: Shape<Name> } & (typeof rows)[Name]["fields"]> &
+    Partial<ValuesOf<NonNullable<(typeof rows)[Name]["optional"]>>>;
 }[Names];
 /** One fault as plain data. `fault` names it, and `faultline list faults` explains it. */
 export type Fault = FaultOf<FaultName>;
@@ -549,7 +552,10 @@ export const isFaultName = (text: string): text is FaultName => Object.hasOwn(ro
 
 /** By the name of the fault. */
 export const faultShapes: Fields = Object.fromEntries(
-  faultNames.map((fault) => [fault, objectOf({ fault: oneOfTexts(faultNames), ...faultTable[fault].fields }, faultTable[fault].optional ?? {})]),
+  faultNames.map((fault) => [
+    fault,
+    objectOf({ fault: oneOfTexts(faultNames), ...faultTable[fault].fields }, faultTable[fault].optional ?? {}),
+  ]),
 );
 export const faultShape = byTag("fault", faultShapes);
 

@@ -253,6 +253,8 @@ export const planShape = objectOf(
             startMs: number,
             callMs: number,
             withoutFailover: oneOfTexts(["nonVoters", "detours"]),
+            withoutDeletes: name,
+            itemBytesMax: wholeNumber({ min: 0, max: Number.MAX_SAFE_INTEGER }),
             doesNotRepeat: trueOrFalse,
           },
         ),

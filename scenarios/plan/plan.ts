@@ -179,6 +179,10 @@ export interface Baseline {
   readonly callMs?: number;
   /** Why no write can be demanded while a node is away: some nodes do not vote, or the client calls the absent one. */
   readonly withoutFailover?: "nonVoters" | "detours";
+  /** Why the file's `remove` is not fit for a load, as a phrase for reports. */
+  readonly withoutDeletes?: string;
+  /** The store has not kept a larger item of a list. 0: it gets only short ones. */
+  readonly itemBytesMax?: number;
   /** Two simulated runs of the trial differed. */
   readonly doesNotRepeat?: true;
 }

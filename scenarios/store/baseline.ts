@@ -9,8 +9,9 @@ import type { StoreFacts } from "./facts.ts";
 
 /** Returns the facts for all runs after the trial. */
 export function withBaseline<Facts extends StoreFacts>(store: Facts, baseline: Baseline = {}): Facts {
-  const { withoutFailover, doesNotRepeat: _ofWorld, ...limits } = baseline;
-  return { ...store, limits: { ...limits, ...store.limits }, ...(withoutFailover && { withoutFailover }) };
+  const { startMs, callMs, doesNotRepeat: _ofWorld, ...learned } = baseline;
+  const limits = { ...(startMs && { startMs }), ...(callMs && { callMs }) };
+  return { ...store, limits: { ...limits, ...store.limits }, ...learned };
 }
 
 /** Doubles the time, and rounds it up to seconds. A later start loads more data, and later calls run concurrently. */

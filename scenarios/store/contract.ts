@@ -23,7 +23,9 @@ import type { ReleasedSwitches, Store, StoreFault, StoreLimits } from "./store.t
 /** The exceptions and limits of a store, whichever names its file uses. */
 export type Contract = Pick<Store, "except" | "limits">;
 
-const checkNames = checkTable.flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]);
+/** Several checks judge these parts of a load. See data-limits.ts. */
+const dataNames = ["deletes", "large-items"];
+const checkNames = [...checkTable.flatMap(({ name, parts = {} }) => [name, ...Object.keys(parts)]), ...dataNames];
 
 const exceptShape: Shape = (value, place) => {
   if (!isRecord(value)) {

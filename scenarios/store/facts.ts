@@ -34,18 +34,7 @@ import { type Settings, textsOfSettings, type VariedSettings } from "./settings.
 import type { ReleasedSwitches, Store, StoreNode } from "./store.ts";
 
 const storeFunctions = [
-  ...([
-    "prepare",
-    "initialize",
-    "start",
-    "close",
-    "setUp",
-    "isReady",
-    "isLeader",
-    "restore",
-    "remove",
-    "isNotDone",
-  ] as const),
+  ...(["prepare", "initialize", "start", "close", "setUp", "isReady", "isLeader", "restore", "isNotDone"] as const),
   ...workloadMethods,
 ];
 export const storePromises = [...workloads.flatMap(({ promises }) => promises), "durable"];
@@ -53,7 +42,7 @@ export const storePromises = [...workloads.flatMap(({ promises }) => promises), 
 /** The data of a store, and the names of its optional functions. */
 export interface StoreFacts
   extends Omit<Store, "nodes" | "connect" | "operations" | keyof ReleasedSwitches | (typeof storeFunctions)[number]>,
-    Pick<Baseline, "withoutFailover"> {
+    Pick<Baseline, "withoutFailover" | "withoutDeletes" | "itemBytesMax"> {
   /** Of all groups together. */
   readonly nodes: number;
   /** The group of each node. Absent: the file names none. */

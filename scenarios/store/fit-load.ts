@@ -23,7 +23,9 @@ import {
   storeWorkloads,
   workloadsOf,
 } from "../workload/index.ts";
+import { largeBytesMax, largeName, sizeOfValue } from "../workload/large-values.ts";
 import { readOf, registers } from "../workload/registers/registers.ts";
+import { canDelete, largeItemsOf, valueBytesMaxOf } from "./data-limits.ts";
 import type { StoreFacts } from "./facts.ts";
 import { callsPerSecond, compareAndSet, storeLoad } from "./search/store-load.ts";
 import { recoveryMsOf } from "./search/store-scenario.ts";
@@ -47,6 +49,8 @@ export function loadOnStore(
   if (problem !== undefined) return { problem };
   const clients = clientsOf(plan, store, randomOf, pace);
   const replaced = storeRequestsOf({ ...plan, clients }, store, randomOf(`${plan.seed}/workloads`));
+  const keyCalls = clients.flatMap(({ calls }) => calls).filter((call) => !replaced.has(call));
+  const deleted = deletedKeysOf(keyCalls, plan, store, randomOf(`${plan.seed}/deletes`));
   const promised = [
     ...workloadsOf(store).flatMap((it) => it.checksOf(store)),
     ...store.promises.filter((it) => it === "durable"),
@@ -57,7 +61,7 @@ export function loadOnStore(
       ...client,
       home: client.home % store.nodes,
       calls: client.calls.flatMap((call) =>
-        [replaced.get(call) ?? operationOn(call, store, plan.phases.safetyMs)]
+        [replaced.get(call) ?? operationOn(call, plan, store, deleted)]
           .flat()
           .map((operation) => ({ ...call, operation })),
       ),
@@ -90,13 +94,15 @@ function storeRequestsOf({ clients, checks }: Plan, store: StoreFacts, random: R
   // A plan with such a check is already fitted.
   const isFitted = offered.some(({ name }) => checks.includes(name));
   const hasKeys = isOffered(registers, store);
+  const largeItemOf = largeItemsOf(store, random.fork("large"));
   const requests = new Map<PlannedCall, StoreRequest>();
   for (const call of clients.flatMap(({ calls }) => calls).sort((a, b) => a.atMs - b.atMs)) {
     const { id, operation } = call;
     if (isOfStore(operation)) requests.set(call, storeWorkloadOf(operation).promised?.(operation, store) ?? operation);
     else if (!hasKeys || (!isFitted && id % callsPerStoreCall === 0)) {
+      const large = operation.op === "put" ? largeItemOf(id, sizeOfValue(operation.value)) : undefined;
       for (const planner of someOf(random, planners, 1))
-        requests.set(call, planner({ id, isRead: operation.op === "range" }));
+        requests.set(call, planner({ id, isRead: operation.op === "range", large }));
     }
   }
   return requests;
@@ -134,18 +140,58 @@ function isStoreCall(operation: PlannedOperation): boolean {
   return equals("absent") || equals("last-seen");
 }
 
-/** A write that the store lacks becomes the other one. */
-function operationOn({ operation, id, atMs }: PlannedCall, store: StoreFacts, safetyMs: number): PlannedOperation[] {
+/**
+ * Returns the keys whose deletes stay. Many files compare a value by reading it, and then write if the key's version is
+ * unchanged. A delete can reset that version, so a key has either deletes or compares of its value, and never both.
+ */
+function deletedKeysOf(
+  calls: readonly PlannedCall[],
+  { phases }: Plan,
+  store: StoreFacts,
+  random: Random,
+): Set<string> {
+  if (!canDelete(store)) return new Set();
+  const compares = calls.flatMap(({ operation }) =>
+    operation.op === "txn" && store.has.includes("compareAndSet") ? operation.compares : [],
+  );
+  const compared = new Set(compares.flatMap(({ target, key }) => (target === "value" ? key : [])));
+  const keys = new Set(
+    calls.flatMap(({ operation, atMs }) =>
+      operation.op === "deleteRange" && atMs < phases.safetyMs ? operation.key : [],
+    ),
+  );
+  return new Set([...keys].filter((key) => !compared.has(key) || random.below(2) === 0));
+}
+
+/** A write that the store lacks becomes another one. So does a delete after the faults, which proves no progress. */
+function operationOn(
+  { operation, id, atMs }: PlannedCall,
+  plan: Plan,
+  store: StoreFacts,
+  deleted: ReadonlySet<string>,
+): PlannedOperation[] {
   const { has } = store;
   if (operation.op === "range") return has.includes("read") ? [readOf(operation.key, store)] : [];
-  if (operation.op === "txn") return has.includes("compareAndSet") ? [operation] : [...operation.success];
-  if (operation.op !== "put" && operation.op !== "deleteRange") return [];
-  const { key } = operation;
-  const value = operation.op === "put" ? operation.value : `d${id}`;
+  const write = operation.op === "txn" ? operation.success[0] : operation;
+  if (write?.op !== "put" && write?.op !== "deleteRange") return [];
+  const [{ key }, isEarly] = [write, atMs < plan.phases.safetyMs];
+  if (write.op === "deleteRange" && isEarly && deleted.has(key)) return [write];
+  const given = write.op === "put" ? write.value : `v${id}d`;
+  // A plan that has run in the simulator must repeat exactly.
+  const value = plan.store === undefined ? valueOn(given, id, store) : given;
+  if (operation.op === "txn" && has.includes("compareAndSet")) {
+    const comparesValue = operation.compares[0]?.target === "value" && !deleted.has(key);
+    return [compareAndSet(key, comparesValue ? "last-seen" : "absent", value)];
+  }
   // Only the creation of a new key is certain to prove progress.
-  return [
-    has.includes("write")
-      ? { op: "put", key, value }
-      : compareAndSet(atMs < safetyMs ? key : `w${id}`, "absent", value),
-  ];
+  return [has.includes("write") ? { op: "put", key, value } : compareAndSet(isEarly ? key : `w${id}`, "absent", value)];
+}
+
+/** A plan holds the padded values up to this size, and names the larger ones. */
+const heldBytesMax = 16_000;
+
+function valueOn(value: string, callId: number, store: StoreFacts): string {
+  const [bytes, bytesMax] = [sizeOfValue(value), valueBytesMaxOf(store)];
+  const isNamed = bytes > bytesMax || (value.length > heldBytesMax && value.endsWith("."));
+  return isNamed ? largeName("v", callId, Math.min(bytes, bytesMax, largeBytesMax)) : value;
 }

@@ -56,12 +56,12 @@ export class StoreCalls {
     const [store, nodes, { settle, wait, detoursOf }] = [this.#store, this.#nodes, this.#world];
     const [node, connections] = [nodes[position], this.#connections[position]];
     assert(node !== undefined && connections !== undefined, "the store has a node at each position", position);
-    const { needsClient, invoke, checked } = storeFunctions[method];
+    const { needsClient, allowsMistakes, invoke, checked } = storeFunctions[method];
     let isAbandoned = false;
     /** The client, while the function runs. */
     let busy: Connection | undefined;
     const fail = (error: StoreError): void => {
-      if (error.isMistake) this.#world.failed(error);
+      if (error.isMistake && !allowsMistakes) this.#world.failed(error);
       if (!isAbandoned) done({ error });
     };
     const run = (connection: Connection | undefined): void => {

@@ -37,7 +37,7 @@ function resultOf<Value>(
     const answer = answerOf(result.value);
     return "op" in answer
       ? { type: "answer", answer }
-      : { type: "status", code: method, text: answer.refusal, isNotDone: true };
+      : { type: "status", code: method, text: answer.refusal, ...(!answer.isUncertain && { isNotDone: true }) };
   }
   const { in: code, message: text, isNotDone } = result.error;
   return { type: "status", code, text, ...(isNotDone && { isNotDone }) };

@@ -28,12 +28,14 @@ export interface TracedCall extends Pick<Context, "store" | "node" | "nodes"> {
 
 export interface StoreFunction<Args extends readonly unknown[], Value> {
   readonly needsClient: boolean;
+  /** A mistake in its code is only an error of the call, and no failure of the file. */
+  readonly allowsMistakes?: true;
   readonly invoke: (context: Context, ...args: Args) => unknown;
   /**
    * @param connection the number of the client
    * @throws TypeError if the result is a mistake of the file; another error if the call has failed
    */
-  readonly checked: (result: unknown, connection: number, args?: readonly unknown[]) => Value;
+  readonly checked: (result: unknown, connection: number, args: Args) => Value;
 }
 
 const withClient = <Args extends readonly unknown[], Value>(
@@ -53,11 +55,19 @@ const ofWorkloads = Object.fromEntries(
         const first = takes === undefined ? [client] : takes === "nodes" ? [client, node, nodes] : [];
         return Reflect.apply(Reflect.get(store, method), store, [...first, ...(argumentsOf?.(args, wait) ?? args)]);
       },
-      checked: (result, connection, args = []) => checked(result, connection, args),
+      checked: (result, connection, args) => checked(result, connection, args),
     };
     return [method, row];
   }),
 ) as { readonly [Name in WorkloadMethod]: StoreFunction<readonly unknown[], unknown> };
+
+/** Gives a function data that its author may not have foreseen. */
+const tryOut: StoreFunction<[Invocation<WorkloadMethod>], unknown> = {
+  needsClient: true,
+  allowsMistakes: true,
+  invoke: (context, { method, args }) => ofWorkloads[method].invoke(context, ...args),
+  checked: (result, connection, [{ method, args }]) => ofWorkloads[method].checked(result, connection, args),
+};
 
 const rows = {
   ...ofWorkloads,
@@ -91,7 +101,7 @@ const rows = {
     ),
     needsClient: false,
   },
-  remove: withClient(({ store, client }, key: string) => store.remove?.(client, key), ignored),
+  tryOut,
 };
 
 type Rows = typeof rows;

@@ -12,10 +12,13 @@ import type { Server } from "../drive/server.ts";
 import { all, type Work } from "../drive/work.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
+import { machineVersionOf } from "../plan/machine-version.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import { callMsOf, type FinalReads } from "../session/final.ts";
 import { failoverGaps } from "./baseline.ts";
 import { exceptionsOf, excepts, survives } from "./contract.ts";
+import { dataGapsOf } from "./data-limits.ts";
+import { studyData } from "./data-study.ts";
 import { positionsByGroup, probeKey, probeReadOf, probesOf, type StoreFacts, takesCalls } from "./facts.ts";
 import { progressWritesOf } from "./fit-load.ts";
 import { progressMsOf, remedyFor } from "./limits.ts";
@@ -70,7 +73,11 @@ export class StoreServer implements Server {
     this.finalReads = { keyByKey: store, readsAt: store.readsAt, callMs: store.limits?.callMs, likelyLeader };
     this.operations = storeOperations(store, world);
     this.progressWrite = progressWritesOf(store, world.random.fork("progress"));
-    this.exceptions = [...exceptionsOf(store), ...(store.withoutFailover ? [failoverGaps[store.withoutFailover]] : [])];
+    this.exceptions = [
+      ...exceptionsOf(store),
+      ...dataGapsOf(store),
+      ...(store.withoutFailover ? [failoverGaps[store.withoutFailover]] : []),
+    ];
     const hasFailover = !excepts(store, "failover") && !excepts(store, "majority") && !store.withoutFailover;
     this.audited = {
       failoverMs: failoverMsOf(store),
@@ -113,6 +120,10 @@ export class StoreServer implements Server {
     const boundMs = progressMsOf(this.store);
     const withoutFailover = yield* whyNoFailover({ ...this.#world, server: this.audited, machines, boundMs });
     if (withoutFailover !== undefined) this.baseline = { ...this.baseline, withoutFailover };
+    // Further calls would change the digest of a trial that was recorded on an earlier machine.
+    if (plan.store !== undefined && machineVersionOf(plan) < 3) return;
+    const unfit = yield* studyData({ ...this.#world, store: this.store, nodes: this.#called, machines });
+    if (Object.keys(unfit).length > 0) this.baseline = { ...this.baseline, ...unfit };
   }
 
   /** If only the leader answers reads, the other nodes must answer something else. */
@@ -149,8 +160,14 @@ export class StoreServer implements Server {
   advised(check: string, violation: Violation, history: readonly HistoryEvent[]): Violation {
     const file = this.#world.file.name;
     const limitRemedy = remedyFor(violation, history, { store: this.store, file });
-    const legalIf = checkNamed(check)?.legalIf;
-    const remedy = legalIf && `if ${legalIf}, write except: { "${check}": "the reason" } in ${file}`;
+    const hasDelete = history.some(
+      (it) => it.type === "call" && it.operation.op === "deleteRange" && violation.calls.includes(it.id),
+    );
+    const [name, legalIf] =
+      hasDelete && check !== "progress"
+        ? ["deletes", "remove promises less than a write"]
+        : [check, checkNamed(check)?.legalIf];
+    const remedy = legalIf && `if ${legalIf}, write except: { "${name}": "the reason" } in ${file}`;
     return { ...violation, ...(limitRemedy && { limitRemedy }), ...(remedy && { remedy }) };
   }
 

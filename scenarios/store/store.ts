@@ -43,7 +43,7 @@ export interface StoreLimits {
   readonly callMs?: number | undefined;
   /** How long a node may take to stop after SIGTERM or an error of its disk. With it, the fault `shutDown` is checked. */
   readonly stopMs?: number | undefined;
-  /** The size of the largest value that the store takes. Default: 1,024. */
+  /** The size of the largest value that the store takes, also as an item of a list. Default: 1,024. */
   readonly valueBytesMax?: number | undefined;
   /** How far each pool or cache of a node may grow before it counts as a leak. Defaults: 1,024, 1,024 and 64. */
   readonly goroutines?: number | undefined;
@@ -139,8 +139,6 @@ export interface Store<Port extends string = string, Client = unknown, State = u
   readonly operations?: { readonly [name: string]: Operation<Port, Client> };
   /** Undoes what operations have left at this node, such as its removal. Repeated after the healing until it succeeds. */
   restore?(client: Client, node: StoreNode<Port>, nodes: StoreNodes<Port>): Awaitable<unknown>;
-  /** Deletes the key or the list. The drill calls it only on your own nodes, after a run. */
-  remove?(client: Client, key: string): Awaitable<unknown>;
   /** Whether a call with this error certainly had no effect. Every other error is an unknown outcome. */
   isNotDone?(error: Error & { readonly code?: unknown }): boolean;
 }

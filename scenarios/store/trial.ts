@@ -22,6 +22,7 @@ import type { Scenario } from "../plan/scenario.ts";
 import type { RunResult } from "../run.ts";
 import { callMsOf } from "../session/final.ts";
 import { workloadsOf } from "../workload/index.ts";
+import { withPlainData } from "./data-limits.ts";
 import type { StoreFacts } from "./facts.ts";
 import { slownessMsOf } from "./limits.ts";
 import { compareAndSet, storeLoad } from "./search/store-load.ts";
@@ -148,7 +149,7 @@ function planOf(store: StoreFacts, randomOf: RandomOf, isLight: boolean, duratio
   };
   const fitted = planOnStore(
     generatePlan(scenario, { seed: 1, random: randomOf("1"), world: "real" }),
-    store,
+    withPlainData(store),
     randomOf,
   );
   assert(!("problem" in fitted), "a plan without faults fits each store");

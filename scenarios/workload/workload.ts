@@ -124,9 +124,10 @@ export interface WorkloadFunction {
   argumentsOf?(args: readonly unknown[], wait: Wait | undefined): readonly unknown[];
 }
 
-/** The call certainly had no effect. */
+/** The call has failed. It certainly had no effect, unless it `isUncertain`. */
 export interface Refusal {
   readonly refusal: string;
+  readonly isUncertain?: true;
 }
 
 export interface Invocation<Method extends string = string> {
@@ -181,6 +182,16 @@ export interface Workload<Request extends Tagged, Answer extends Tagged, Method 
 export interface Slot {
   readonly id: number;
   readonly isRead: boolean;
+  /** The call had a large value, so it appends this item. With `ownKey`, the item must be alone in the list of that name. */
+  readonly large?: { readonly item: string; readonly ownKey?: string } | undefined;
+}
+
+/** The calls that show whether a store keeps an item whole. */
+export interface ItemProbe<Method extends string> {
+  readonly write: Invocation<Method>;
+  readonly read: Invocation<Method>;
+  /** Takes the validated result of the read. */
+  isIn(value: unknown): boolean;
 }
 
 /** Calls of different clients, in the order of their times. */
@@ -198,6 +209,8 @@ export interface StoreWorkload<Request extends Tagged, Answer extends Tagged, Me
   readonly answerShapes: Fields;
   /** Returns the requests of one plan. It gets the slots in the order of their times. */
   plannerOf(store: Offer, random: Random): (slot: Slot) => Request;
+  /** Absent: it has no large items. */
+  itemProbeOf?(key: string, item: string): ItemProbe<Method>;
   /** A request says what the store promises for it, so that a history needs no plan. */
   promised?(request: Request, store: Offer): Request;
   /** Returns a problem if the file lacks what a plan's request names. */

@@ -1,6 +1,7 @@
 /*
  * Histories without revisions: lost writes, stale reads, and the final reads that wait for them.
  */
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { bytesOfText, type Reply } from "../../core/index.ts";
 import { divergenceOf } from "../../reports/explain/divergence.ts";
@@ -14,12 +15,15 @@ import {
   foreignMeta,
   foundAnswer,
 } from "../../scenarios/check/formats/foreign.ts";
+import { valueReadsOf } from "../../scenarios/check/replaced-reads.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { situationsOf } from "../../scenarios/findings/situations.ts";
+import { compileHistory } from "../../scenarios/history/compile-history.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import { type FinalOutput, type FinalReads, FinalSession } from "../../scenarios/session/final.ts";
 import { Recorder } from "../../scenarios/session/recorder.ts";
+import { forAll } from "../kit/for-all.ts";
 import { checkByName } from "./history-kit.ts";
 
 let lastId = 1_000;
@@ -34,6 +38,8 @@ const get = (value: string | undefined, member?: string) =>
   call({ op: "range", key: "k", serializable: true }, foundAnswer("k", value), member);
 const swap = (from: string, to: string, succeeded: boolean) =>
   call(compareAndSet("k", from, to), compareAndSetAnswer(succeeded));
+const deleted = { op: "deleteRange", deleted: unreported } as const;
+const remove = (end?: "failed" | "unknown") => call({ op: "deleteRange", key: "k" }, end ?? deleted);
 const final: HistoryEvent = { type: "phase", atMs: 0, phase: "final" };
 /** Both calls are in flight at once. */
 const overlap = (a: HistoryEvent[], b: HistoryEvent[]) => [...a.slice(0, 1), ...b, ...a.slice(1)];
@@ -49,6 +55,10 @@ test.each([
   ["a write with an unknown outcome came late", "holds", [put("a", "unknown"), put("b"), final, get("a")]],
   ["a swap has seen that write", "violated", [put("a", "unknown"), swap("a", "b", true), final, get("a")]],
   ["a refused swap changes nothing", "holds", [put("a"), swap("x", "b", false), final, get("a")]],
+  ["a deleted key returns", "violated", [put("a"), remove(), final, get("a")]],
+  ["a write after a delete is missing", "violated", [remove(), put("a"), final, get(undefined)]],
+  ["a failed delete takes effect", "violated", [put("a"), remove("failed"), final, get(undefined)]],
+  ["a delete with an unknown outcome came late", "holds", [remove("unknown"), put("a"), final, get(undefined)]],
   ["only one member lags", "holds", [put("a"), final, get(undefined), get("a", "n2")]],
   ["the member catches up", "holds", [put("a"), final, get(undefined), get("a")]],
   ["the last member that had it rolls back", "violated", [put("a"), final, get("a"), get(undefined)]],
@@ -65,6 +75,9 @@ function sees(value: string | undefined, end?: "unknown", member?: string): Hist
 test.each([
   ["it goes back to a replaced value", "violated", [put("a"), put("b"), sees("b"), sees("a")]],
   ["the key disappears", "violated", [put("a"), sees("a"), sees(undefined)]],
+  ["a deleted key returns", "violated", [put("a"), remove(), sees("a"), sees(undefined), sees("a")]],
+  ["the key disappears before its delete", "violated", [put("a"), sees("a"), sees(undefined), remove()]],
+  ["the key is absent twice", "holds", [sees(undefined), put("a"), sees("a"), remove(), sees(undefined)]],
   ["two writes overlap", "holds", [overlap(put("a"), put("b")), sees("b"), sees("a")]],
   ["one of them returns", "violated", [overlap(put("a"), put("b")), sees("b"), sees("a"), sees("b")]],
   ["a write with an unknown outcome came late", "holds", [put("a", "unknown"), put("b"), sees("b"), sees("a")]],
@@ -237,3 +250,59 @@ test("an old value after a crash of all members may be a loss, although a later 
   expect(detailWith(kill)).toContain("may be lost");
   expect(detailWith()).not.toContain("lost");
 });
+
+const freshGet = (value: string | undefined) => call({ op: "range", key: "k" }, foundAnswer("k", value));
+
+test.each([
+  [/returned "a".*had deleted the key/, [put("a"), remove(), freshGet("a")]],
+  [/returned no such key.*had created it/, [remove(), put("a"), freshGet(undefined), remove()]],
+])("a stale read beside a delete says %s", (text, parts) => {
+  const { violations } = checkByName("linearizable")?.check(parts.flat(), { steps: 10_000 }) ?? expect.unreachable();
+  expect(violations).toMatchObject([{ rule: "stale-read", text: expect.stringMatching(text) }]);
+});
+
+const modelCall = fc.record({
+  kind: fc.constantFrom("put", "remove", "remove", "create", "swap", "get", "lagging"),
+  end: fc.constantFrom("ok", "ok", "ok", "ok", "failed", "dropped", "late"),
+  before: fc.nat(4),
+  after: fc.nat(4),
+});
+
+forAll([fc.array(modelCall, { maxLength: 24, size: "max" })], { numRuns: 500 })(
+  "a correct store with deletes, unknown outcomes and a lagging replica breaks no check",
+  (calls) => {
+    const states: (string | undefined)[] = [undefined];
+    let applied = 0;
+    // Each call takes effect at the time `at`. A late one has given up by then.
+    const timed = calls.flatMap(({ kind, end, before, after }, at) => {
+      const [old, value] = [states.at(-1), `v${at}`];
+      if (kind === "lagging") {
+        applied = Math.max(applied, states.length - 1 - before);
+        return sees(states[applied]).map((event) => ({ event, time: at }));
+      }
+      const expected = kind === "swap" ? states.at(-1 - (before % 2)) : undefined;
+      const writes = kind === "put" || kind === "remove" || (kind !== "get" && old === expected);
+      if (writes && (end === "ok" || end === "late")) states.push(kind === "remove" ? undefined : value);
+      const error = end === "ok" ? undefined : end === "failed" ? end : "unknown";
+      const compare = () => call(compareAndSet("k", expected, value), error ?? compareAndSetAnswer(writes));
+      const events = {
+        put: () => put(value, error),
+        remove: () => remove(error),
+        get: () => freshGet(old),
+        create: compare,
+        swap: compare,
+      }[kind]();
+      const isEarly = (event: HistoryEvent) => event.type === "call" || (end === "late" && kind !== "get");
+      return events.map((event) => ({ event, time: isEarly(event) ? at - before - 0.1 : at + after + 0.1 }));
+    });
+    const history = [
+      ...timed.sort((a, b) => a.time - b.time).map(({ event }) => event),
+      final,
+      ...freshGet(states.at(-1)),
+    ];
+    for (const name of ["linearizable", "serializable", "durable"]) {
+      expect(checkByName(name)?.check(history, { steps: 1e6 }).violations, name).toEqual([]);
+    }
+    expect(valueReadsOf(compileHistory(history)).replaced).toEqual([]);
+  },
+);

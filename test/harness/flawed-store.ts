@@ -9,6 +9,8 @@ export type Flaw =
   | "keepsNoLog"
   | "neverSyncs"
   | "logIsElsewhere"
+  | "revivesKeys"
+  | "cutsValues"
   | "dropsWrites"
   | "refusesWrites"
   | "inventsValues"
@@ -44,12 +46,18 @@ export interface Call {
 
 export type Answer = string | boolean | null;
 
+/** The value of a deleted key. */
+const tombstone = "deleted";
 const staleReadsMax = 12;
 
 /** Returns the function that answers the calls of one incarnation of the node. It throws to refuse a call. */
 export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean): (call: Call) => Answer {
   const has = (flaw: Flaw): boolean => isRestart && flaws.includes(flaw);
-  const values = new Map(log.entries);
+  const values = new Map<string, string>();
+  for (const [key, value] of log.entries) {
+    if (value !== tombstone) values.set(key, has("cutsValues") ? value.slice(0, 900) : value);
+    else if (!has("revivesKeys")) values.delete(key);
+  }
   const firstValues = new Map(log.entries.toReversed());
   let staleReads = has("readsFirstValues") ? staleReadsMax : 0;
   if (!has("forgetsMembers")) values.set("members", "n1");
@@ -78,7 +86,8 @@ export function startNode(flaws: readonly Flaw[], log: Log, isRestart: boolean):
     const value = (has("prependsItems") ? parts.reverse() : parts).join(".");
     if (!flaws.includes("keepsNoLog")) log.append([key, value]);
     if (!flaws.includes("neverSyncs")) log.sync();
-    values.set(key, value);
+    if (value === tombstone) values.delete(key);
+    else values.set(key, value);
     return true;
   };
   return answer;
@@ -99,6 +108,7 @@ export function functionsOf(flaws: readonly Flaw[]) {
     write: (client: Connection, key: string, value: string) => call(client, { key, value }),
     compareAndSet: async (client: Connection, key: string, expected = "", value = "") =>
       (await call(client, { key, expected, value })) === true,
+    remove: (client: Connection, key: string) => call(client, { key, value: tombstone }),
     append: (client: Connection, key: string, value: string) => call(client, { key, value, appends: true }),
     readAll: async (client: Connection, key: string) => (await read(client, key))?.split(".") ?? [],
     transact: async (client: Connection, steps: readonly TransactionStep[]): Promise<string[][]> =>

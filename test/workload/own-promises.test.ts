@@ -133,7 +133,7 @@ test.each([
 test("a result of the wrong form is a mistake of the file", () => {
   const steps = [{ op: "append" }, { op: "read" }];
   expect(() => storeFunctions.transact.checked([null, []], 1, [steps])).toThrow("2 results for 1 reads");
-  expect(() => storeFunctions.afterHealing.checked(undefined, 1)).toThrow("it returned nothing");
+  expect(() => storeFunctions.afterHealing.checked(undefined, 1, [])).toThrow("it returned nothing");
 });
 
 function finalReads(recorder: Recorder, keyByKey: StoreFacts, valueAt: (member: number, nowMs: number) => unknown) {

@@ -28,10 +28,11 @@ export function readsGoingBack({ ops }: CompactHistory, writes: RegisterWrites):
     connections.set(op.client, byPlace.set(place, earlier));
     const last = earlier.at(-1);
     if (last !== undefined && last.value === value) return [];
-    // No value is written twice, so a value that returns is older than the one between.
-    const newer = earlier.some((read) => read.value === value)
-      ? last
-      : earlier.findLast((read) => writes.precedes(source.key, value, read.value));
+    // No value is written twice, so a value that returns is older than the one between. A key can be deleted twice.
+    const newer =
+      value !== undefined && earlier.some((read) => read.value === value)
+        ? last
+        : earlier.findLast((read) => writes.precedes(source.key, value, read.value, op.ret));
     if (newer === undefined) {
       earlier.push({ op, value });
       return [];

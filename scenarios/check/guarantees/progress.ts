@@ -3,7 +3,7 @@
  * result is unknown if the run ended earlier or no client tried to write.
  */
 
-import { answerWrote, mayWrite } from "../../history/operations.ts";
+import { answerWrote, mayWrite, unreported } from "../../history/operations.ts";
 import { isStoreWrite } from "../../workload/index.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, lackingResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
@@ -23,6 +23,8 @@ export function checkProgress(context: CheckContext): CheckResult {
   for (const op of context.history.ops) {
     if (!(mayWrite(op.step) || isStoreWrite(op.step.source)) || op.callMs > beganMs + boundMs) continue;
     if (op.retMs >= 0 && op.retMs < phase.atMs) continue;
+    // A store may answer the delete of a missing key without a write, so this answer is neither progress nor a failure.
+    if (op.answer?.op === "deleteRange" && op.answer.deleted === unreported) continue;
     tried++;
     const acknowledged = op.answer !== undefined && answerWrote(op.answer) !== false;
     if (acknowledged) firstMs = Math.min(firstMs, op.retMs);

@@ -14,6 +14,7 @@ import {
   compareText,
   contentAfter,
   type Step,
+  unreported,
 } from "../../history/operations.ts";
 import { compareBy, compareHolds, sameOptional } from "./key-values.ts";
 
@@ -254,7 +255,8 @@ export class ReplayStore {
       this.#write(key, undefined);
     }
     if (answer === undefined) return true;
-    if (answer.deleted !== deleted) return this.#wrong(`${deleted} deleted`, `${answer.deleted} deleted`);
+    if (answer.deleted !== unreported && answer.deleted !== deleted)
+      return this.#wrong(`${deleted} deleted`, `${answer.deleted} deleted`);
     return previous === undefined || previous.length === deleted || this.#wrong("no more", "more previous values");
   }
 

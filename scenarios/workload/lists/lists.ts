@@ -3,6 +3,7 @@
  */
 
 import { listOf, name, objectOf, oneOfTexts, text, trueOrFalse, wholeNumber } from "../../shape.ts";
+import { namedValue, wholeValue } from "../large-values.ts";
 import { itemsText } from "../texts.ts";
 import { type Awaitable, notFalse, type Offer, type StoreWorkload } from "../workload.ts";
 import {
@@ -60,10 +61,9 @@ export const lists = {
   },
   plannerOf:
     (store) =>
-    ({ id, isRead }) => {
-      const list = `list${id % listCount}`;
-      // Items are short, because each read repeats all of them in the history.
-      return isRead ? readOf(list, store) : { op: "append", list, item: `i${id}` };
+    ({ id, isRead, large }) => {
+      const list = large?.ownKey ?? `list${id % listCount}`;
+      return isRead ? readOf(list, store) : { op: "append", list, item: large?.item ?? `i${id}` };
     },
   promised: (request, store) => (request.op === "append" ? request : readOf(request.list, store)),
   invocationOf(request, keyOf) {
@@ -71,11 +71,20 @@ export const lists = {
     return request.op === "append"
       ? {
           method: "append",
-          args: [list, request.item],
+          args: [list, wholeValue(request.item)],
           answerOf: (connection: number) => ({ op: "append", connection }),
         }
-      : { method: "readAll", args: [list], answerOf: (items: string[]) => ({ op: "readAll", items }) };
+      : {
+          method: "readAll",
+          args: [list],
+          answerOf: (items: string[]) => ({ op: "readAll", items: items.map(namedValue) }),
+        };
   },
+  itemProbeOf: (list, item) => ({
+    write: { method: "append", args: [list, item] },
+    read: { method: "readAll", args: [list] },
+    isIn: (items: string[]) => items.includes(item),
+  }),
   probesOf(key, _store, mark) {
     // Many stores have one space of names for keys and lists.
     const list = `${key}-list`;

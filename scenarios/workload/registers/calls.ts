@@ -1,6 +1,6 @@
 /*
- * The calls of keys, in the form of etcd's API. A store file has three of them: a range of one key is `read`, a put is
- * `write`, and a transaction with one compare and one put is `compareAndSet`.
+ * The calls of keys, in the form of etcd's API. A store file has four of them: a range of one key is `read`, a put is
+ * `write`, a delete of one key is `remove`, and a transaction with one compare and one put is `compareAndSet`.
  */
 
 /** A stored key as an answer or an event reports it. */
@@ -63,13 +63,16 @@ export interface TxnOperation {
 /** A request to the key space, alone or inside a transaction. */
 export type KvOperation = RangeOperation | PutOperation | DeleteRangeOperation | TxnOperation;
 
-export type RegisterRequest = RangeOperation | PutOperation | TxnOperation;
+export type RegisterRequest = KvOperation;
 export const isOfRegister = <Of extends { readonly op: string }>(
   item: Of,
-): item is Extract<Of, { op: RegisterRequest["op"] }> => item.op === "range" || item.op === "put" || item.op === "txn";
+): item is Extract<Of, { op: RegisterRequest["op"] }> =>
+  item.op === "range" || item.op === "put" || item.op === "deleteRange" || item.op === "txn";
 export type RegisterAnswer =
   | { readonly op: "range"; readonly kvs: readonly HistoryKeyValue[]; readonly count: number; readonly more: boolean }
   | { readonly op: "put" }
+  /** `deleted` is `unreported`: a store does not say whether the key existed. */
+  | { readonly op: "deleteRange"; readonly deleted: number }
   | {
       readonly op: "txn";
       readonly succeeded: boolean;

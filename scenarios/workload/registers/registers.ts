@@ -1,15 +1,17 @@
 /*
- * Registers: keys that clients read, write, and compare and set. Plans and histories have them as calls of etcd's API.
- * The answers have no revisions, so the checks compare only values.
+ * Registers: keys that clients read, write, delete, and compare and set. Plans and histories have them as calls of
+ * etcd's API. The answers have no revisions, so the checks compare only values.
  */
 import { describeValue } from "../../shape.ts";
-import { type Awaitable, notFalse, type Offer, type Workload } from "../workload.ts";
+import { namedValue, wholeValue } from "../large-values.ts";
+import { type Awaitable, notFalse, type Offer, type Refusal, type Workload } from "../workload.ts";
 import {
   compareAndSetAnswer,
   foundAnswer,
   type RangeOperation,
   type RegisterAnswer,
   type RegisterRequest,
+  unreported,
 } from "./calls.ts";
 import { missingEffectOf } from "./effects.ts";
 import { finalValuesOf, RegisterWrites } from "./writes.ts";
@@ -29,12 +31,18 @@ export interface RegisterFile<Client> {
     expected: string | undefined,
     value: string,
   ): Awaitable<boolean | "stale">;
+  /**
+   * Deletes the key, with the same promises as a write. After the result false, the outcome is unknown. On your own nodes,
+   * the drill calls it only after a run, and also for lists.
+   */
+  remove?(client: Client, key: string): Awaitable<unknown>;
 }
 
 export const registerFunctions = {
   read: { checked: textOrMissing },
   write: { checked: notFalse },
   compareAndSet: { checked: wroteOrNot },
+  remove: { checked: (result: unknown) => result !== false },
 };
 
 /** Stands for the empty value of a client that has seen none, which many stores would take for a missing key. */
@@ -66,16 +74,21 @@ export const registers = {
   invocationOf(request, keyOf) {
     if (request.op === "range") {
       const { key } = request;
-      return { method: "read", args: [keyOf(key)], answerOf: (value: string | undefined) => foundAnswer(key, value) };
+      return {
+        method: "read",
+        args: [keyOf(key)],
+        answerOf: (value: string | undefined) => foundAnswer(key, value && namedValue(value)),
+      };
     }
+    if (request.op === "deleteRange") return { method: "remove", args: [keyOf(request.key)], answerOf: removalAnswer };
     const put = request.op === "put" ? request : request.success[0];
     if (put?.op !== "put") throw new Error("a compare-and-set has one put");
-    const [key, value] = [keyOf(put.key), put.value];
+    const [key, value] = [keyOf(put.key), wholeValue(put.value)];
     if (request.op === "put") return { method: "write", args: [key, value], answerOf: () => ({ op: "put" }) };
     const [compare] = request.compares;
     return {
       method: "compareAndSet",
-      args: [key, compare?.target === "value" ? String(compare.operand) || neverWritten : undefined, value],
+      args: [key, compare?.target === "value" ? wholeValue(String(compare.operand)) || neverWritten : undefined, value],
       answerOf: (result: boolean | "stale") => (result === "stale" ? staleAnswer : compareAndSetAnswer(result)),
     };
   },
@@ -101,9 +114,7 @@ export const registers = {
         catchesUp && answer.op === "range" ? writes.replacing(key, answer.kvs[0]?.value) : undefined,
       differenceOf(...answers) {
         const values = new Set(answers.map((answer) => (answer.op === "range" ? answer.kvs[0]?.value : undefined)));
-        const writers = [...values].flatMap((value) =>
-          value === undefined ? [] : (writes.writerOf(key, value) ?? []),
-        );
+        const writers = [...values].flatMap((value) => writes.writerOf(key, value) ?? []);
         return catchesUp && values.size > 1 ? writers.sort((a, b) => a.call - b.call).at(-1) : undefined;
       },
     }));
@@ -116,6 +127,11 @@ export const registers = {
 export function readOf(key: string, { promises }: Offer): RangeOperation {
   if (promises.includes("linearizable-reads")) return { op: "range", key };
   return { op: "range", key, serializable: true, ...(promises.includes("monotonic-reads") && { monotonic: true }) };
+}
+
+/** Some clients return false for a missing key, and others for a refusal. */
+function removalAnswer(isDone: boolean): RegisterAnswer | Refusal {
+  return isDone ? { op: "deleteRange", deleted: unreported } : { refusal: "it returned false", isUncertain: true };
 }
 
 function wroteOrNot(result: unknown): boolean | "stale" {

@@ -1,6 +1,7 @@
 /*
  * The writes of a history without revisions, by key. Each write has a value of its own, so a value names its write. The
  * final reads and the checks of such a history use this to recognise a value that an acknowledged write has replaced.
+ * Only the absence of a key has several sources: the beginning, and each delete.
  */
 import { quoteBytes } from "../texts.ts";
 import type { Call, Calls, FinalWrites } from "../workload.ts";
@@ -11,7 +12,8 @@ export type RegisterHistory = Calls<RegisterRequest, RegisterAnswer>;
 
 interface Write {
   readonly op: RegisterCall;
-  readonly value: string;
+  /** Undefined: it deletes the key. */
+  readonly value: string | undefined;
   /** The value that a compare-and-set replaces. */
   readonly expected: string | number | undefined;
 }
@@ -26,11 +28,12 @@ export class RegisterWrites {
     for (const op of history.calls) {
       const { request } = op;
       const put = request.op === "txn" ? request.success[0] : request;
-      if (put?.op !== "put") continue;
+      if (put?.op !== "put" && (put?.op !== "deleteRange" || put.rangeEnd !== undefined)) continue;
       const writes = this.#byKey.get(put.key) ?? [];
       this.#byKey.set(put.key, writes);
       if (op.outcome === "failed" || (op.answer?.op === "txn" && !op.answer.succeeded)) continue;
-      writes.push({ op, value: put.value, expected: request.op === "txn" ? request.compares[0]?.operand : undefined });
+      const value = put.op === "put" ? put.value : undefined;
+      writes.push({ op, value, expected: request.op === "txn" ? request.compares[0]?.operand : undefined });
     }
   }
 
@@ -39,18 +42,27 @@ export class RegisterWrites {
     return [...this.#byKey.keys()];
   }
 
-  /** The call that may have stored this value; undefined if there is none. */
-  writerOf(key: string, value: string): RegisterCall | undefined {
+  /** The call that may have stored this value, or the last delete for the absent key. Undefined if there is none. */
+  writerOf(key: string, value: string | undefined): RegisterCall | undefined {
     return this.#byKey.get(key)?.findLast((write) => write.value === value)?.op;
   }
 
-  /** Whether the key certainly had the first value before the second. Undefined stands for the absent key. */
-  precedes(key: string, first: string | undefined, second: string | undefined): boolean {
+  /**
+   * Whether the key certainly had the first value only before the second. Undefined stands for the absent key.
+   *
+   * @param before the position by which both were read
+   */
+  precedes(key: string, first: string | undefined, second: string | undefined, before: number): boolean {
     const write = this.#byKey.get(key)?.findLast(({ value }) => value === second);
-    if (write === undefined) return false;
-    return (
-      first === undefined || write.expected === first || write.op.call > (this.writerOf(key, first)?.ret ?? Infinity)
-    );
+    if (write === undefined || second === undefined) return false;
+    if (first === undefined) return write.op.call > this.#deletedUntil(key, before);
+    return write.expected === first || write.op.call > (this.writerOf(key, first)?.ret ?? Infinity);
+  }
+
+  /** The last position at which a delete that was called before that one can take effect; -1 if there is none. */
+  #deletedUntil(key: string, before = Infinity): number {
+    const deletes = (this.#byKey.get(key) ?? []).filter(({ op, value }) => value === undefined && op.call < before);
+    return deletes.reduce((last, { op }) => Math.max(last, op.ret), -1);
   }
 
   /** The writes of the key that were acknowledged before the final phase. */
@@ -64,7 +76,7 @@ export class RegisterWrites {
    * @param value undefined: the key is absent
    */
   replacing(key: string, value: string | undefined): RegisterCall | undefined {
-    const writtenAt = (value === undefined ? undefined : this.writerOf(key, value)?.ret) ?? -1;
+    const writtenAt = value === undefined ? this.#deletedUntil(key) : (this.writerOf(key, value)?.ret ?? -1);
     const isLater = (write: Write): boolean =>
       write.value !== value && (write.op.call > writtenAt || (value !== undefined && write.expected === value));
     return this.acknowledged(key).findLast(isLater)?.op;
@@ -108,7 +120,8 @@ export function finalValuesOf(history: RegisterHistory): FinalWrites {
       return [];
     }
     const shown = valueText(writes, key, read.value);
-    const text = `${lost.text()} was acknowledged by ${lost.member} and is lost: the final ${read.op.text()} shows ${shown}`;
+    const harm = lost.request.op === "deleteRange" ? ", but the deleted key has returned" : " and is lost";
+    const text = `${lost.text()} was acknowledged by ${lost.member}${harm}: the final ${read.op.text()} shows ${shown}`;
     return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id] } }];
   });
   return { found, kept, judged: judged.length, text: `the last acknowledged writes of ${judged.length} keys` };

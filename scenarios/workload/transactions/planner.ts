@@ -22,14 +22,17 @@ export function stepPlanner(random: Random): (slot: Slot) => TransactionStep[] {
     active[place] = appends + 1 < appendsMax ? { number, appends: appends + 1 } : { number: nextKey++, appends: 0 };
     return { op: "append", key: `t${number}`, item };
   };
-  return ({ id, isRead }) => {
+  return ({ id, isRead, large }) => {
     const length = between(random, { min: 2, max: stepsMax });
     // A slot of a write must write, because it may have to prove progress.
     const writesAt = random.below(length);
     const pausesAt = withProbability(random, slowPercent) ? between(random, { min: 1, max: length - 1 }) : undefined;
-    return Array.from({ length }, (_, at) => ({
-      ...stepOf(!isRead && (at === writesAt || withProbability(random, 25)) ? `${id}${"abcdef"[at]}` : undefined),
+    const shared = large?.ownKey === undefined ? large?.item : undefined;
+    const itemAt = (at: number): string => (at === writesAt && shared !== undefined ? shared : `${id}${"abcdef"[at]}`);
+    const steps = Array.from({ length }, (_, at) => ({
+      ...stepOf(!isRead && (at === writesAt || withProbability(random, 25)) ? itemAt(at) : undefined),
       ...(at === pausesAt && { waitMs: oneOf(random, [5, 10, 20]) }),
     }));
+    return large?.ownKey === undefined ? steps : [...steps, { op: "append", key: large.ownKey, item: large.item }];
   };
 }

@@ -4,6 +4,7 @@
 
 import { assert } from "../../../core/index.ts";
 import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
+import { namedValue, sizeOfValue, wholeValue } from "../large-values.ts";
 import { itemsOf } from "../lists/calls.ts";
 import { quoteBytes } from "../texts.ts";
 import { type Awaitable, type FinalWrites, notFalse, type Offer, type StoreWorkload, type Wait } from "../workload.ts";
@@ -90,14 +91,25 @@ export const transactions = {
   promised: ({ steps }, store) => requestOf(steps, store),
   invocationOf: ({ steps, level }, keyOf) => ({
     method: "transact",
-    args: [steps.map((step) => ({ ...step, key: keyOf(step.key) }))],
+    args: [
+      steps.map((step) => ({
+        ...step,
+        key: keyOf(step.key),
+        ...(step.op === "append" && { item: wholeValue(step.item) }),
+      })),
+    ],
     answerOf(result: Committed | "aborted") {
       if (result === "aborted") return { refusal: "aborted" };
       const { reads, session } = result;
       let next = 0;
-      const results = steps.map(({ op }) => (op === "read" ? (reads[next++] ?? []) : null));
+      const results = steps.map(({ op }) => (op === "read" ? (reads[next++] ?? []).map(namedValue) : null));
       return { op: "transact", results, ...(levels[level].order === "session" && { session }) };
     },
+  }),
+  itemProbeOf: (key, item) => ({
+    write: { method: "transact", args: [[{ op: "append", key, item }]], refusal: "aborted" },
+    read: { method: "transact", args: [[{ op: "read", key }]], refusal: "aborted" },
+    isIn: ({ reads }: Committed) => reads.flat().includes(item),
   }),
   probesOf(prefix, _store, mark) {
     const key = `${prefix}-txn`;
@@ -115,10 +127,16 @@ export const transactions = {
 
   finalReadsOf(history, store) {
     const byKey = appendsOf(history);
-    const keys = [...byKey.keys()];
+    // Several large items together could exceed the size of an answer.
+    const large = [...byKey].flatMap(([key, all]) =>
+      all.every(({ item }) => sizeOfValue(item) > item.length) ? key : [],
+    );
+    const keys = [...byKey.keys()].filter((key) => !large.includes(key));
     const catchesUp = store.promises.includes("durable");
-    return Array.from({ length: Math.ceil(keys.length / keysPerFinalRead) }, (_, group) => {
-      const some = keys.slice(group * keysPerFinalRead, (group + 1) * keysPerFinalRead);
+    const groups = Array.from({ length: Math.ceil(keys.length / keysPerFinalRead) }, (_, group) =>
+      keys.slice(group * keysPerFinalRead, (group + 1) * keysPerFinalRead),
+    );
+    return [...large.map((key) => [key]), ...groups].map((some) => {
       const missedIn = ({ results }: TransactionAnswer) =>
         some.flatMap(
           (key, at) =>

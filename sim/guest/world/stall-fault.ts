@@ -19,7 +19,11 @@ export function beginStall(fault: FaultOf<"stall">, member: GuestNode, stage: St
   let isOfThread: true | undefined;
   const nsAfter = (ms: number): number => stage.timeline.nowNs + ms * nsPerMs;
   const stall: Required<Stall> = {
-    firstSite, lastSite, byMs, restMs, percent,
+    firstSite,
+    lastSite,
+    byMs,
+    restMs,
+    percent,
     fromNs: nsAfter(watchMs),
     random: stage.random.fork(`stall/${member.name}/${byMs}`),
     onStall: ({ site, durationMs, stack }) => {
@@ -36,8 +40,9 @@ export function beginStall(fault: FaultOf<"stall">, member: GuestNode, stage: St
   };
   const { machine, isOwn } = member;
   const wakeNs = { min: nsAfter(byMs), max: nsAfter(byMs + forMs) };
-  const end = fault.where === "waiting"
-    ? machine.stalls.addRule(new Sleepers({ ...stall, wakeNs, goroutines: member.goroutines(), isOwn }))
-    : machine.stalls.add(stall);
+  const end =
+    fault.where === "waiting"
+      ? machine.stalls.addRule(new Sleepers({ ...stall, wakeNs, goroutines: member.goroutines(), isOwn }))
+      : machine.stalls.add(stall);
   stage.timeline.later(forMs, end);
 }

@@ -34,15 +34,26 @@ test("a library has sites only where the program reads a directory", () => {
 
 const framesOf = (...names: string[]) => names.map((name) => ({ function: name, file: "own.go", line: 1 }));
 
-const sleepersOf = (how: Partial<SleeperOptions>) => new Sleepers({
-  firstSite: 1, lastSite: 1_000, percent: 100, wakeNs: { min: 5e9, max: 5e9 }, random: new SimRandom(1),
-  goroutines: [], isOwn: (name) => name.startsWith("own."), onStall: () => undefined, ...how });
+const sleepersOf = (how: Partial<SleeperOptions>) =>
+  new Sleepers({
+    firstSite: 1,
+    lastSite: 1_000,
+    percent: 100,
+    wakeNs: { min: 5e9, max: 5e9 },
+    random: new SimRandom(1),
+    goroutines: [],
+    isOwn: (name) => name.startsWith("own."),
+    onStall: () => undefined,
+    ...how,
+  });
 
 test("only a function in which a goroutine waits for work gets a sleeper, once, and until the planned time", () => {
-  const rule = sleepersOf({ goroutines: [
-    { state: "select", frames: framesOf("own.loop", "own.main") },
-    { state: "sync.Mutex.Lock", frames: framesOf("sync.Lock", "own.get") },
-  ] });
+  const rule = sleepersOf({
+    goroutines: [
+      { state: "select", frames: framesOf("own.loop", "own.main") },
+      { state: "sync.Mutex.Lock", frames: framesOf("sync.Lock", "own.get") },
+    ],
+  });
   const names = ["own.loop", "own.loop", "own.main", "own.get"];
   const sleeps = names.map((name) => rule.sleepAt({ site: 1 + names.indexOf(name), name, waits: false }, 1e9));
   expect(sleeps.map((it) => it?.durationNs)).toEqual([4e9, undefined, undefined, undefined]);
@@ -62,7 +73,10 @@ function sleepingSites(places: number, how: Partial<SleeperOptions>): number[] {
   return sites.filter((site) => rule.sleepAt({ site, name: "futex", waits: true }, 0));
 }
 
-test.for([[8, 3], [200, 12]] as const)("of %i places that wait, about %i sleep", ([places, mean]) => {
+test.for([
+  [8, 3],
+  [200, 12],
+] as const)("of %i places that wait, about %i sleep", ([places, mean]) => {
   const all = Array.from({ length: 200 }, (_, seed) => sleepingSites(places, { random: new SimRandom(seed) }));
   expect(Math.round(all.flat().length / all.length)).toBe(mean);
 });

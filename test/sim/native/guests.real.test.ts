@@ -10,10 +10,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
 import type { Machine } from "../../../sim/guest/machine/machine.ts";
 import type { GuestExit } from "../../../sim/guest/machine/process.ts";
+import { Sleepers } from "../../../sim/guest/machine/sleepers.ts";
 import { machineWithData, runAlone } from "../../../sim/guest/native/alone.ts";
 import { NativeGuest, type NativeOptions } from "../../../sim/guest/native/guest.ts";
 import { whyNoNativeGuests } from "../../../sim/guest/native/support.ts";
-import { Sleepers } from "../../../sim/guest/machine/sleepers.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { waitUntil } from "../../kit/wait-until.ts";
 import { compiledC, whyNotNative } from "./native.ts";
@@ -83,11 +83,18 @@ test("a thread stalls before a call, and the stall names both", () => {
 test("of the threads of a pipeline, only those that wait become sleepers", () => {
   const machine = machineWithData();
   const places: string[] = [];
-  machine.stalls.addRule(new Sleepers({
-    firstSite: 1, lastSite: Number.MAX_SAFE_INTEGER, percent: 100, random: new SimRandom(1),
-    wakeNs: { min: 9e9, max: 9e9 }, goroutines: [], isOwn: () => true,
-    onStall: ({ stack = [] }) => places.push(...stack.map((frame) => `${frame.function} in ${frame.file}`)),
-  }));
+  machine.stalls.addRule(
+    new Sleepers({
+      firstSite: 1,
+      lastSite: Number.MAX_SAFE_INTEGER,
+      percent: 100,
+      random: new SimRandom(1),
+      wakeNs: { min: 9e9, max: 9e9 },
+      goroutines: [],
+      isOwn: () => true,
+      onStall: ({ stack = [] }) => places.push(...stack.map((frame) => `${frame.function} in ${frame.file}`)),
+    }),
+  );
   expect(run(["sh", "-c", "(sleep 1; echo late) | head -1"], {}, machine).lines).toEqual(["late"]);
   expect(places).toEqual(["read in thread head"]);
   expect(Math.floor(machine.timeline.nowMs / 1_000)).toBe(9);

@@ -4,6 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { assert } from "../../../../core/index.ts";
+import { withPlainData } from "../../../../scenarios/store/data-limits.ts";
 import { identityAt, takesCalls } from "../../../../scenarios/store/facts.ts";
 import type { StoreNodes } from "../../../../scenarios/store/store.ts";
 import { errorText } from "../../../../scenarios/store/store-error.ts";
@@ -32,7 +33,7 @@ export function storeNodesTarget(file: NodesFile, given: LoadedStore): Target {
     ...target,
     trial: trialOf(store, seededRandom),
     possibleAbilities: ["processes", "cut"],
-    ...storeFitting(target.name, store, seededRandom),
+    ...storeFitting(target.name, withPlainData(store), seededRandom),
     tested: async () => ({ program: target.name, flags: [] }),
     open: (options) => open(file, store, nodes, options),
   };

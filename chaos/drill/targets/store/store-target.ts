@@ -89,6 +89,7 @@ export function storeTarget(name: string, store: LoadedStore, { buildGo, ...setu
     abilities: (network) => abilitiesOf(store, network, [...programs.used]),
     programFiles: () => [...programs.used, ...programs.named, ...programs.built.map(({ path }) => path)],
     ...storeFitting(name, store, seededRandom),
+    fit: (plan) => storeFitting(name, withBaseline(store, known.baseline), seededRandom).fit(plan),
     tested: () => testedOnce(),
     open: oneAtATime(
       () => known.early?.hasFixedPorts === true,

@@ -3,7 +3,14 @@
  */
 import { unreachable } from "../../../../core/index.ts";
 import type { OperationAnswer } from "../../../history/history.ts";
-import { type CompiledCompare, keepsLease, keepsValue, type Op, type Step } from "../../../history/operations.ts";
+import {
+  type CompiledCompare,
+  keepsLease,
+  keepsValue,
+  type Op,
+  type Step,
+  unreported,
+} from "../../../history/operations.ts";
 import { anyValue, type Change, type Condition, type KeyValue, noChange } from "./key-operation.ts";
 import { valueText } from "./one-key.ts";
 
@@ -59,6 +66,7 @@ function reduceDelete(answer: OperationAnswer | undefined, name: string): Reduce
   const change: Change = { type: "set", value: undefined };
   if (answer === undefined) return { before: anyValue, change, text: name };
   if (answer.op !== "deleteRange" || answer.deleted > 1) return undefined;
+  if (answer.deleted === unreported) return { before: anyValue, change, text: name };
   if (answer.deleted === 0) return { before: is(undefined), change: noChange, text: `${name} → 0 keys` };
   const shown = answer.prevKvs?.[0];
   return { before: shown === undefined ? isPresent : is(shown.value), change, text: `${name} → 1 key` };

@@ -7,7 +7,14 @@
 import { unreachable } from "../../../../core/index.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../../history/history.ts";
 import { listText, quoteBytes } from "../../../history/operation-text.ts";
-import { type CompiledCompare, compareText, contentAfter, type Op, type Step } from "../../../history/operations.ts";
+import {
+  type CompiledCompare,
+  compareText,
+  contentAfter,
+  type Op,
+  type Step,
+  unreported,
+} from "../../../history/operations.ts";
 import { compareHolds } from "../key-values.ts";
 import type { SearchModel, SearchOperation } from "./search.ts";
 
@@ -148,7 +155,7 @@ class ValueReplay {
   #delete(step: Step, answer: OperationAnswer | undefined): boolean {
     const keys = this.#keysIn(step);
     if (answer?.op === "deleteRange") {
-      if (answer.deleted !== keys.length) return false;
+      if (answer.deleted !== unreported && answer.deleted !== keys.length) return false;
       const shown = answer.prevKvs;
       if (shown !== undefined && !keys.every((key, at) => shown[at]?.value === this.after.get(key)?.value))
         return false;

@@ -104,7 +104,11 @@ function withStalls(name: string, call: Call): Call {
  * apart, and needs no symbols. The threads of a pool differ only by the digits in their names. A program has few such kinds,
  * so each site counts as a kind of its own. Most ranges of sites would otherwise be empty.
  */
-function stallOf({ machine, thread, process }: Caller, name: string, { acts, waits }: { readonly acts: boolean; readonly waits: boolean }): number {
+function stallOf(
+  { machine, thread, process }: Caller,
+  name: string,
+  { acts, waits }: { readonly acts: boolean; readonly waits: boolean },
+): number {
   const { stalls, timeline } = machine;
   const place = `${name} ${thread.tracee.registers.stackAt % layout.stackAlignment}`;
   const site = stalls.siteOf(place, `${place} ${process.name} ${thread.name.replace(/\d+/g, "")}`);

@@ -61,9 +61,9 @@ export async function prepareNodes(store: Store): Promise<readonly PreparedNode[
     const prepared: PreparedNode[] = [];
     for (const node of nodes) {
       method = "initialize";
-      const initialize = storeFunctions.initialize.checked(await store.initialize?.(node, nodes), 0);
+      const initialize = storeFunctions.initialize.checked(await store.initialize?.(node, nodes), 0, []);
       method = "start";
-      const commands = storeFunctions.start.checked(await store.start?.(node, nodes), 0);
+      const commands = storeFunctions.start.checked(await store.start?.(node, nodes), 0, []);
       prepared.push({
         initialize: initialize.map((words) => words.map(simulated)),
         commands: commands.map((words) => words.map(simulated)),

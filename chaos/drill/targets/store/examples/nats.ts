@@ -8,7 +8,7 @@
  *   acknowledged writes. The file claims "durable" nevertheless, so that a search shows how that happens.
  */
 import { writeFileSync } from "node:fs";
-import { Kvm } from "@nats-io/kv";
+import { type KvEntry, Kvm } from "@nats-io/kv";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { setting, store } from "faultline";
 
@@ -20,6 +20,9 @@ const claims = setting("claims", ["usual", "all"]);
 /** The code of "wrong last sequence: N". A refusal without the number may rest on a write that is never committed. */
 const wrongLastSequence = 10_071;
 
+/** A delete leaves a marker, whose revision the next compare-and-set must name. */
+const valueIn = (entry: KvEntry | null) => (entry?.operation === "PUT" ? entry.string() : undefined);
+
 async function askJetStream(nats: NatsConnection, subject: string): Promise<void> {
   const { error } = (await nats.request(`$JS.API.${subject}`)).json<{ error?: { description: string } }>();
   if (error !== undefined) throw new Error(error.description);
@@ -30,7 +33,10 @@ export default store({
   nodes: 3,
   ports: ["client", "route"],
   promises: ["linearizable-writes", "durable", ...(claims === "all" ? (["monotonic-reads"] as const) : [])],
-  except: { "disk-recovery": "a server whose disk fails switches JetStream off, or stops its Raft groups" },
+  except: {
+    "disk-recovery": "a server whose disk fails switches JetStream off, or stops its Raft groups",
+    deletes: claims === "all" ? "a marker can make NATS refuse to create a missing key" : undefined,
+  },
   failoverMs: 5_000,
   limits: { startMs: 30_000, valueBytesMax: 1_000_000 },
 
@@ -58,11 +64,11 @@ export default store({
   setUp: ({ nats }) => new Kvm(nats).create("keys", { replicas: 3 }),
   isLeader: async ({ bucket }, { name }) => (await bucket.status()).streamInfo.cluster?.leader === name,
 
-  read: async ({ bucket }, key) => (await bucket.get(key))?.string(),
+  read: async ({ bucket }, key) => valueIn(await bucket.get(key)),
   write: ({ bucket }, key, value) => bucket.put(key, value),
   async compareAndSet({ bucket }, key, expected, value) {
     const found = await bucket.get(key);
-    if (found?.string() !== expected) return "stale";
+    if (valueIn(found) !== expected) return "stale";
     try {
       await bucket.put(key, value, { previousSeq: found?.revision ?? 0 });
       return true;

@@ -1,0 +1,162 @@
+/*
+ * Finds out at the end of the trial whether a store file is fit for large items and for deletes. A file may keep its items
+ * in a narrow column, and its `remove` may serve only for cleaning up. The checks would blame the server for both.
+ */
+import type { Machines } from "../drive/machines.ts";
+import { sleep, type Work } from "../drive/work.ts";
+import type { Baseline } from "../plan/plan.ts";
+import { callMsOf } from "../session/final.ts";
+import { isOffered, storeWorkloads, type WorkloadMethod } from "../workload/index.ts";
+import { largeName, wholeValue } from "../workload/large-values.ts";
+import type { Invocation } from "../workload/workload.ts";
+import { survives } from "./contract.ts";
+import { canDelete, itemBytesMaxOf, usualItemBytes } from "./data-limits.ts";
+import { probeKey, type StoreFacts } from "./facts.ts";
+import { progressMsOf } from "./limits.ts";
+import { failoverMsOf } from "./search/store-scenario.ts";
+import type { StoreResult } from "./store-calls.ts";
+import { ask, type CallingWorld } from "./timed-call.ts";
+
+/** The nodes after a run without faults. */
+export interface StudiedWorld extends CallingWorld {
+  readonly store: StoreFacts;
+  /** The positions of those that take calls. */
+  readonly nodes: readonly number[];
+  readonly machines: Pick<Machines, "names" | "pause" | "resume" | "kill">;
+  readonly nowMs: () => number;
+}
+
+type Probe = Invocation<WorkloadMethod>;
+const askAgainMs = 100;
+/** A function that does not wait for its answer returns within this time. */
+const promptMs = 200;
+
+/** Returns only what the file is not fit for. It may leave all nodes killed. */
+export function* studyData(world: StudiedWorld): Work<Pick<Baseline, "itemBytesMax" | "withoutDeletes">> {
+  const itemBytesMax = yield* largestItem(world);
+  const withoutDeletes = canDelete(world.store) ? yield* whyNoDeletes(world) : undefined;
+  return {
+    ...(itemBytesMax < itemBytesMaxOf(world.store) && { itemBytesMax }),
+    ...(withoutDeletes && { withoutDeletes }),
+  };
+}
+
+function* largestItem(world: StudiedWorld): Work<number> {
+  const stated = itemBytesMaxOf(world.store);
+  for (const bytes of new Set([stated, Math.min(stated, usualItemBytes)])) {
+    if (bytes > 0 && (yield* keepsItem(world, bytes))) return bytes;
+  }
+  return 0;
+}
+
+function* keepsItem(world: StudiedWorld, bytes: number): Work<boolean> {
+  const item = wholeValue(largeName("i", 0, bytes));
+  for (const { name, itemProbeOf } of storeWorkloads.filter((it) => isOffered(it, world.store))) {
+    if (itemProbeOf === undefined) continue;
+    const key = `${probeKey}${name}${bytes}`;
+    // An election may be in progress, whose errors say nothing about the size.
+    yield* succeeds(world, itemProbeOf(`${key}short`, "i0").write, isAny, progressMsOf(world.store));
+    const { write, read, isIn } = itemProbeOf(key, item);
+    if (!(yield* succeeds(world, write, isAny, 0)) || !(yield* succeeds(world, read, isIn))) return false;
+  }
+  return true;
+}
+
+function* whyNoDeletes(world: StudiedWorld): Work<string | undefined> {
+  let remover: number | undefined;
+  // A node that takes no writes may refuse the call, but it must not pretend to succeed.
+  for (const node of world.nodes) {
+    const key = `${probeKey}gone${node}`;
+    const isCreated = yield* succeeds(world, creationOf(key, "v1", world.store), isAny, progressMsOf(world.store));
+    if (!isCreated || !(yield* succeeds(world, readOf(key), (it) => it === "v1")))
+      return "no key could be created for a delete";
+    const result = yield* attempt(world, node, removalOf(key));
+    if (isMistake(result)) return "remove has a mistake in its code";
+    if (!isTrue(result)) continue;
+    remover = node;
+    const problem = yield* problemAfterDelete(world, node, key);
+    if (problem !== undefined) return problem;
+  }
+  return remover === undefined ? "remove failed at each node" : yield* problemWithoutNodes(world, remover);
+}
+
+function* problemAfterDelete(world: StudiedWorld, node: number, key: string): Work<string | undefined> {
+  const { has, promises } = world.store;
+  const isMissing = (value: unknown): boolean => value === undefined;
+  for (const reader of promises.includes("linearizable-reads") ? world.nodes : []) {
+    const result = yield* attempt(world, reader, readOf(key));
+    if ("value" in result && !isMissing(result.value)) return "read returned a value right after remove";
+  }
+  if (!(yield* succeeds(world, readOf(key), isMissing))) return "read did not return undefined after remove";
+  for (const missing of [key, `${key}never`]) {
+    if (isMistake(yield* attempt(world, node, removalOf(missing))))
+      return "remove has a mistake in its code for a missing key";
+  }
+  const writes: Probe[] = [
+    { method: "compareAndSet", args: [key, undefined, "v2"] },
+    { method: "write", args: [key, "v3"] },
+  ];
+  for (const write of writes.filter(({ method }) => has.includes(method))) {
+    const hasWritten = yield* succeeds(world, write, (it) => it !== false && it !== "stale");
+    if (!hasWritten || !(yield* succeeds(world, readOf(key), (it) => it === write.args.at(-1)))) {
+      return `${write.method} did not create a key again after remove`;
+    }
+    yield* attempt(world, node, removalOf(key));
+  }
+  return undefined;
+}
+
+/** A function for cleaning up often ignores its errors, or does not wait for its answer. */
+function* problemWithoutNodes(world: StudiedWorld, node: number): Work<string | undefined> {
+  const { machines, store } = world;
+  const key = `${probeKey}gone`;
+  if (survives(store, "pause")) {
+    const paused = machines.names.filter((name) => machines.pause(name));
+    const result = yield* attempt(world, node, removalOf(key), promptMs);
+    for (const name of paused) machines.resume(name);
+    if (isTrue(result)) return "remove succeeded while all nodes were paused";
+  }
+  if (!survives(store, "kill")) return undefined;
+  // The call needs a client that has connected before the kill.
+  yield* attempt(world, node, readOf(key));
+  yield* machines.kill(machines.names);
+  const result = yield* attempt(world, node, removalOf(key));
+  if (isMistake(result)) return "remove has a mistake in its code for a node that is down";
+  return isTrue(result) ? "remove succeeded while all nodes were down" : undefined;
+}
+
+const readOf = (key: string): Probe => ({ method: "read", args: [key] });
+const removalOf = (key: string): Probe => ({ method: "remove", args: [key] });
+const creationOf = (key: string, value: string, { has }: StoreFacts): Probe =>
+  has.includes("write")
+    ? { method: "write", args: [key, value] }
+    : { method: "compareAndSet", args: [key, undefined, value] };
+
+const isAny = (): boolean => true;
+const isTrue = (result: StoreResult): boolean => "value" in result && result.value === true;
+const isMistake = (result: StoreResult): boolean => "error" in result && result.error.isMistake;
+
+/** Asks the nodes in turn, each at least once, until one gives the wanted answer. The default time lets reads lag. */
+function* succeeds(
+  world: StudiedWorld,
+  probe: Probe,
+  isWanted: (value: unknown) => boolean,
+  withinMs = 1_000 + 2 * failoverMsOf(world.store),
+): Work<boolean> {
+  for (const untilMs = world.nowMs() + withinMs; ; yield* sleep(world.later, askAgainMs)) {
+    for (const node of world.nodes) {
+      const result = yield* attempt(world, node, probe);
+      if (isMistake(result)) return false;
+      if ("value" in result && isWanted(result.value)) return true;
+    }
+    if (world.nowMs() >= untilMs) return false;
+  }
+}
+
+const attempt = (
+  world: StudiedWorld,
+  node: number,
+  probe: Probe,
+  limitMs = callMsOf(world.store.limits),
+): Work<StoreResult> =>
+  ask(world, world.stretch?.(limitMs) ?? limitMs, node, { ...probe, method: "tryOut", args: [probe] });

@@ -1,0 +1,196 @@
+/*
+ * Large values and deletes: how a load is fitted, what a run finds with them, and which files the trial spares.
+ */
+import { expect, test } from "vitest";
+import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
+import { seededRandom } from "../../chaos/member/random.ts";
+import { scenario } from "../../scenarios/authoring/define-scenario.ts";
+import { atOnce, launch } from "../../scenarios/drive/work.ts";
+import type { Baseline, Plan, PlannedOperation } from "../../scenarios/plan/plan.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
+import { studyData } from "../../scenarios/store/data-study.ts";
+import { factsOf, type StoreFacts } from "../../scenarios/store/facts.ts";
+import { compareAndSet } from "../../scenarios/store/search/store-load.ts";
+import type { Store } from "../../scenarios/store/store.ts";
+import { type Outcome, StoreCalls } from "../../scenarios/store/store-calls.ts";
+import { planOnStore } from "../../scenarios/store/store-plan.ts";
+import { namedValue, sizeOfValue, wholeValue } from "../../scenarios/workload/large-values.ts";
+import { factsOfSubject } from "../harness/store-facts.ts";
+import { drillInVirtualTime } from "../harness/virtual-drill.ts";
+import { virtualClock } from "./drive/virtual-clock.ts";
+
+const keys = factsOfSubject({ kind: "store", calls: ["read", "write", "compareAndSet", "remove"] });
+const log = factsOfSubject({ kind: "store", calls: ["append", "readAll"], promises: ["durable"] });
+const database = factsOfSubject({ kind: "store", calls: ["transact"], promises: ["durable", "serializable"] });
+const crash = scenario({
+  name: "crash",
+  cluster: { voters: 1 },
+  faults: [at(500).kill("n1"), at(600).restart("n1")],
+  durationMs: 1_000,
+});
+const put = (key: string, bytes = 0): PlannedOperation => ({ op: "put", key, value: key.padEnd(bytes, ".") });
+const remove: PlannedOperation = { op: "deleteRange", key: "k" };
+
+function fitted(operations: readonly PlannedOperation[], store: StoreFacts, seed = 1): Plan {
+  const calls = operations.map((operation, step) => ({ id: step + 1, atMs: step, operation }));
+  const clients = [
+    {
+      client: 1,
+      home: 0,
+      timeoutMs: 2_000,
+      failover: true,
+      calls: [...calls, { id: 999, atMs: 1_100, operation: put("last") }],
+    },
+  ];
+  const plan = planOnStore({ ...generateDrill(crash, seed), clients }, store, seededRandom);
+  if ("problem" in plan) throw new Error(plan.problem);
+  expect(planOnStore(plan, store, seededRandom)).toEqual(plan);
+  return plan;
+}
+const operationsOf = ({ clients }: Plan) => clients.flatMap(({ calls }) => calls.map(({ operation }) => operation));
+
+test.for<[Partial<StoreFacts>, string]>([
+  [{}, "deleteRange"],
+  [{ has: ["read", "write"] }, "put"],
+  [{ except: { deletes: "they are not synced" } }, "put"],
+  [{ withoutDeletes: "it leaves a marker" }, "put"],
+])("with %j, a delete becomes a %s", ([facts, op]) => {
+  expect(operationsOf(fitted([remove], { ...keys, ...facts }))[0]?.op).toBe(op);
+});
+
+test("a key has either deletes or compares of its value", () => {
+  const loads = [1, 2, 3, 4, 5, 6, 7, 8].map((seed) =>
+    operationsOf(fitted([remove, compareAndSet("k", "last-seen", "v")], keys, seed)),
+  );
+  const kinds = loads.map(([first, second]) => `${first?.op} ${second?.op === "txn" && second.compares[0]?.target}`);
+  expect(new Set(kinds)).toEqual(new Set(["deleteRange version", "put value"]));
+});
+
+test.for([1_024, 20_000, 1_000_000])("no value and no list exceeds a limit of %i bytes", (valueBytesMax) => {
+  const load = [put("k", 2_000_000), ...Array.from({ length: 100 }, (_, step) => put(`k${step}`, 1_000))];
+  const largest = [keys, log, database].map((store) => {
+    const sizes = new Map<string, number>();
+    const add = (key: string, value: string) => sizes.set(key, (sizes.get(key) ?? 0) + sizeOfValue(value));
+    for (const it of operationsOf(fitted(load, { ...store, limits: { valueBytesMax } }))) {
+      if (it.op === "put") add(it.key, it.value);
+      if (it.op === "append") add(it.list, it.item);
+      for (const step of it.op === "transact" ? it.steps : []) if (step.op === "append") add(step.key, step.item);
+    }
+    return Math.max(...sizes.values());
+  });
+  expect(largest).toEqual([valueBytesMax, valueBytesMax - 32, valueBytesMax - 32]);
+});
+
+test("only the whole value gets its name back", () => {
+  const whole = wholeValue("i7size40");
+  expect([whole, "i7size40", `${whole.slice(0, 39)}\0`, `${whole}x`, "i7"].map(namedValue)).toEqual([
+    "i7size40",
+    "i7size40, cut off after 8 bytes",
+    "i7size40, damaged after 39 bytes",
+    "i7size40, damaged after 40 bytes",
+    "i7",
+  ]);
+});
+
+test.for([
+  ["revivesKeys", "keys", /delete \\"k\\".* but the deleted key has returned/],
+  ["cutsValues", "keys", /cut off after 900 bytes/],
+  ["cutsValues", "log", /cut off after 900 bytes/],
+  ["cutsValues", "database", /cut off after 900 bytes/],
+] as const)("a run finds the flaw %s of %s, and its history stays small", async ([flaw, kind, text]) => {
+  const store = { ...{ keys, log, database }[kind], limits: { valueBytesMax: 1_000_000 } };
+  const plan = fitted([put("k"), put("big", 1_000_000), remove], store);
+  expect((await drillInVirtualTime(plan, store, [])).verdict).toBe("holds");
+  const { checks, history } = await drillInVirtualTime(plan, store, [flaw]);
+  expect(JSON.stringify(checks.flatMap(({ violations }) => violations))).toMatch(text);
+  expect(JSON.stringify([plan, history]).length).toBeLessThan(100_000);
+});
+
+/** Returns the data of the node, or throws if it does not run. */
+type Client = () => Map<string, string>;
+type File = Store<string, Client>;
+
+function studied(changes: Partial<File>): Baseline | undefined {
+  const { later, nowMs, step } = virtualClock();
+  const data = new Map<string, string>();
+  let state = "running";
+  const file: File = {
+    nodes: 1,
+    ports: ["client"],
+    promises: [],
+    limits: { valueBytesMax: 5_000 },
+    connect: () => () => (state === "running" ? data : fail(new Error(state))),
+    read: (node, key) => node().get(key),
+    write: (node, key, value) => node().set(key, value),
+    remove: (node, key) => node().delete(key),
+    append: (node, key, item) => node().set(key, item),
+    readAll: (node, key) => [node().get(key) ?? []].flat(),
+    ...changes,
+  };
+  const { call } = new StoreCalls(file, [{ name: "n1", id: 1, host: "", ports: {}, directory: "" }], {
+    settle: (work, done) => later(1, () => done(outcomeOf(work))),
+    failed: ({ message }) => expect.unreachable(message),
+  });
+  const enter = (next: string) => () => {
+    state = next;
+    return true;
+  };
+  const machines = {
+    names: ["n1"],
+    pause: enter("paused"),
+    resume: enter("running"),
+    kill: () => atOnce(() => void enter("down")()),
+  };
+  let result: Baseline | undefined;
+  launch(
+    (function* () {
+      result = yield* studyData({ call, later, nowMs, machines, store: factsOf(file), nodes: [0] });
+    })(),
+  );
+  while (step());
+  return result;
+}
+
+function fail(error: Error): never {
+  throw error;
+}
+
+function outcomeOf(work: () => unknown): Outcome {
+  try {
+    return { value: work() };
+  } catch (thrown) {
+    return { thrown };
+  }
+}
+
+const without = (reason: string): Baseline => ({ withoutDeletes: expect.stringContaining(reason) });
+
+test.for<[string, Partial<File>, Baseline]>([
+  ["is fit", {}, {}],
+  ["refuses a missing key", { remove: (node, key) => node().delete(key) || fail(new Error("missing")) }, {}],
+  [
+    "breaks on a missing key",
+    { remove: (node, key) => node().delete(key) || fail(new TypeError("null")) },
+    without("missing key"),
+  ],
+  ["leaves a marker", { remove: (node, key) => node().set(key, "") }, without("did not return undefined")],
+  ["cannot create a deleted key", { compareAndSet: () => false }, without("compareAndSet did not create")],
+  ["ignores errors", { remove: (node, key) => outcomeOf(() => node().delete(key)) }, without("paused")],
+  [
+    "ignores errors, and is never paused",
+    { except: { pause: "no" }, remove: (node, key) => outcomeOf(() => node().delete(key)) },
+    without("down"),
+  ],
+  [
+    "has a narrow column",
+    { append: (node, key, item) => node().set(key, item.slice(0, 1_000)) },
+    { itemBytesMax: 992 },
+  ],
+  [
+    "has a numeric column",
+    { append: (node, key, item) => node().set(key, `i${Number(item.slice(1))}`) },
+    { itemBytesMax: 0 },
+  ],
+])("the trial recognizes a file that %s", ([_name, changes, learned]) => {
+  expect(studied(changes)).toEqual(learned);
+});
