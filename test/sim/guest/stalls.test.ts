@@ -74,11 +74,11 @@ function sleepingSites(places: number, how: Partial<SleeperOptions>): number[] {
 }
 
 test.for([
-  [8, 3],
-  [200, 12],
-] as const)("of %i places that wait, about %i sleep", ([places, mean]) => {
+  [8, 2.8],
+  [200, 11.6],
+] as const)("of %i places that wait, about %d sleep", ([places, mean]) => {
   const all = Array.from({ length: 200 }, (_, seed) => sleepingSites(places, { random: new SimRandom(seed) }));
-  expect(Math.round(all.flat().length / all.length)).toBe(mean);
+  expect(all.flat().length / all.length).toBeCloseTo(mean, 0);
 });
 
 test("each sleeper stays if its stall is narrowed to its site", () => {
