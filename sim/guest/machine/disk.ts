@@ -24,6 +24,7 @@ import type { Clock } from "./clock.ts";
 import { errno } from "./errno.ts";
 import { Locks } from "./locks.ts";
 import { nsPerMs, nsPerUs, type Timeline } from "./timeline.ts";
+import { windowed } from "./windowed-random.ts";
 
 export interface DiskOptions {
   readonly timeline: Timeline;
@@ -103,7 +104,7 @@ export class Disk {
 
   constructor(options: DiskOptions) {
     this.#options = options;
-    this.#syncRandom = options.random.fork("sync");
+    this.#syncRandom = windowed(options.random.fork("sync"), options);
     const nowMs = (): number => Math.floor(options.clock.wallUs / 1_000);
     const blockBytes = options.hazards?.includes("tornAppends") ? pageBytes : undefined;
     this.isSimplified = (options.version ?? newestMachine) < 3;

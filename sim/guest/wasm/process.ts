@@ -13,6 +13,7 @@ import { errno } from "../machine/errno.ts";
 import type { MissingCall } from "../machine/missing-call.ts";
 import type { GuestProcess, Launch } from "../machine/process.ts";
 import { nsPerUs } from "../machine/timeline.ts";
+import { windowed } from "../machine/windowed-random.ts";
 import { bsdCalls } from "./bsd-calls.ts";
 import { FileCalls } from "./file-calls.ts";
 import type { Guest } from "./guest.ts";
@@ -284,9 +285,10 @@ export class WasmProcess implements GuestProcess {
     };
     const [files, sockets] = [new FileCalls(guest, random.fork("devices")), new SocketCalls(guest)];
     const invoked = invocation && { ...invocationCalls(invocation, guest), ...bsdCalls(guest) };
+    const streamOf = (name: string): Random => windowed(random.fork(name), machine);
     return {
-      sim: { ...this.#schedulingCalls(random.fork("switches")), ...files.sim, ...sockets.sim, ...invoked },
-      wasi_snapshot_preview1: { ...this.#systemCalls(random.fork("bytes")), ...files.wasi, ...sockets.wasi },
+      sim: { ...this.#schedulingCalls(streamOf("switches")), ...files.sim, ...sockets.sim, ...invoked },
+      wasi_snapshot_preview1: { ...this.#systemCalls(streamOf("bytes")), ...files.wasi, ...sockets.wasi },
     };
   }
 

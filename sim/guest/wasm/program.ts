@@ -135,7 +135,7 @@ export function loneMachine(startMs: number, version: MachineVersion = newestMac
     ip: 1,
     timeline,
     clock,
-    network: new Network({ timeline, random, settings }),
+    network: new Network({ timeline, random, settings, version }),
     disk: new Disk({ version, timeline, clock, name, faults, syncMs: { min: 0, max: 0 }, random }),
     stalls: new Stalls(() => false),
   };

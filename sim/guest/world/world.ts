@@ -16,6 +16,7 @@ import { type MissedLimit, runOn } from "../../../scenarios/drive/run-on.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
+import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
 import type { CriticalMoment } from "../../../scenarios/plan/moments.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import type { Overrun } from "../../../scenarios/run.ts";
@@ -111,6 +112,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       timeline,
       random: random.fork("links"),
       settings: clientLink,
+      version: machineVersionOf(plan),
       hazards: plan.hazards,
       tapsOf: this.#tapsOf,
     });

@@ -4,8 +4,10 @@
 
 import type { Random } from "../../../../core/index.ts";
 import type { Hazard } from "../../../../scenarios/plan/hazards.ts";
+import type { MachineVersion } from "../../../../scenarios/plan/machine-version.ts";
 import { errno } from "../errno.ts";
 import type { Timeline } from "../timeline.ts";
+import { windowed } from "../windowed-random.ts";
 import {
   type Address,
   anyIp,
@@ -46,6 +48,8 @@ export interface NetworkOptions {
   readonly timeline: Timeline;
   readonly random: Random;
   readonly settings: LinkSettings;
+  /** Default: the newest. */
+  readonly version?: MachineVersion;
   /** They affect only what a machine with a name receives, because a test's own clients are not under test. */
   readonly hazards?: readonly Hazard[] | undefined;
   /**
@@ -102,10 +106,10 @@ export class Network {
 
   link({ from, to }: { readonly from: number; readonly to: number }): Link {
     const name = `${from}>${to}`;
-    const { timeline, settings, random } = this.#options;
+    const { timeline, settings } = this.#options;
     const link =
       this.#links.get(name) ??
-      new Link({ timeline, settings, random: random.fork(name), hasLateBytes: this.#has("lateBytes") });
+      new Link({ timeline, settings, random: this.#streamOf(name), hasLateBytes: this.#has("lateBytes") });
     this.#links.set(name, link);
     return link;
   }
@@ -127,7 +131,7 @@ export class Network {
     const client = this.sourceOf(machine, server, bound);
     const taps = this.#options.tapsOf?.(client, server);
     const name = `${client.ip}:${client.port}`;
-    const { timeline, random } = this.#options;
+    const { timeline } = this.#options;
     const onLoss = (): void => near.abort();
     const request = new Flow({
       timeline,
@@ -149,7 +153,7 @@ export class Network {
       carry,
       path,
       later: timeline.later,
-      splits: this.#has("shortReads") && this.#hosts.has(to) ? random.fork(`splits/${connection.name}`) : undefined,
+      splits: this.#has("shortReads") && this.#hosts.has(to) ? this.#streamOf(`splits/${connection.name}`) : undefined,
       awaitsProbes: this.#has("silentPowerLoss") && this.#hosts.has(to),
     });
     const isClient = !this.#hosts.has(machine);
@@ -242,6 +246,10 @@ export class Network {
     else
       for (const atNs of link.datagramArrivalsNs(timeline.nowNs, sizeBytes))
         timeline.at(atNs, () => link.pass(deliver));
+  }
+
+  #streamOf(name: string): Random {
+    return windowed(this.#options.random.fork(name), this.#options);
   }
 
   #has(hazard: Hazard): boolean {

@@ -5,6 +5,7 @@
 
 import { assert, type Random } from "../../../../core/index.ts";
 import type { Machine } from "../../machine/machine.ts";
+import { windowed } from "../../machine/windowed-random.ts";
 import type { Entry } from "../files/entry.ts";
 import { FileSystem } from "../files/file-system.ts";
 import { OpenFile } from "../files/open-file.ts";
@@ -98,9 +99,9 @@ export class Kernel {
     this.boot.memory = this.files.memory.disk;
     this.beforeEffect = beforeEffect;
     this.observer = observer;
-    this.#entropy = random.fork("entropy");
+    this.#entropy = windowed(random.fork("entropy"), machine);
     if (machine.version >= 3) machine.clock.jumpWatchers.add(this.#onJump);
-    this.scheduler = new Scheduler(machine.timeline, random.fork("switches"), (thread) => {
+    this.scheduler = new Scheduler(machine.timeline, windowed(random.fork("switches"), machine), (thread) => {
       const process = this.processes.get(thread.processId);
       assert(
         process !== undefined && process.endStatus === undefined,
