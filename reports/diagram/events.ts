@@ -116,7 +116,7 @@ class HistoryDescriber {
         return this.#describeWatch(event);
       case "fault": {
         const { fault: name, members, result } = event;
-        if (result === "skipped" && name === "operation")
+        if (result === "skipped" && name === "operation" && members.length > 0)
           return { kind: "fault", lane: "", text: `${members.join(", ")}: ${event.detail}` };
         if (result === "skipped")
           return { kind: "note", lane: "", text: `${name} is skipped: ${event.detail}`, isRoutine: true };

@@ -9,7 +9,7 @@
  */
 import { assertionsCheck } from "../../scenarios/drive/assertions.ts";
 import { failedFunctionOf } from "../../scenarios/drive/logs/crash-log.ts";
-import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
+import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/findings/causes.ts";
 import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/findings/circumstances.ts";
 import { type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";
 import { type Evidence, storeChecks } from "../../scenarios/findings/store-findings.ts";
@@ -38,7 +38,7 @@ export function excuses(record: EarlierRecord, present: Finding): boolean {
 
 function excusesInVersion4({ cause, example }: { readonly cause: string; readonly example: string }, finding: Finding) {
   const { violation } = finding;
-  if (violation.signature === undefined) return finding.isVague !== true && finding.cause === cause;
+  if (violation.signature === undefined) return recordableCausesOf(finding).includes(cause);
   if (violation.signature.earlier === undefined) return false;
   const { reason, others, lines, function: name, literal } = violation.signature.earlier;
   const rule = `${causeTextOf({ ...finding, violation: { ...violation, identity: "" } })}: `;

@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { shellWord } from "../../core/text.ts";
-import { causeTextOf, type Finding } from "../../scenarios/findings/causes.ts";
+import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/findings/causes.ts";
 import { signatureText } from "../../scenarios/log/signature.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { isRecord } from "../../scenarios/shape.ts";
@@ -74,7 +74,8 @@ export class KnownCauses {
 
   /** The name of the directory that excuses the finding; undefined if its cause is new. */
   nameOf(finding: Finding): string | undefined {
-    const name = finding.isVague ? undefined : (this.#nameByCause.get(finding.cause) ?? this.#anchoredNameOf(finding));
+    const [exact] = recordableCausesOf(finding).flatMap((cause) => this.#nameByCause.get(cause) ?? []);
+    const name = exact ?? (finding.isVague ? undefined : this.#anchoredNameOf(finding));
     return name ?? [...this.#earlier].find(([, record]) => excuses(record, finding))?.[0];
   }
 

@@ -4,7 +4,7 @@ import type { RunCause } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { circumstancesIn } from "./fault-evidence.ts";
-import { haltEvidenceOf, isSameHalt } from "./halts.ts";
+import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 
@@ -35,6 +35,13 @@ export const symptomsOf = ({ checks }: Checked): string[] =>
 
 export const causeTextOf = ({ check, violation, circumstance }: Evidence): string =>
   `${symptomOf(check, violation)} ${circumstance}`.trimEnd();
+
+/** The texts under which a record of version 4 or 5 excuses the finding. */
+export function recordableCausesOf(finding: Finding): string[] {
+  const { cause, isVague, formerCircumstance: circumstance, violation } = finding;
+  const former = circumstance === undefined || violation.isVague ? [] : [causeTextOf({ ...finding, circumstance })];
+  return isVague ? former : [cause, ...former];
+}
 
 /** All causes of a run, with their circumstances. Those of the stored data come first. */
 export function findingsOf(run: CheckedRun): Finding[] {
@@ -83,16 +90,19 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
 
 /**
  * Returns the cause with which a smaller plan shows the same bug. A cause can name faults and signs of a halt that the bug
- * does not need, so the other run may lack some. The error with which a halted node refuses calls often depends on their
+ * does not need, so the other run may lack them. The error with which a halted node refuses calls often depends on their
  * number, so it may differ. Undefined if the other run names another fault, or if most of its signs are new.
  */
 export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
   const wanted = findingsOf(run).find((it) => it.cause === cause);
   if (wanted === undefined) return undefined;
-  const isAlike = ({ check, violation, haltSigns = [], faults = [] }: Finding): boolean => {
-    if (wanted.haltSigns !== undefined) return check === wanted.check && isSameHalt(wanted.haltSigns, haltSigns);
-    const hasNoOther = faults.length > 0 && faults.every((fault) => wanted.faults?.includes(fault));
-    return hasNoOther && symptomOf(check, violation) === symptomOf(wanted.check, wanted.violation);
+  const isAlike = ({ check, violation, haltSigns, faults }: Finding): boolean => {
+    const isSameSymptom = symptomOf(check, violation) === symptomOf(wanted.check, wanted.violation);
+    if (wanted.haltSigns?.length === 0) return isSameSymptom && haltSigns?.length === 0;
+    if (wanted.haltSigns !== undefined)
+      return check === wanted.check && haltSigns !== undefined && isSameHalt(wanted.haltSigns, haltSigns);
+    const hasNoOther = faults?.every((fault) => wanted.faults?.includes(fault)) === true;
+    return wanted.faults !== undefined && hasNoOther && isSameSymptom;
   };
   return findingsOf(other).find(isAlike)?.cause;
 }
@@ -124,14 +134,21 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
     run.checks.some((it) => it.name === check && findsHangs(it)) &&
     (check !== "final-reads" || lastCall === undefined)
   ) {
-    return { ...haltEvidenceOf(run.history, violation), earlierCircumstance: "" };
+    const former = formerHaltEvidenceOf(run.history, violation);
+    const formerCircumstance = former.isVague ? undefined : former.circumstance;
+    return { ...haltEvidenceOf(run.history, violation), formerCircumstance, earlierCircumstance: "" };
   }
   if (check !== "final-reads" || lastCall === undefined) return { circumstance: "" };
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
   const { signs } = haltEvidenceOf(run.history, violation);
-  return signs === undefined ? ofFaults : { ...ofFaults, signs, circumstance: `(${signs})`, faults: undefined };
+  const former = formerHaltEvidenceOf(run.history, violation).signs;
+  return {
+    ...ofFaults,
+    ...(signs !== undefined && { signs, circumstance: `(${signs})`, faults: undefined }),
+    formerCircumstance: former && `(${former})`,
+  };
 }
 
 /**

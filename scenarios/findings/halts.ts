@@ -8,7 +8,9 @@ import type { CallEvent, HistoryEvent } from "../history/history.ts";
 import { answerWrote, compareText } from "../history/operations.ts";
 import { isOfNetwork } from "../log/end-reason.ts";
 import { identityOf } from "../log/identity.ts";
+import { faultTable, isFaultName } from "../plan/faults.ts";
 import { isStoreWrite, workloadMethods } from "../workload/index.ts";
+import { faultPeriodsOf } from "./fault-periods.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
@@ -24,10 +26,41 @@ export interface HaltEvidence {
 const isSilence = (message: string): boolean =>
   isOfNetwork({ message }) || /no answer|time limit|timeout|ECONN|fetch failed|socket hang up/i.test(message);
 
-/** For a lack of progress, or a final read without an answer. The symptom of the second has its error already. */
+type LoggedError = NonNullable<Violation["logged"]>[number];
+
+/** A node reports the effects of a fault within about this time. */
+const reactionMs = 1_000;
+
+/**
+ * For a lack of progress, or a final read without an answer. The symptom of the second has its error already. An error
+ * that a fault explains is evidence only if there is no other, and shrinking need not keep it.
+ */
 export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
+  const wroteMs = violation.rule === "no-progress" ? acknowledgedWritesOf(history).at(-1)?.atMs : undefined;
+  // The whole cluster has not halted because of an error that is much older than its last write.
+  const errors = errorsSinceWrites(history, violation).filter((it) => timeOf(it) > (wroteMs ?? 0) - reactionMs);
+  const strong = evidenceWith(withoutReactions(errors, history), history, violation);
+  return strong.isVague ? { ...evidenceWith(errors, history, violation), haltSigns: strong.haltSigns } : strong;
+}
+
+/** The evidence that earlier releases have recorded. It has every error since the last write at its node. */
+export const formerHaltEvidenceOf = (history: readonly HistoryEvent[], violation: Violation): HaltEvidence =>
+  evidenceWith(errorsSinceWrites(history, violation), history, violation);
+
+/** What the nodes still show long after the healing. Undefined: they log no error then, and none is blocked. */
+export function lastingSignsOf(history: readonly HistoryEvent[], violation: Violation): string | undefined {
+  const healing = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "liveness");
+  const errors = violation.logged?.filter(({ atMs = 0 }) => atMs > (healing?.atMs ?? 0) + reactionMs) ?? [];
+  return evidenceWith(errors, history, violation).signs;
+}
+
+function evidenceWith(
+  logged: readonly LoggedError[],
+  history: readonly HistoryEvent[],
+  violation: Violation,
+): HaltEvidence {
   const { message, blockedIn: own = [], othersBlockedIn: others = [] } = violation;
-  const errors = loggedErrorsOf(history, violation);
+  const errors = [...new Set(logged.map(({ text }) => identityOf(text)))].sort(compareText);
   // A silent node that shows nothing itself may wait for a leader that hangs.
   const waitsForOthers = message !== undefined && isSilence(message) && errors.length + own.length === 0;
   const blockedIn = waitsForOthers ? others : own;
@@ -64,11 +97,31 @@ export function acknowledgedWritesOf(history: readonly HistoryEvent[]): CallEven
   });
 }
 
-function loggedErrorsOf(history: readonly HistoryEvent[], { logged = [] }: Violation): string[] {
+/** A drill does not know the time of a line, so the line may be the newest. */
+const timeOf = ({ atMs = Number.POSITIVE_INFINITY }: LoggedError): number => atMs;
+
+/** A member that has taken a write after an error has not halted because of it. */
+function errorsSinceWrites(history: readonly HistoryEvent[], { logged = [] }: Violation): LoggedError[] {
   const wroteMs = new Map(acknowledgedWritesOf(history).map(({ member, atMs }) => [member, atMs]));
-  // A member that has taken a write after an error has not halted because of it.
-  const errors = logged.filter(({ member, atMs = Number.POSITIVE_INFINITY }) => atMs > (wroteMs.get(member) ?? 0));
-  return [...new Set(errors.map(({ text }) => identityOf(text)))].sort(compareText);
+  return logged.filter((error) => timeOf(error) > (wroteMs.get(error.member) ?? 0));
+}
+
+/**
+ * Leaves out the errors that have ended with an outage, a fault of the network or an operation. A correct server logs
+ * those too. An error of a disk stays, because many servers give up after the first one.
+ */
+function withoutReactions(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
+  const operations = history.filter((it) => it.type === "fault").filter(({ fault }) => fault === "operation");
+  const spans = [
+    ...faultPeriodsOf(history).filter(
+      ({ name, toMs }) => isFaultName(name) && faultTable[name].repair !== "mendDisk" && Number.isFinite(toMs),
+    ),
+    // The history records an operation at its end.
+    ...operations.map(({ atMs }) => ({ fromMs: atMs - reactionMs, toMs: atMs })),
+  ];
+  return errors.filter(
+    (it) => !spans.some(({ fromMs, toMs }) => fromMs <= timeOf(it) && timeOf(it) <= toMs + reactionMs),
+  );
 }
 
 /** An audit can fail although clients write after the healing. Their errors then say nothing about the halt. */

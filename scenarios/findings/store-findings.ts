@@ -7,8 +7,10 @@
 import type { CheckResult, Violation } from "../check/verdict.ts";
 import { returnText } from "../history/operation-text.ts";
 import { unreported } from "../history/operations.ts";
+import { conditions } from "../workload/conditions/conditions.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
+import { disagreementEvidenceOf } from "./disagreements.ts";
 import { type Circumstances, circumstancesIn, FaultEvidence } from "./fault-evidence.ts";
 
 /** A violation, with what the history shows about its mechanism. */
@@ -19,6 +21,8 @@ export interface Evidence {
   readonly circumstance: string;
   /** The circumstance that version 3 of the recorded causes had. Absent: the same. */
   readonly earlierCircumstance?: string | undefined;
+  /** Another circumstance that a record of version 4 or 5 can have for the same violation. */
+  readonly formerCircumstance?: string | undefined;
   /** What the run shows about a halt or a loss of all data. Findings with the same signs are reported together. */
   readonly signs?: string | undefined;
   /** Set for a halt: each error in its circumstance, and each function in which a node is blocked. */
@@ -158,13 +162,13 @@ function findingsOfWorkload(run: CheckedRun, check: string, ask: Ask): StoreFind
     const kind = `${violation.rule} ${violation.place}`;
     if (!firsts.has(kind)) firsts.set(kind, violation);
   }
-  return [...firsts.values()].map((violation) => ({
-    check,
-    violation,
+  return [...firsts.values()].map((violation) => {
     // Concurrency alone causes an anomaly that a weaker level allows, so a fault near it is no evidence.
-    ...(violation.levels?.meets.length ? { circumstance: "" } : ofLastCalls(ask, violation)),
-    recordedAs: [],
-  }));
+    const words = violation.levels?.meets.length ? { circumstance: "" } : ofLastCalls(ask, violation);
+    const finding = { check, violation, ...words, recordedAs: [] };
+    if (check !== conditions.name) return finding;
+    return { ...finding, ...disagreementEvidenceOf(run.history, violation), formerCircumstance: words.circumstance };
+  });
 }
 
 type Ask = ReturnType<typeof circumstancesIn>;

@@ -169,7 +169,7 @@ test.each([
   expect(history.end().causes).toEqual(circumstances.map((words) => `durable: lost-write ${words}`.trim()));
 });
 
-test("a smaller plan shows the same bug if its cause names some of the faults, and no other", () => {
+test("a smaller plan shows the same bug if its cause names no other fault", () => {
   const large = store().keeps().cut().loses().killOne().heal().keeps().end();
   const [cause = ""] = large.causes;
   const smaller = [store().keeps().loses().killOne(), store().keeps().loses().killAll(), store().keeps().loses()];
@@ -177,7 +177,7 @@ test("a smaller plan shows the same bug if its cause names some of the faults, a
   expect(smaller.map((it) => sameBugIn(it.keeps().end(), large, cause))).toEqual([
     "durable: lost-write after a power loss of one of several members",
     undefined,
-    undefined,
+    "durable: lost-write",
   ]);
 });
 

@@ -124,6 +124,14 @@ test("a failed operation, the files of a power loss and the effect of an unanswe
   ]);
 });
 
+test("an operation that has found no node is skipped, and names none", () => {
+  const events = [
+    fault(10, "operation", "n1", { members: [], result: "skipped", detail: "no member knows a leader now" }),
+    ...get(40, "n2", "k", "new"),
+  ];
+  expect(explain(events, { calls: [40] }).texts[0]).toBe("operation is skipped: no member knows a leader now");
+});
+
 test("a node that stays behind after a full disk has that fault, its error, a read of the missed key, and advice", () => {
   const pauses = Array.from({ length: 8 }, (_, at) => [
     fault(100 + 2 * at, "pause", "n1"),

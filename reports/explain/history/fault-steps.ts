@@ -94,7 +94,8 @@ function textOf(event: FaultEvent, planned: Fault | undefined): string {
   const loss = powerLoss && lossText(event);
   if (result === "done") return `${faultText(event, planned)}${loss ? ` (${loss})` : ""}`;
   const place = members.length === 0 ? "" : ` at ${members.join(", ")}`;
-  return fault === "operation" ? `${faultText(event, planned)}: ${detail}` : `${fault}${place} is skipped: ${detail}`;
+  if (fault === "operation" && members.length > 0) return `${faultText(event, planned)}: ${detail}`;
+  return `${planned?.fault === "operation" ? `the operation ${planned.name}` : fault}${place} is skipped: ${detail}`;
 }
 
 /** The detail of a power loss, without the words that the phrase of the fault has too. */

@@ -10,6 +10,7 @@ import { isOfNetwork, mayReportError, reportsError, saysNothing } from "../../lo
 import { ExceptionReader } from "../../log/exception-reader.ts";
 import { identityOf } from "../../log/identity.ts";
 import { isStackLine, logLineOf, plainLineOf } from "../../log/lines.ts";
+import { conditions } from "../../workload/conditions/conditions.ts";
 import { assertionIn, type Circumstances, isAssertionLine } from "../assertions.ts";
 import type { NodeEvent } from "../events.ts";
 import { shortened } from "./crash-log.ts";
@@ -70,8 +71,8 @@ export class NodeLogs {
   }
 
   /**
-   * Adds to each lack of progress and each failed final read what the nodes show about it: their last errors, and
-   * the functions in which they are blocked.
+   * Adds to each lack of progress, failed final read and broken condition what the nodes show about it: their last
+   * errors, and the functions in which they are blocked.
    *
    * @param blockedIn returns those functions for a node. Only the simulator knows them
    */
@@ -90,7 +91,9 @@ export class NodeLogs {
         ...(others.length > 0 && { othersBlockedIn: others }),
       };
     };
-    return checks.map((it) => (findsHangs(it) ? { ...it, violations: it.violations.map(explained) } : it));
+    return checks.map((it) =>
+      findsHangs(it) || it.name === conditions.name ? { ...it, violations: it.violations.map(explained) } : it,
+    );
   }
 
   #flush(node: string): void {

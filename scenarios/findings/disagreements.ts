@@ -1,0 +1,43 @@
+/*
+ * Tells apart the bugs that break one condition of `afterHealing`. The answers come long after the harm, so the last fault
+ * before them says nothing. A node that cannot catch up mostly keeps logging an error, or is blocked. Without such a
+ * sign, a restart of the deviating node separates the bugs of recovery from those of replication.
+ */
+import type { Violation } from "../check/verdict.ts";
+import type { HistoryEvent } from "../history/history.ts";
+import { jsonText } from "../workload/json.ts";
+import { lastingSignsOf } from "./halts.ts";
+
+/** Returns the end of the cause. `faults` has the part of it that a smaller plan may lack. */
+export function disagreementEvidenceOf(history: readonly HistoryEvent[], violation: Violation) {
+  const signs = lastingSignsOf(history, violation);
+  if (signs !== undefined) return { circumstance: `(${signs})`, signs, faults: undefined };
+  const endAt = history.findLastIndex((it) => it.type === "return" && violation.calls.includes(it.id));
+  const deviating = deviatingMembersOf(history, violation);
+  const hasRestarted = history
+    .slice(0, endAt)
+    .some((it) => it.type === "life" && it.event === "ended" && deviating.includes(it.member));
+  const circumstance = `${hasRestarted ? "after" : "without"} a restart of the deviating node`;
+  return { circumstance, faults: hasRestarted ? [circumstance] : [] };
+}
+
+/** The members with a falsy answer, or else those whose answer no majority shares. */
+function deviatingMembersOf(history: readonly HistoryEvent[], { calls: shown }: Violation): string[] {
+  const calls = new Map<number | undefined, { readonly member: string; readonly question: string }>();
+  for (const event of history) {
+    if (event.type !== "call" || event.operation.op !== "observe") continue;
+    calls.set(event.id, { member: event.member, question: `${event.operation.series} ${event.operation.condition}` });
+  }
+  const lastAnswers = new Map<string, unknown>();
+  for (const event of history) {
+    if (event.type !== "return" || event.outcome !== "ok" || event.answer.op !== "observe") continue;
+    const call = calls.get(event.id);
+    if (call && call.question === calls.get(shown[0])?.question) lastAnswers.set(call.member, event.answer.value);
+  }
+  const values = [...lastAnswers.values()];
+  const isRare = (value: unknown): boolean =>
+    2 * values.filter((other) => jsonText(other) === jsonText(value)).length <= values.length;
+  return [...lastAnswers].flatMap(([member, value]) =>
+    (values.every(Boolean) ? isRare(value) : !value) ? member : [],
+  );
+}

@@ -1,0 +1,93 @@
+/*
+ * The causes of halts and of broken conditions.
+ */
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { KnownCauses } from "../../reports/files/known-causes.ts";
+import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
+import { findingsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
+import type { CheckedRun } from "../../scenarios/findings/store-findings.ts";
+import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
+import { unreported } from "../../scenarios/history/operations.ts";
+import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { quietPlan } from "../sim/quiet-plan.ts";
+
+/** The time of the call is also its id. */
+const answered = (atMs: number, member: string, operation: Operation, answer: OperationAnswer): HistoryEvent[] => [
+  { type: "call", id: atMs, client: 1, atMs, member, operation },
+  { type: "return", id: atMs, client: 1, atMs, outcome: "ok", revision: unreported, raftTerm: 0, answer },
+];
+
+/** The last write comes at 3 s. From 4 to 6 s, n2 is down. */
+const outage: readonly HistoryEvent[] = [
+  ...answered(3_000, "n1", { op: "put", key: "k", value: "v" }, { op: "put" }),
+  { type: "fault", atMs: 4_000, fault: "kill", members: ["n2"], result: "done", detail: "" },
+  { type: "life", atMs: 4_000, member: "n2", event: "ended", detail: "" },
+  { type: "fault", atMs: 6_000, fault: "healAll", members: [], result: "done", detail: "" },
+  { type: "phase", atMs: 6_000, phase: "liveness" },
+];
+const survived = { member: "n3", atMs: 500, text: "nothing to snapshot" };
+const reaction = { member: "n3", atMs: 4_100, text: "heartbeat failed" };
+const lasting = { member: "n3", atMs: 15_000, text: "log not found" };
+
+type Logged = NonNullable<Violation["logged"]>;
+
+const halt = (...logged: Logged): CheckedRun => ({
+  history: outage,
+  checks: [resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [], logged }], 1, "")],
+});
+
+function disagreement(deviating: string, ...logged: Logged): CheckedRun {
+  const answers = ["n1", "n2", "n3"].flatMap((name, turn) =>
+    answered(
+      20_000 + turn,
+      name,
+      { op: "observe", condition: "state" },
+      { op: "observe", value: name === deviating ? 1 : 2 },
+    ),
+  );
+  const violation = { rule: "nodes-disagree", text: "", calls: [20_000, 20_001], watches: [], place: "state", logged };
+  return { history: [...outage, ...answers], checks: [resultOf("conditions", [violation], 1, "")] };
+}
+
+const firstOf = (run: CheckedRun) => findingsOf(run)[0] ?? expect.unreachable();
+
+test("the cause of a halt has no error that the cluster has survived, or that has ended with a fault", () => {
+  const runs = [halt(lasting), halt(survived, lasting), halt(reaction, lasting), halt(survived)];
+  expect(runs.map((run) => firstOf(run).cause)).toEqual([
+    ...Array(3).fill("progress: no-progress (the log says: log not found)"),
+    "progress: no-progress",
+  ]);
+});
+
+test("an error during a fault is the evidence of a halt that has no other, until a smaller plan lacks it", () => {
+  const cause = "progress: no-progress (the log says: heartbeat failed)";
+  expect([halt(), halt(lasting)].map((smaller) => sameBugIn(smaller, halt(reaction), cause))).toEqual([
+    "progress: no-progress",
+    undefined,
+  ]);
+});
+
+test("nodes that disagree get the cause of a lasting error, or else of a restart of the deviating one", () => {
+  const runs = [disagreement("n2", reaction, lasting), disagreement("n2", reaction), disagreement("n1")];
+  expect(runs.map((run) => firstOf(run).cause)).toEqual([
+    "conditions: nodes-disagree at state (the log says: log not found)",
+    "conditions: nodes-disagree at state after a restart of the deviating node",
+    "conditions: nodes-disagree at state without a restart of the deviating node",
+  ]);
+});
+
+test.each([
+  ["progress: no-progress (the log says: heartbeat failed; log not found)", halt(reaction, lasting)],
+  ["progress: no-progress (the log says: nothing to snapshot)", halt(survived)],
+  ["conditions: nodes-disagree at state", disagreement("n2", lasting)],
+])("the released cause %s stays accepted, and hides no silent halt", (cause, run) => {
+  for (const version of [4, 5]) {
+    const record = JSON.stringify({ format: "faultline-cause", version, cause, example: "" });
+    const path = temporaryFolder({ "known/a/plan.json": serialisePlan(quietPlan([])), "known/a/cause.json": record });
+    const known = new KnownCauses(new KnownFailures(join(path, "known")), join(path, "out"));
+    expect([run, halt()].map((it) => known.nameOf(firstOf(it)))).toEqual(["a", undefined]);
+  }
+});
