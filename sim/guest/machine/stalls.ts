@@ -83,7 +83,7 @@ export class Stalls {
 
   /** Whether the guest must report the sites that it passes. */
   get isActive(): boolean {
-    return this.#active.length > 0 || this.hasRules;
+    return this.#active.length > 0 || this.hasRules || this.seesAllPasses;
   }
 
   get hasRules(): boolean {
