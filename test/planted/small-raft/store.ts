@@ -1,52 +1,11 @@
 /*
  * Describes the key-value service of this folder. `--target ./store.ts:bug=NAME` switches one of its bugs on.
  */
-import { once } from "node:events";
-import { createConnection, type Socket } from "node:net";
 import { setting, store } from "faultline";
+import { connect, decode, encode } from "../line-client.ts";
 
 const bug = setting("bug", "none");
 const preVote = setting("preVote", ["true", "false"], { varies: true });
-
-/** Sends one line at a time to one node. It never repeats a call. */
-class Client {
-  readonly socket: Socket;
-  private received = "";
-  private failure: Error | undefined;
-  private pending: { resolve(line: string): void; reject(error: Error): void } | undefined;
-
-  constructor(host: string, port: number) {
-    this.socket = createConnection({ host, port, noDelay: true }).setEncoding("latin1");
-    this.socket.on("data", (text: string) => {
-      this.received += text;
-      if (!text.endsWith("\n")) return;
-      this.pending?.resolve(this.received.slice(0, -1));
-      this.received = "";
-    });
-    this.socket.on("error", (error) => {
-      this.failure = error;
-    });
-    this.socket.on("close", () => {
-      this.failure ??= new Error("the connection is closed");
-      this.pending?.reject(this.failure);
-    });
-  }
-
-  /** Returns the text after "ok", and throws any other answer. */
-  async call(...words: string[]): Promise<string> {
-    if (this.failure) throw new Error("not-done", { cause: this.failure });
-    const line = await new Promise<string>((resolve, reject) => {
-      this.pending = { resolve, reject };
-      this.socket.write(`${words.join(" ")}\n`);
-    });
-    if (!line.startsWith("ok")) throw new Error(line);
-    return line.slice(3);
-  }
-}
-
-/** A key or value is one word that begins with "=". The word "-" stands for a missing value. */
-const encode = (text: string | undefined) => (text === undefined ? "-" : `=${encodeURIComponent(text)}`);
-const decode = (word: string) => (word === "-" ? undefined : decodeURIComponent(word.slice(1)));
 
 export default store({
   go: { "small-raft": "." },
@@ -62,11 +21,7 @@ export default store({
     ...["-peers", nodes.map((node) => `${node.host}:${node.ports.raft}`).join(","), `-pre-vote=${preVote}`],
   ],
 
-  async connect({ host, ports }) {
-    const client = new Client(host, Number(ports.client));
-    await once(client.socket, "connect");
-    return client;
-  },
+  connect: ({ host, ports }) => connect(host, ports.client),
   close: (client) => void client.socket.destroy(),
   isLeader: async (client) => (await client.call("leads")) === "true",
   isNotDone: (error) => error.message === "not-done",

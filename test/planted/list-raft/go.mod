@@ -1,0 +1,3 @@
+module example.com/list-raft
+
+go 1.24.0
