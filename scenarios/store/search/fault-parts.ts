@@ -2,7 +2,7 @@
  * The faults that a round can add to its outage, each with the calls that it needs.
  */
 import { fileSteps } from "../../generate/fault-classes.ts";
-import { briefStalls, rareStalls, stallMsMax } from "../../generate/host-faults.ts";
+import { briefStalls, rareStalls, sleepers, stallMsMax } from "../../generate/host-faults.ts";
 import { anyMember, anyTarget } from "../../generate/swarm.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
@@ -52,7 +52,7 @@ const episodeFrom = (fromMs: number, { random, unitMs }: Scene) => ({
   untilMs: fromMs + oneOf(random, [upTo(random, unitMs, 8), between(random, { min: unitMs >> 1, max: 2 * unitMs })]),
 });
 
-/** An operation may be repeated, because its second call meets what the first has left. */
+/** A second call of an operation meets what the first has left. An outage may follow while it is half done. */
 function operations(scene: Scene): Step[] {
   const { random, fromMs, unitMs } = scene;
   return someOf(random, scene.operations, oneOf(random, [1, 1, 2])).flatMap((name) => {
@@ -61,7 +61,11 @@ function operations(scene: Scene): Step[] {
       withProbability(random, 30) ? fromMs - upTo(random, unitMs >> 3) : anyMomentMs(scene),
     );
     const meeting = someOf(random, timesMs, random.below(2)).flatMap((ms) => writesAround(scene, ms));
-    return [...timesMs.map((ms) => at(ms).operation(target, name)), ...meeting];
+    const episode = episodeFrom(Math.max(...timesMs) + upTo(random, unitMs >> 2, 2), scene);
+    const next = someOf(random, scene.outages, withProbability(random, 30) ? 1 : 0).flatMap((by) =>
+      away(scene, { by, target: oneOf(random, [target, target, "leader"]) }, episode),
+    );
+    return [...timesMs.map((ms) => at(ms).operation(target, name)), ...meeting, ...next];
   });
 }
 
@@ -131,15 +135,10 @@ function lateRestart(scene: Scene): Step[] {
 /** Some event loops of the victim sleep through its outage, and then find several of their events ready. */
 function sleepThroughOutage(scene: Scene): Step[] {
   const { random, beginMs, fromMs, unitMs } = scene;
-  const untilMs = scene.untilMs + between(random, { min: 0, max: (3 * unitMs) >> 1 });
+  const untilMs = scene.untilMs + between(random, { min: 0, max: unitMs });
   const target = oneVictim(scene);
   return [
-    at(beginMs).stall(target, {
-      byMs: Math.min(stallMsMax, (3 * (untilMs - beginMs)) >> 1),
-      restMs: 60000,
-      forMs: unitMs >> 1,
-      percent: 20,
-    }), //SLEEP
+    ...sleepers(target, { fromMs: beginMs, untilMs }, random),
     { fromMs: beginMs + 1, untilMs: fromMs, calls: 2, sources: [writes(1)] },
     ...atTarget(scene, target, { fromMs: untilMs - upTo(random, unitMs), calls: 1, sources: [newKeys(1)] }),
     { waitsUntilMs: untilMs },
