@@ -4,7 +4,7 @@
 import { store } from "faultline";
 
 interface Command {
-  readonly op: "get" | "put" | "swap" | "append" | "list";
+  readonly op: "get" | "put" | "delete" | "swap" | "append" | "list";
   readonly key: string;
   readonly value?: string;
   readonly expected?: string | undefined;
@@ -59,6 +59,7 @@ export default store({
   write: (urls, key, value) => send(urls, { op: "put", key, value }),
   compareAndSet: async (urls, key, expected, value) =>
     (await send(urls, { op: "swap", key, expected, value })).swapped === true,
+  remove: (urls, key) => send(urls, { op: "delete", key }),
   append: (urls, key, value) => send(urls, { op: "append", key, value }),
   readAll: async (urls, key) => (await send(urls, { op: "list", key })).items ?? [],
   isNotDone,

@@ -65,6 +65,8 @@ func (m *machine) execute(c command) (r result) {
 		}
 	case "put":
 		m.Values[c.Key] = c.Value
+	case "delete":
+		delete(m.Values, c.Key)
 	case "swap":
 		r.Swapped = exists == (c.Expected != nil) && (!exists || value == *c.Expected)
 		if r.Swapped {
