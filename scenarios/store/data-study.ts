@@ -3,7 +3,7 @@
  * in a narrow column, and its `remove` may serve only for cleaning up. The checks would blame the server for both.
  */
 import type { Machines } from "../drive/machines.ts";
-import { sleep, type Work } from "../drive/work.ts";
+import { all, sleep, type Work } from "../drive/work.ts";
 import type { Baseline } from "../plan/plan.ts";
 import { callMsOf } from "../session/final.ts";
 import { isOffered, storeWorkloads, type WorkloadMethod } from "../workload/index.ts";
@@ -30,6 +30,8 @@ type Probe = Invocation<WorkloadMethod>;
 const askAgainMs = 100;
 /** A function that does not wait for its answer returns within this time. */
 const promptMs = 200;
+/** A real process stops a little after its signal. */
+const signalMs = 20;
 
 /** Returns only what the file is not fit for. It may leave all nodes killed. */
 export function* studyData(world: StudiedWorld): Work<Pick<Baseline, "itemBytesMax" | "withoutDeletes">> {
@@ -106,23 +108,29 @@ function* problemAfterDelete(world: StudiedWorld, node: number, key: string): Wo
   return undefined;
 }
 
-/** A function for cleaning up often ignores its errors, or does not wait for its answer. */
+/**
+ * A function for cleaning up often ignores its errors, or does not wait for its answer. So the nodes are paused before the
+ * call, and killed during it. After a kill, `connect` would fail in its place.
+ */
 function* problemWithoutNodes(world: StudiedWorld, node: number): Work<string | undefined> {
-  const { machines, store } = world;
-  const key = `${probeKey}gone`;
-  if (survives(store, "pause")) {
-    const paused = machines.names.filter((name) => machines.pause(name));
-    const result = yield* attempt(world, node, removalOf(key), promptMs);
-    for (const name of paused) machines.resume(name);
-    if (isTrue(result)) return "remove succeeded while all nodes were paused";
+  const { machines, store, later } = world;
+  if (!survives(store, "pause") && !survives(store, "kill")) return undefined;
+  const paused = machines.names.filter((name) => machines.pause(name));
+  yield* sleep(later, signalMs);
+  let hasReturned = false;
+  function* remove(): Work<StoreResult> {
+    const result = yield* attempt(world, node, removalOf(`${probeKey}gone`), promptMs + callMsOf(store.limits));
+    hasReturned = true;
+    return result;
   }
-  if (!survives(store, "kill")) return undefined;
-  // The call needs a client that has connected before the kill.
-  yield* attempt(world, node, readOf(key));
-  yield* machines.kill(machines.names);
-  const result = yield* attempt(world, node, removalOf(key));
+  function* kill(): Work {
+    yield* sleep(later, promptMs);
+    if (!hasReturned && survives(store, "kill")) yield* machines.kill(machines.names);
+  }
+  const [result] = yield* all([remove(), kill()]);
+  for (const name of paused) machines.resume(name);
   if (isMistake(result)) return "remove has a mistake in its code for a node that is down";
-  return isTrue(result) ? "remove succeeded while all nodes were down" : undefined;
+  return isTrue(result) ? "remove succeeded while all nodes were paused or down" : undefined;
 }
 
 const readOf = (key: string): Probe => ({ method: "read", args: [key] });
