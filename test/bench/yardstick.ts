@@ -13,12 +13,12 @@
  *
  * Repeat an option with "..." for each value. The exit code is 1 if a correct server has failed.
  */
+import { fork } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { loadCheckout } from "./yardstick/checkout.ts";
-import { measure } from "./yardstick/measure.ts";
 import { failuresOf, reportOf } from "./yardstick/report.ts";
+import type { Order } from "./yardstick/runner.ts";
 import { setNames, tuningSet } from "./yardstick/sets.ts";
 import type { Measurement } from "./yardstick/statistics.ts";
 
@@ -44,15 +44,23 @@ console.log([...reportOf(measurements, others, searchS), ...failures].join("\n")
 process.exitCode = failures.length > 0 ? 1 : 0;
 
 async function measureAll(): Promise<Measurement[]> {
-  const checkout = await loadCheckout(resolve(values.release));
   const done: Measurement[] = [];
   // A wrong path should fail before the work, and an earlier file should survive until there is a result.
   if (values.save !== undefined) writeFileSync(values.save, "", { flag: "a" });
   for (const set of sets) {
-    done.push(await measure(checkout, set, { searchS, firstSeeds }));
+    done.push(await measureApart({ root: resolve(values.release), set: set.name, searchS, firstSeeds }));
     if (values.save !== undefined) writeFileSync(values.save, JSON.stringify(done));
   }
   return done;
+}
+
+function measureApart(order: Order): Promise<Measurement> {
+  const runner = fork(join(import.meta.dirname, "yardstick/runner.ts"));
+  runner.send(order);
+  return new Promise((fulfil, reject) => {
+    runner.once("message", (measurement: Measurement) => fulfil(measurement));
+    runner.once("close", (code) => reject(new Error(`the measurement of ${order.set} has ended with ${code}`)));
+  });
 }
 
 function load(path: string): Measurement[] {
