@@ -2,6 +2,7 @@
  * The flags that several commands have. Each is defined here once, so that it has the same meaning and takes the same
  * values in all of them. A command adds a note with its default, or with what the flag does there in particular.
  */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Option } from "commander";
 import { UsageError } from "../exit-code.ts";
@@ -165,9 +166,16 @@ const targetForms = [
   },
   {
     name: "store",
-    pattern: /^(?:nats(?:@[^:]*)?|zookeeper|consul|redis|redis-sentinel|postgres|.+?\.[cm]?[jt]s)(?::\D.*)?$/,
+    pattern:
+      /^(?:nats(?:@[^:]*)?|zookeeper|consul|redis|redis-sentinel|postgres|(?:(?!:\w+=).)+?\.[cm]?[jt]s)(?::\D.*)?$/,
     help: "zookeeper, consul, redis, redis-sentinel, postgres, nats@RELEASE, FILE.ts (the server of a store file)",
     elsewhere: "Only faultline sim and drill test other stores",
+  },
+  {
+    name: "folder",
+    pattern: { test: (text: string) => /^[^:]*\/|\.ya?ml$/.test(text) || existsSync(text.replace(/:\D.*/s, "")) },
+    help: "./FOLDER (your own test commands)",
+    elsewhere: "Only faultline sim runs a folder of test commands",
   },
   { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },
 ] as const;
@@ -177,10 +185,13 @@ type TargetForm = (typeof targetForms)[number]["name"];
 /** Whether the target names releases or checkouts of etcd, which Faultline compiles. */
 export const namesEtcdBuild = (text: string): boolean => formOf(text)?.name === "build";
 
+/** Whether the target is meant as a folder of test commands. */
+export const namesFolder = (text: string): boolean => formOf(text)?.name === "folder";
+
 const formOf = (text: string) => targetForms.find(({ pattern }) => pattern.test(text));
 
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
-export const simulatedTargets: readonly TargetForm[] = ["faultline", "member", "binary", "build", "store"];
+export const simulatedTargets: readonly TargetForm[] = ["faultline", "member", "binary", "build", "store", "folder"];
 export const localTargets: readonly TargetForm[] = ["faultline", "binary", "build"];
 export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "store", "endpoints"];
 

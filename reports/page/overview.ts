@@ -53,7 +53,7 @@ export function overviewOf(campaign: JudgedCampaign, { linkOf, causes = [], simu
     testedSection(sorted, campaign),
     testSection(rows.map(({ summary }) => summary)),
     untestedSection(judgement.untested),
-    coverage === undefined ? "" : coverageSection(coverage),
+    coverage === undefined ? "" : triedSection(coverage) + coverageSection(coverage),
     scenarioTable(sorted, unlisted, replays),
     runTable(sorted, judgement.total, replays),
   ].join("\n");
@@ -97,6 +97,13 @@ function scenarioTable(rows: readonly OverviewRow[], unlisted: readonly RunTotal
     ];
   });
   return `<h2>Scenarios</h2>${htmlTable(columns, cells)}`;
+}
+
+function triedSection({ tried = [] }: Coverage): string {
+  const rows = tried.map(({ name, runs, total }) => [escapeHtml(name), countText(runs), countText(total)]);
+  return rows.length === 0
+    ? ""
+    : `<h2>Points</h2>${htmlTable({ fault: "name", tried: "number", points: "number" }, rows)}`;
 }
 
 function coverageSection(coverage: Coverage): string {

@@ -1,10 +1,13 @@
 /*
  * The bytes of one file, as the page cache shows them. Each change also begins its way to the disk.
  */
+
+import { assert } from "../../core/index.ts";
 import { type Extents, type Range, wholeFile } from "./extents.ts";
 import { emptyPage, type LayoutChange, Pages, pageBytes, pageStartOf, pagesAround, pagesWithin } from "./pages.ts";
 import type { FileLoss } from "./power-loss.ts";
 import type { EndSync, Outage, WriteBack } from "./write-back.ts";
+import { type Journal, PageWriteBack } from "./write-back.ts";
 
 /** It knows nothing of free space: `FileTree` checks and counts that. */
 export class FileContent {
@@ -13,6 +16,14 @@ export class FileContent {
 
   constructor(writeBack: WriteBack) {
     this.#writeBack = writeBack;
+  }
+
+  /** Also copies what is on its way to the disk. @param journal that of the copy's tree */
+  copy(journal: Journal): FileContent {
+    assert(this.#writeBack instanceof PageWriteBack, "no disk of the versions 1 and 2 is copied");
+    const copy = new FileContent(this.#writeBack.copy(journal));
+    copy.#cached = new Pages(this.#cached);
+    return copy;
   }
 
   get size(): number {

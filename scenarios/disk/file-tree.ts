@@ -61,8 +61,8 @@ interface NameChange {
   readonly time: number;
   /** Without a node, the name is removed. */
   readonly names: readonly (Place & { readonly node?: TreeNode })[];
-  /** Makes the content durable that must reach the disk before these names. */
-  readonly syncContent?: (() => void) | undefined;
+  /** The file whose content must reach the disk before these names, and the function that makes it durable. */
+  readonly syncContent?: { readonly file: FileNode; readonly end: EndSync } | undefined;
 }
 
 /** The errno with which the tree refuses a change. */
@@ -260,9 +260,9 @@ export class FileTree {
     };
   }
 
-  #beginWriteBack(file: FileNode): EndSync {
+  #beginWriteBack(file: FileNode): NameChange["syncContent"] {
     this.#options.beforeWriteBack?.(file);
-    return file.content.beginSync();
+    return { file, end: file.content.beginSync() };
   }
 
   #freeIfUnused(node: TreeNode): void {
@@ -388,6 +388,24 @@ export class FileTree {
     for (const node of nodesBelow(this.root)) if (node.type === "file") node.content.beginSync()();
   }
 
+  /** Returns a tree on which a power loss has the same effect as on this one. It serves for nothing else but reading. */
+  copy(): FileTree {
+    const { kind, version, nowMs } = this.#options;
+    const copy = new FileTree({ kind, version, nowMs, nextInode: () => this.root.inode });
+    const nodes = new NodeCopies({ from: this.root, to: copy.root }, copy.#journal);
+    copy.#unsyncedNames = this.#unsyncedNames.map(({ time, names, syncContent }) => {
+      // The write-back covers what the file had just before this change.
+      copy.#journal.now = time - 1;
+      return {
+        time,
+        names: names.map(({ node, ...place }) => ({ ...nodes.placeOf(place), ...(node && { node: nodes.of(node) }) })),
+        syncContent: syncContent && copy.#beginWriteBack(nodes.of(syncContent.file)),
+      };
+    });
+    Object.assign(copy.#journal, this.#journal);
+    return copy;
+  }
+
   /** Undoes unsynced changes, as far as the file system allows it. @param kind absent: a random one */
   losePower(random: LossRandom, kind = this.#someLossKind(random)): PowerLoss {
     const hasJournal = this.#options.kind === "ext4";
@@ -439,6 +457,36 @@ export class FileTree {
   }
 }
 
+/** Copies each node once, also if it has several names or only a durable one. */
+class NodeCopies {
+  readonly #copies = new Map<TreeNode, TreeNode>();
+  readonly #journal: Journal;
+
+  constructor(roots: { readonly from: DirectoryNode; readonly to: DirectoryNode }, journal: Journal) {
+    this.#journal = journal;
+    this.#fill(roots.from, roots.to);
+  }
+
+  of<Node extends TreeNode>(node: Node): Node;
+  of(node: TreeNode): TreeNode {
+    return this.#copies.get(node) ?? this.#fill(node, { ...node });
+  }
+
+  placeOf({ directory, name }: Place): Place {
+    return { directory: this.of(directory), name };
+  }
+
+  #fill(node: TreeNode, copy: TreeNode): TreeNode {
+    this.#copies.set(node, copy);
+    if (node.place !== undefined) copy.place = this.placeOf(node.place);
+    if (copy.type === "file") copy.content = copy.content.copy(this.#journal);
+    if (node.type !== "directory" || copy.type !== "directory") return copy;
+    for (const which of ["entries", "durableEntries"] as const)
+      copy[which] = new Map(Array.from(node[which], ([name, child]) => [name, this.of(child)]));
+    return copy;
+  }
+}
+
 /** The path of a node below the root of its tree, for example /member/wal/0.tmp. */
 export function pathOf({ place }: { readonly place?: Place }): string {
   return place === undefined ? "" : `${pathOf(place.directory)}/${place.name}`;
@@ -450,7 +498,7 @@ const isWithin = (directory: DirectoryNode, node: TreeNode): boolean =>
   directory === node || (directory.place !== undefined && isWithin(directory.place.directory, node));
 
 function makeDurable(change: NameChange): void {
-  change.syncContent?.();
+  change.syncContent?.end();
   applyNames(change, "durableEntries");
 }
 

@@ -2,20 +2,12 @@
  * The kinds of power loss, which writes each kind tries to keep, and the report of what was lost. The rules of the file
  * system have the last word; README.md lists them.
  */
+
 import { assert, type Random, unreachable } from "../../core/index.ts";
+import { type LossKind, lossKinds } from "../plan/hazards.ts";
 import { pageBytes, sectorBytes } from "./pages.ts";
 
-/**
- * What a power loss takes of the unsynced changes. Only the last two kinds use random numbers.
- *
- * - "all": everything.
- * - "data": all writes. The changes of names, and the sizes that a call has set, stay.
- * - "allButLast": the same, but the last write of each file stays. It shows a missing sync before a commit record.
- * - "tail": the changes of names after a random point, and the writes of each file after another.
- * - "pages": the changes of names after a random point, and any pages or sectors.
- */
-export const lossKinds = ["all", "data", "allButLast", "tail", "pages"] as const;
-export type LossKind = (typeof lossKinds)[number];
+export { type LossKind, lossKinds };
 
 /** The random numbers of a power loss. */
 export type LossRandom = Pick<Random, "below">;

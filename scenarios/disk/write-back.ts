@@ -78,7 +78,7 @@ const noPages: Range = { start: 0, end: 0 };
 
 /** Writes pages back in any order, as Linux does. */
 export class PageWriteBack implements WriteBack {
-  readonly durable = new Pages();
+  readonly durable: Pages;
   failures = 0;
   readonly #fileSystem: FileSystemKind;
   readonly #journal: Journal;
@@ -87,9 +87,19 @@ export class PageWriteBack implements WriteBack {
   /** The offsets of the pages whose newest version a failed sync has dropped. */
   readonly #dropped = new Set<number>();
 
-  constructor(fileSystem: FileSystemKind, journal: Journal) {
+  constructor(fileSystem: FileSystemKind, journal: Journal, durable = new Pages()) {
+    this.durable = durable;
     this.#fileSystem = fileSystem;
     this.#journal = journal;
+  }
+
+  /** @param journal that of the copy's tree */
+  copy(journal: Journal): PageWriteBack {
+    const copy = new PageWriteBack(this.#fileSystem, journal, new Pages(this.durable));
+    copy.failures = this.failures;
+    copy.#unsynced = [...this.#unsynced];
+    for (const start of this.#dropped) copy.#dropped.add(start);
+    return copy;
   }
 
   get layoutTimes(): readonly number[] {

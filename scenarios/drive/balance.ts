@@ -7,7 +7,7 @@ import type { CheckResult } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { PlannedFault } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
-import { nodeChecks } from "./checks/table.ts";
+import { nodeChecksOf } from "./checks/table.ts";
 
 /** What a run has done with its plan. */
 export interface Accounts {
@@ -25,7 +25,7 @@ export function assertBalance({ plan, checks, untested, openFaults, running }: A
   const isAccounted = (name: string): boolean => [...checks, ...untested].some((each) => each.name === name);
   const wanted = [
     ...plan.checks,
-    ...nodeChecks.map(({ name }) => name),
+    ...nodeChecksOf(plan).map(({ name }) => name),
     ...(plan.requires ?? []),
     ...(plan.meant === undefined ? [] : [plan.meant.violated]),
     ...(plan.meets === undefined ? [] : ["situations"]),

@@ -34,6 +34,8 @@ export interface EndedProcess extends Pick<Exit, "status" | "isChild" | "isTool"
   /** Its exit code says that it has met a bug. Only Faultline's member tells that from a failed disk. */
   readonly reportsBug?: boolean;
   readonly isRemoved?: boolean;
+  /** It is a service of a Procfile, which is started again whenever it ends. */
+  readonly isSupervised?: boolean;
   readonly hasFailpoints?: boolean;
   /** The check `leaks` has just let its clock skip an hour or more. */
   readonly hasSkippedTime?: boolean;
@@ -56,6 +58,8 @@ type Excuse =
   /** An operator has removed it from its cluster, or has wiped its disk. */
   | "removal"
   | "failpoint"
+  /** A service has given up, for example after it lost a connection, and is started again. */
+  | "supervised"
   | "disk"
   | "damage"
   /** Its watchdog takes the skipped time for a stall. */
@@ -99,6 +103,10 @@ function isFailedTool({ isTool, status, log }: EndedProcess): boolean {
   return exception !== undefined && (exception.kind === "error" || isBrokenConnection(exception));
 }
 
+/** An exit code or an uncaught error, but no abort, and no panic that is not about a connection. */
+const hasGivenUp = (ended: EndedProcess): boolean =>
+  !showsBug(ended.status, ended.log) || isFailedTool({ ...ended, isTool: true });
+
 export function reasonOfExit(ended: EndedProcess): ExitReason {
   const { status, log, wasAsked = false, stopMs } = ended;
   if (ended.isChild === true && (isSentByOthers(status) || !showsBug(status, log) || isFailedTool(ended)))
@@ -113,6 +121,7 @@ export function reasonOfExit(ended: EndedProcess): ExitReason {
   if (ranMs <= (stopMs ?? (ended.isDiskRepaired ? exitTakesMsMax : stopsWithinMs))) return "disk";
   // A server may find the damage at its start, or whenever it first reads that place. No repair ends this fault.
   if (ended.isDamaged === true && !isSuccess(status)) return "damage";
+  if (ended.isSupervised === true && hasGivenUp(ended)) return "supervised";
   if (ended.hasSkippedTime === true) return "skippedTime";
   if (ended.hasJoined === true && prematureJoin.test(crashReasonIn(log) ?? "")) return "prematureJoin";
   if (wasAsked) return ended.reportsBug === true || showsBug(status, log) ? "crash" : "errorAtStop";

@@ -21,6 +21,7 @@ import { type CheckpointWorld, problemAtCheckpoint } from "./checkpoint.ts";
 import { takesWrite } from "./checks/audited.ts";
 import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
+import { nodeChecksOf } from "./checks/table.ts";
 import type { NodeEvent } from "./events.ts";
 import { statusText } from "./exit.ts";
 import { type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
@@ -190,7 +191,10 @@ export class Run {
     const beside = this.#server.besideLoad?.(this.makeFault, 0);
     this.#beside = beside;
     if (plan.clients.some(({ followsLog }) => followsLog)) this.#followLogs();
-    const outcome = yield* this.#drive({ plan: { ...plan, faults }, recorder: this.recorder, nowMs }, beside);
+    const { ownLoad } = this.#server;
+    const outcome = yield* ownLoad
+      ? this.#driveOwn(ownLoad.drive(this, faults))
+      : this.#drive({ plan: { ...plan, faults }, recorder: this.recorder, nowMs }, beside);
     this.#machines?.recordIdleFaults?.();
     const isDurable = this.plan.checks.includes("durable");
     this.#faultChecks = this.log.conclude({ history: this.recorder.history, signs: yield* signs(), isDurable });
@@ -228,6 +232,7 @@ export class Run {
     const ofNodes = this.#checks.results(this.#end);
     const all = [
       ...found.ofHistory.filter(this.#checks.isWanted),
+      ...(this.#server.ownLoad?.checks() ?? []),
       ...ofNodes.checks,
       ...(this.#beside?.checks() ?? []),
       ...(isComplete ? this.#faultChecks : []),
@@ -237,7 +242,9 @@ export class Run {
     ].map(this.#withRemedies);
     const explained = logs?.explainHalts(all, found.blockedIn) ?? all;
     const checks = found.revise?.(explained) ?? explained;
-    const untested = [this.#server, ofNodes, this.#beside, found].flatMap((each) => each?.untested ?? []);
+    const untested = [this.#server, this.#server.ownLoad, ofNodes, this.#beside, found].flatMap(
+      (each) => each?.untested ?? [],
+    );
     if (this.#droppedRounds !== undefined) untested.push(this.#droppedRounds);
     const leftOut = [...(plan.leftOut ?? []), ...(isComplete ? [] : checksCutOff(plan, checks))];
     const verdict = verdictOfRun({
@@ -252,6 +259,13 @@ export class Run {
       ...(this.#server.baseline && { baseline: this.#server.baseline }),
       operations: history.filter(({ type }) => type === "call").length,
     };
+  }
+
+  #driveOwn(load: Work): Work<PlanOutcome> {
+    return waitFor((ended) => {
+      this.#world.launch(load, () => ended({ missing: [], interrupted: false }));
+      this.#interruption.listen(() => ended({ missing: [], interrupted: true }));
+    });
   }
 
   #drive(load: Pick<PlanWorld, "plan" | "recorder" | "nowMs">, beside: BesideLoad | undefined): Work<PlanOutcome> {
@@ -347,7 +361,7 @@ export class Run {
       outcomes: () => this.log.outcomes,
       isDamaged: (name: string) => this.table?.isDamaged(name) === true,
     };
-    return new RunChecks(run, { offers, audits, exceptions });
+    return new RunChecks(run, { offers, audits, exceptions, rows: nodeChecksOf(this.plan) });
   }
 
   get #end(): RunEnd {

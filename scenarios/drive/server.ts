@@ -5,11 +5,12 @@
 import type { CheckResult, Violation } from "../check/verdict.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
-import type { Fault } from "../plan/faults.ts";
+import type { Fault, PlannedFault } from "../plan/faults.ts";
 import type { Baseline, Plan, PlannedOperation } from "../plan/plan.ts";
 import type { FinalReads } from "../session/final.ts";
 import type { AuditedServer } from "./checks/audited.ts";
 import type { MemberClient } from "./clients/member-client.ts";
+import type { FaultLog } from "./fault-log.ts";
 import type { Machines } from "./machines.ts";
 import type { Work } from "./work.ts";
 
@@ -32,6 +33,8 @@ export interface Server {
   readonly exceptions?: readonly Untested[] | undefined;
   /** Absent: a plan's audits leave it alone. */
   readonly audited?: AuditedServer | undefined;
+  /** Takes the place of the plan's clients, its healing and the final reads. */
+  readonly ownLoad?: OwnLoad;
   /** One for each called node, in their order. */
   clientsOf(user: string | undefined): readonly MemberClient[];
   /** Whether each node serves that runs. */
@@ -48,6 +51,19 @@ export interface Server {
   study?(plan: Plan, machines: Machines): Work;
   /** What it has learned in this run. */
   readonly baseline?: Baseline | undefined;
+}
+
+/** What an `OwnLoad` gets of its run. */
+export interface DrivenRun {
+  readonly makeFault: MakeFault;
+  readonly record: (event: HistoryEvent) => void;
+  readonly log: Pick<FaultLog, "skip" | "drop">;
+}
+
+/** Programs that make their own calls, and check the results themselves. */
+export interface OwnLoad extends Pick<BesideLoad, "checks" | "untested"> {
+  /** It must make, skip or drop each of the faults. */
+  drive(run: DrivenRun, faults: readonly PlannedFault[]): Work;
 }
 
 /** Calls that the history does not record, and their checks. */

@@ -25,6 +25,7 @@ import { checkNames } from "./checks.ts";
 import { plannedExercises } from "./exercises.ts";
 import { driftPpm, linkParameters, milliseconds, signedMs } from "./fault-fields.ts";
 import { faultShape } from "./faults.ts";
+import { plannedCommands } from "./folder-plan.ts";
 import { fileSystemKinds, hazardNames } from "./hazards.ts";
 import { newestMachine } from "./machine-version.ts";
 import { auditNames, leftOutKinds, planFormat, planVersion } from "./plan.ts";
@@ -215,6 +216,8 @@ const watch = objectOf(
   },
 );
 
+const native = objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name });
+
 /** The whole plan. References between its parts are checked in plan-format.ts. */
 export const planShape = objectOf(
   {
@@ -239,10 +242,7 @@ export const planShape = objectOf(
     contenders: objectOf({ service: oneOfTexts(["lock", "election"]), clients: wholeNumber({ min: 1, max: 1_000 }) }),
     exercises: plannedExercises,
     builds: listOf(
-      objectOf(
-        { source: name, version: name, hash: name, members: listOf(name) },
-        { command: name, native: objectOf({ files: listOf(objectOf({ name, hash: name })), processor: name }) },
-      ),
+      objectOf({ source: name, version: name, hash: name, members: listOf(name) }, { command: name, native }),
     ),
     store: objectOf(
       { target: name, hash: name },
@@ -269,6 +269,8 @@ export const planShape = objectOf(
         ),
       },
     ),
+    folder: objectOf({ target: name, hash: name }, { native }),
+    commands: plannedCommands,
     digest: name,
     projectFiles: listOf(objectOf({ name, hash: name })),
     machine: wholeNumber({ min: 1, max: newestMachine }),

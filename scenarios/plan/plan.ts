@@ -13,6 +13,7 @@ import type {
 import { isOffered, storeWorkloads, workloadOf } from "../workload/index.ts";
 import type { PlannedExercises } from "./exercises.ts";
 import type { LinkParameters, PlannedFault } from "./faults.ts";
+import type { PlannedCommands } from "./folder-plan.ts";
 import type { FileSystemKind, Hazard } from "./hazards.ts";
 import type { MachineVersion } from "./machine-version.ts";
 import type { Situation } from "./situations.ts";
@@ -172,6 +173,15 @@ export interface PlannedStore {
   readonly baseline?: Baseline;
 }
 
+/** The folder of test commands on which a plan runs. */
+export interface PlannedFolder {
+  /** As for `--target`, with its settings. */
+  readonly target: string;
+  readonly hash: string;
+  /** Absent in a drill. */
+  readonly native?: NativePrograms;
+}
+
 /** What the run without faults has learned about a store, where its file is silent. */
 export interface Baseline {
   /** They take the place of the defaults, which the store has missed. */
@@ -237,6 +247,9 @@ export interface Plan extends RecordedRun {
   readonly builds?: readonly PlannedBuild[];
   /** Describes the programs of `builds`. Absent: they are etcd. A drill takes it as its default target. */
   readonly store?: PlannedStore;
+  /** Takes the place of `store`. The plan then has `commands` in place of clients. */
+  readonly folder?: PlannedFolder;
+  readonly commands?: PlannedCommands;
   /** The values that a search has chosen for settings of the store file. Absent: the defaults. */
   readonly settings?: { readonly [name: string]: string };
   /** The version of the simulated machines. Read it with `machineVersionOf`. */

@@ -4,15 +4,19 @@
 
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
+import { namesFolder } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
+import { readTestFolder } from "../../reports/files/test-folder.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { machineVersionOf, newestMachine } from "../../scenarios/plan/machine-version.ts";
 import type { Plan, PlannedStore } from "../../scenarios/plan/plan.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { cachedPathOf } from "../guest/compile/cache.ts";
 import { BuildError, RemovedFromCache } from "../guest/compile/go/build-error.ts";
+import { whyNoNativeGuests } from "../guest/native/support.ts";
 import { programOf } from "../guest/servers/etcd/etcd-program.ts";
+import { targetOfFolder } from "../guest/servers/folder/subject.ts";
 import { subjectOf } from "../guest/subject-of.ts";
 import { afterTrial, type GuestPlan, type GuestTarget, isGuestPlan, nativeOf } from "../guest/world/target.ts";
 import { buildEtcds, buildsOfTarget, etcdSourcesOf } from "./etcd-builds.ts";
@@ -23,10 +27,11 @@ import { storeTargetOf } from "./store-target.ts";
 
 /** False for Faultline's own core. @throws UsageError */
 export const namesGuest = (target = "faultline"): boolean =>
-  namesStore(target) || nativeMembers.has(target) || etcdSourcesOf(target).length > 0;
+  namesFolder(target) || namesStore(target) || nativeMembers.has(target) || etcdSourcesOf(target).length > 0;
 
 /** Returns undefined for Faultline's own core. @throws UsageError */
 export async function guestOfTarget(target = "faultline", kind?: GuestKind): Promise<GuestTarget | undefined> {
+  if (namesFolder(target)) return folderTargetOf(target, kind);
   if (namesStore(target)) return storeTargetOf(target, kind);
   const nativeBuild = nativeMembers.get(target);
   if (nativeBuild !== undefined && kind !== "wasm") return { builds: [nativeBuild()] };
@@ -36,6 +41,13 @@ export async function guestOfTarget(target = "faultline", kind?: GuestKind): Pro
   }
   const builds = await buildsOfTarget(target);
   return builds && { builds };
+}
+
+function folderTargetOf(target: string, kind?: GuestKind): GuestTarget {
+  const folder = readTestFolder(target);
+  const lack = kind === "wasm" ? "--guest wasm is given; leave it out" : whyNoNativeGuests();
+  if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
+  return targetOfFolder(folder);
 }
 
 /**
@@ -50,7 +62,11 @@ export async function withPresentBuilds(plan: AnyPlan, target?: string): Promise
     if (!namesGuest(target)) return plan;
     throw new UsageError(`--target ${target} needs the plan of a cluster, not one of the scope ${plan.scope}`);
   }
-  const { builds: _builds, store: _store, ...bare } = plan;
+  if (plan.folder !== undefined && !namesFolder(target))
+    throw new UsageError(
+      `--target ${target} is no folder, but the plan runs the commands of ${plan.folder.target}: give that folder`,
+    );
+  const { builds: _builds, store: _store, folder: _folder, ...bare } = plan;
   const guest =
     plan.store !== undefined && namesStore(target)
       ? await storeTargetOf(target, plan.store.native && "native", machineVersionOf(plan))
@@ -89,6 +105,7 @@ export function withRecordedBuilds(plan: AnyPlan): AnyPlan {
 
 /** Tells if a build differs, because the run then differs too. @throws UsageError */
 async function withOwnTarget(plan: GuestPlan): Promise<GuestPlan> {
+  if (plan.folder !== undefined) return { ...subjectOf(folderTargetOf(plan.folder.target)).adopt(plan), builds: [] };
   if (plan.store !== undefined) return asItRan(plan, await withOwnStore(plan, plan.store));
   if (nativeOf(plan) !== undefined) return withOwnMembers(plan);
   const sources = plan.builds.map(({ source }) => source);

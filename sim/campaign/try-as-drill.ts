@@ -40,7 +40,7 @@ export interface DrillOrder {
 /** Returns undefined unless a drill is wanted, and the directory has a shrunk run of a Go server. */
 export async function tryAsDrill(order: DrillOrder): Promise<DrillTrial | undefined> {
   const failed = order.attemptsMax === 0 || order.signal.aborted ? undefined : readShrunk(order.path);
-  if (failed === undefined || !isGuestPlan(failed.plan)) return undefined;
+  if (failed === undefined || !isGuestPlan(failed.plan) || failed.plan.folder !== undefined) return undefined;
   const { plan } = failed;
   if (plan.store === undefined && plan.builds.filter(({ members }) => members.length > 0).length > 1) {
     return { problem: "a drill starts all members with one release" };

@@ -9,6 +9,7 @@ import { repeatLine } from "../../reports/explain/repeat-line.ts";
 import { builtInScenario } from "../../reports/files/scenario-file/built-in.ts";
 import type { CompiledScenario } from "../../reports/files/scenario-file/compile.ts";
 import { planOfFile, verifiedPlanOfFile } from "../../reports/files/scenario-file/load.ts";
+import type { Inquiry, Survey } from "../../scenarios/folder/search/points.ts";
 import { faultCountsOf } from "../../scenarios/history/figures.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -38,6 +39,8 @@ export interface RunTask extends ScenarioRecipe {
   readonly isExplained?: true;
   /** With `guest`: see {@link RunMode}. */
   readonly untilMs?: number | undefined;
+  /** With a folder: what its search wants to know of the run. */
+  readonly inquiry?: Inquiry | undefined;
   /** With `guest`: replaces that part of the mode. */
   readonly verify?: boolean;
   /** Return plan and history even when all checks hold. */
@@ -58,6 +61,7 @@ export interface TaskOutcome {
   readonly feedback?: {
     /** The assertions Sometimes and Reachable that it has met. */
     readonly points: readonly string[];
+    readonly survey?: Survey | undefined;
   };
 }
 /** A mistake in a scenario file is a value, because an error loses its class between threads. */
@@ -103,7 +107,11 @@ async function runGuestTask(task: RunTask, { planOf, searched }: GuestSubject, m
   const reached = { points: [], moments: [] };
   if (task.isExplained) return { result: await guestScope.explain(plan), reached };
   const { untilMs, verify = mode.verify } = task;
-  const { result, reached: feedback } = await runOnGuests(plan, { ...mode, untilMs, verify, isAttempt: true });
+  const { result, reached: feedback } = await runOnGuests(
+    plan,
+    { ...mode, untilMs, verify, isAttempt: true },
+    task.inquiry,
+  );
   return { result: resultToSend(task, mode, result), reached, feedback };
 }
 
@@ -181,7 +189,7 @@ function planOfTask(task: RunTask, { verify }: RunMode): object {
 function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "varied"> {
   const { scope, scenario, file, seed, variations, guest } = task;
   if (variations.length > 0) return { varied: true };
-  const builtIn = scopes[scope].isSmall ? ["--scope", scope] : [scenario];
+  const builtIn = scopes[scope].isSmall ? ["--scope", scope] : guest?.folder ? [] : [scenario];
   const source = file === undefined ? builtIn : ["--from", file.path];
   const subject = guest && subjectOf(guest);
   const target = subject === undefined ? [] : ["--target", subject.name];
@@ -190,5 +198,7 @@ function originOf(task: RunTask, mode: RunMode): Pick<RunResult, "repeat" | "var
     ["sim", ...source, "--seed", String(seed), ...target, ...flagsOfMode(mode)],
     subject?.selection,
   );
+  // All points of a folder have one seed, so only the plan repeats a single run.
+  if (guest?.folder !== undefined) return { repeat, varied: true };
   return repeat === repeatLine({ scenario, seed, world: "sim", target: "faultline" }) ? {} : { repeat };
 }

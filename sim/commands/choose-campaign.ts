@@ -6,7 +6,7 @@ import { join, resolve } from "node:path";
 import { budgetOf, noBudget } from "../../reports/campaign/budget.ts";
 import type { ShrinkLimits } from "../../reports/campaign/shrinking.ts";
 import type { Search } from "../../reports/campaign/world.ts";
-import { defaultOut, refuseKeepGoing } from "../../reports/cli/flags.ts";
+import { defaultOut, namesFolder, refuseKeepGoing } from "../../reports/cli/flags.ts";
 import {
   type ChosenRun,
   chooseRuns,
@@ -87,6 +87,7 @@ export interface Campaign {
   readonly seeds: { readonly scope: ScopeName; readonly count: number; readonly batches: Iterable<readonly RunTask[]> };
   /** Of the whole campaign, which may have other shards. */
   readonly firstSeed: number;
+  readonly lastSeed: number;
   readonly search: ChosenSearch | undefined;
   readonly mode: RunMode;
   readonly jobs: number;
@@ -161,6 +162,7 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
     guest,
     seeds,
     firstSeed: "seed" in range ? range.seed : range.from,
+    lastSeed: "seed" in range ? range.seed : range.to,
     search,
     mode: { verify: flags.verify === true, invariants: flags.withoutInvariants !== true },
     jobs,
@@ -183,6 +185,8 @@ export async function chooseCampaign(names: readonly string[], flags: CampaignFl
 function checkCombination(scenarios: readonly string[], flags: CampaignFlags): void {
   const { scope = scenarioScope } = flags;
   if (searchBudgetOf(flags) === undefined) refuseKeepGoing(flags);
+  if (isOfFolder(flags) && scenarios.length > 0)
+    throw new UsageError(`a folder of commands has no scenarios: leave ${scenarios.join(" ")} out`);
   if (scopes[scope].isSmall && scenarios.length > 0) {
     throw new UsageError(`--scope ${scope} has no scenarios: leave ${scenarios.join(" ")} out`);
   }
@@ -191,7 +195,7 @@ function checkCombination(scenarios: readonly string[], flags: CampaignFlags): v
   }
   const ofCore = scopes[scope].isSmall
     ? `--scope ${scope}`
-    : flags.points && !namesStore(flags.target ?? "")
+    : flags.points && !isOfFolder(flags) && !namesStore(flags.target ?? "")
       ? "--points"
       : undefined;
   if (ofCore !== undefined && isGuestTarget(flags)) {
@@ -222,11 +226,17 @@ export function shrinkLimitsOf(
   return { cause, totalMs: budgetOf({ seconds, runs })?.ms ?? knownShrinkSDefault * 1_000, drills: drills ?? 0 };
 }
 
-const searchBudgetOf = (flags: CampaignFlags) => budgetOf({ seconds: flags.searchS, runs: flags.searchRuns });
+const isOfFolder = ({ target }: CampaignFlags): boolean => target !== undefined && namesFolder(target);
+
+/** The search of a folder needs no limit, because it ends after its last point. */
+const searchBudgetOf = (flags: CampaignFlags) =>
+  budgetOf({ seconds: flags.searchS, runs: flags.searchRuns }) ??
+  (isOfFolder(flags) ? { ms: Infinity, runs: Infinity } : undefined);
 
 function chooseSeeds(selection: Selection, flags: CampaignFlags): Campaign["seeds"] {
   const { scope = scenarioScope } = flags;
-  if (searchBudgetOf(flags) !== undefined && flags.seeds === undefined) return { scope, count: 0, batches: [] };
+  if (searchBudgetOf(flags) !== undefined && (flags.seeds === undefined || isOfFolder(flags)))
+    return { scope, count: 0, batches: [] };
   if (!scopes[scope].isSmall) {
     const tasks = clusterTasks(selection, flags);
     const batches = selection.scopes.length > 1 ? mixedBatches(tasks) : clusterBatches(tasks);
@@ -291,6 +301,7 @@ function configOf({ scenarios, files, guest }: Selection, flags: CampaignFlags):
       ({ command = "etcd", version, hash }) => `--target ${command}@${version} (build ${hash})`,
     ),
     ...(guest?.store === undefined ? [] : [`(store file ${guest.store.hash})`]),
+    ...(guest?.folder === undefined ? [] : [`(folder ${guest.folder.hash})`]),
     ...(native === undefined ? [] : [`--guest native (programs ${nativeHashOf(native)})`]),
     `--seeds ${flags.seeds === undefined ? (flags.seed ?? 1) : rangeText(rangeFrom(flags.seed, flags.seeds))}`,
     ...(flags.scope === undefined ? [] : [`--scope ${flags.scope}`]),

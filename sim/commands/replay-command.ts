@@ -63,7 +63,10 @@ export function run(argv: readonly string[]): Promise<number> {
     .option("--goroutines <member>", "with --until-ms: also print the stacks of this Go process")
     .option("--debug <member>", "with --until-ms: write core files of this native node, for gdb or Delve")
     .option("--attach", "with --debug: keep the stopped processes themselves for the debugger, until Ctrl-C")
-    .option("--files <dir>", "with --until-ms: write the files of each node to this new directory")
+    .option(
+      "--files <dir>",
+      "write the files of each node to this new directory: at --until-ms, or for a folder after its last fault",
+    )
     .addOption(flag("--build"))
     .addOption(targetFlag(simulatedTargets, "(default: those of the plan)"))
     .option("--trace", "print every event instead of a report")
@@ -93,7 +96,7 @@ async function replay(path: string, flags: Flags): Promise<number> {
     throw new UsageError(`${path} has steps and no times: use --trace instead of --until-ms`);
   }
   process.stderr.write(`${worldLineOf(plan)}\n`);
-  if (trace || untilMs !== undefined) {
+  if (trace || (untilMs ?? files) !== undefined) {
     const onDisks = (roots: ReadonlyMap<string, DirectoryNode>): void => {
       if (files !== undefined) writeMemberFiles(files, roots);
     };
@@ -166,7 +169,7 @@ function untilInterrupted(): Promise<void> {
 function requireFiles(plan: AnyPlan, directory: string, untilMs: number | undefined): void {
   if (!isGuestPlan(plan))
     throw new UsageError("--files needs the plan of a store file or a stock etcd: add --target etcd@RELEASE");
-  if (untilMs === undefined) throw new UsageError("--files needs a time: add --until-ms");
+  if (untilMs === undefined && plan.folder === undefined) throw new UsageError("--files needs a time: add --until-ms");
   requireNewDirectory(directory);
 }
 

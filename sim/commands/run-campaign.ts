@@ -3,7 +3,7 @@
  */
 
 import { join } from "node:path";
-import { budgetText } from "../../reports/campaign/budget.ts";
+import { type Budget, budgetText } from "../../reports/campaign/budget.ts";
 import { runCampaign } from "../../reports/campaign/campaign.ts";
 import { trialStages, type WarnedTrial } from "../../reports/campaign/trial.ts";
 import type { RunSink, Stage } from "../../reports/campaign/world.ts";
@@ -15,9 +15,11 @@ import type { ScopeName } from "../../scenarios/plan/step-plan.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { CoverageCounter } from "../campaign/coverage-counter.ts";
 import { FailureExchange } from "../campaign/failure-exchange.ts";
+import { PointSearch } from "../campaign/point-search.ts";
 import { type FinishedTask, Pool } from "../campaign/pool.ts";
 import { arePointsRecorded } from "../campaign/search/points.ts";
 import { subjectOf } from "../guest/subject-of.ts";
+import type { GuestTarget } from "../guest/world/target.ts";
 import { scopes } from "../scopes.ts";
 import { searchOf } from "./campaign-search.ts";
 import type { Campaign, ChosenSearch } from "./choose-campaign.ts";
@@ -38,6 +40,7 @@ class Simulation {
   readonly #counter: CoverageCounter;
   readonly #world: SimulatedWorld;
   readonly #pool: Pool;
+  #points: PointSearch | undefined;
 
   constructor(campaign: Campaign, signal: AbortSignal) {
     const { seeds, scenarios, mode, jobs, known, guest, shrinking, out = defaultOut } = campaign;
@@ -58,7 +61,7 @@ class Simulation {
   async run(): Promise<number> {
     const { search, guest, firstSeed, excuse, accepted, seeds, shrinking, out, shard, json } = this.#campaign;
     const causes = openKnownFailures({ excuse, accepted });
-    const length = search === undefined ? "" : `, a search of ${budgetText(search.budget)}`;
+    const length = search === undefined ? "" : `, a search of ${budgetText(search.budget) || "all points"}`;
     process.stderr.write(`${worldLine(guest)}, from seed ${firstSeed}${length}\n`);
     const world = this.#world;
     try {
@@ -74,7 +77,7 @@ class Simulation {
       ];
       return await runCampaign({
         ...{ stages, shrinking, out, shard, json, causes, known: this.#known, text: "stderr", signal: this.#signal },
-        coverage: () => this.#counter.coverage,
+        coverage: () => ({ ...this.#counter.coverage, ...(this.#points && { tried: this.#points.tried }) }),
         view: () => this.#linesOfPoints(),
       });
     } finally {
@@ -121,12 +124,31 @@ class Simulation {
   }
 
   async #search(sink: RunSink, options: ChosenSearch): Promise<void> {
+    const { guest } = this.#campaign;
+    if (guest?.folder !== undefined) return this.#searchPoints(sink, guest, options.budget);
     const search = searchOf(options, this.#campaign);
     for await (const finished of this.#pool.run(search.batches, sink.isOver)) {
       search.learn?.(finished);
       if ((await this.#add(finished, sink)) && !options.keepsGoing) break;
     }
     search.save?.();
+  }
+
+  async #searchPoints(sink: RunSink, guest: GuestTarget, budget: Budget): Promise<void> {
+    const { firstSeed, lastSeed, shard = { index: 1, count: 1 }, mode } = this.#campaign;
+    this.#points = new PointSearch({
+      guest,
+      pool: this.#pool,
+      seeds: { from: firstSeed, to: lastSeed },
+      shard,
+      hasBudget: Number.isFinite(Math.min(budget.ms, budget.runs)),
+      takesShortCuts: !mode.verify,
+    });
+    let runs = 0;
+    for await (const finished of this.#points.runs()) {
+      await this.#add(finished, sink);
+      if (++runs >= budget.runs || sink.isOver()) return;
+    }
   }
 
   /** @returns whether the run has a new violation */

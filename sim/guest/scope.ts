@@ -7,6 +7,8 @@ import { leaks } from "../../scenarios/drive/checks/table.ts";
 import { focusedOn } from "../../scenarios/findings/causes.ts";
 import { verdictOfRun } from "../../scenarios/findings/run-verdict.ts";
 import { sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
+import { shrinkFolderPlan, sizeOfFolderPlan } from "../../scenarios/folder/search/plans.ts";
+import type { Inquiry } from "../../scenarios/folder/search/points.ts";
 import { beliefsText, roleText } from "../../scenarios/history/beliefs.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { Overrun, RunResult, Trace } from "../../scenarios/run.ts";
@@ -26,20 +28,25 @@ import type { GuestWorld, WorldOptions } from "./world/world.ts";
 export const guestScope = {
   isSmall: false,
   run: async (plan: Plan, mode?: RunMode): Promise<RunResult> => (await runOnGuests(plan, mode)).result,
-  sizeOf,
-  shrink: shrinkOnGuests,
+  sizeOf: (plan: Plan) => (plan.commands ? sizeOfFolderPlan(plan) : sizeOf(plan)),
+  shrink: (smallest, failedRun) =>
+    smallest.plan.commands ? shrinkFolderPlan(smallest) : shrinkOnGuests(smallest, failedRun),
   explain,
   trace: traceOf,
   focus: focusedOn,
 } satisfies PlanScope<Plan>;
 
 /** @returns also the assertions that the run has met */
-export async function runOnGuests(plan: Plan, { verify, untilMs, isAttempt }: RunMode = defaultMode) {
+export async function runOnGuests(
+  plan: Plan,
+  { verify, untilMs, isAttempt }: RunMode = defaultMode,
+  inquiry?: Inquiry,
+) {
   const repetition = new Repetition();
   const { result, seen: reached } = await checkedRunOf(
     plan,
-    { untilMs, runsOn: !isAttempt, ...(verify && { onEffect: repetition.addFirst }) },
-    (world) => ({ points: world.assertions.met }),
+    { untilMs, inquiry, runsOn: !isAttempt, ...(verify && { onEffect: repetition.addFirst }) },
+    (world) => ({ points: world.assertions.met, survey: inquiry && world.server.survey }),
   );
   if (!verify) return { result, reached };
   await checkedRunOf(plan, { untilMs, onEffect: repetition.addSecond }, () => undefined);
@@ -134,32 +141,30 @@ async function traceOf(
   plan: Plan,
   { untilMs, eventsMax = Infinity, stacksOf, debug, onDisks }: TraceOptions,
 ): Promise<Trace> {
-  return withWorld(
-    plan,
-    { isRecorded: true, untilMs },
-    ({ trace, server: { nodes: members }, obstacle, run, nowMs }) => {
-      onDisks?.(new Map(members.map(({ name, machine }) => [name, machine.disk.tree.root])));
-      const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
-      const events = shown.map(
-        ({ atMs = 0, kind, lane, text }) => `${atMs.toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`,
-      );
-      const state = beliefsText(
-        members.map(({ name, belief, process }) => [name, belief ? roleText(belief) : process ? "running" : "down"]),
-      );
-      const stacks = members
-        .filter(({ name }) => name === stacksOf)
-        .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: stacksOfProcess(process) }));
-      const cores = members
-        .filter(({ name }) => name === debug?.member)
-        .map(({ name, process }) => ({
-          title: `to debug ${name}, run:`,
-          events: debuggersOf(process, debug?.directory),
-        }));
-      const isEarly = obstacle !== undefined || (run.isComplete && untilMs !== undefined);
-      const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
-      return { parts: [{ events: [...events, ...end, state] }, ...stacks, ...cores] };
-    },
-  );
+  return withWorld(plan, { isRecorded: true, untilMs }, ({ trace, server, obstacle, run, nowMs }) => {
+    const members = server.nodes;
+    const damaged = untilMs === undefined ? server.damagedDisks?.() : undefined;
+    onDisks?.(damaged ?? new Map(members.map(({ name, machine }) => [name, machine.disk.tree.root])));
+    const shown = (trace?.events ?? []).filter(({ kind }) => kind !== "send").slice(-eventsMax);
+    const events = shown.map(
+      ({ atMs = 0, kind, lane, text }) => `${atMs.toFixed(3)} ms ${kind === "note" ? `${lane} ` : ""}${text}`,
+    );
+    const state = beliefsText(
+      members.map(({ name, belief, process }) => [name, belief ? roleText(belief) : process ? "running" : "down"]),
+    );
+    const stacks = members
+      .filter(({ name }) => name === stacksOf)
+      .map(({ name, process }) => ({ title: `goroutines of ${name}`, events: stacksOfProcess(process) }));
+    const cores = members
+      .filter(({ name }) => name === debug?.member)
+      .map(({ name, process }) => ({
+        title: `to debug ${name}, run:`,
+        events: debuggersOf(process, debug?.directory),
+      }));
+    const isEarly = obstacle !== undefined || (run.isComplete && untilMs !== undefined);
+    const end = isEarly ? [`the run ends at ${nowMs()} ms: ${obstacle ?? "its plan is complete"}`] : [];
+    return { parts: [{ events: [...events, ...end, state] }, ...stacks, ...cores] };
+  });
 }
 
 /** Returns the commands that debug the node. */

@@ -11,6 +11,8 @@ import { nodeChecks } from "./table.ts";
 
 /** What decides whether a row takes place. */
 export interface Conditions {
+  /** Default: the whole table. */
+  readonly rows?: readonly NodeCheck[];
   readonly offers: Offers;
   /** The audits that the plan requests. */
   readonly audits: readonly string[];
@@ -25,7 +27,9 @@ export class RunChecks {
 
   constructor(run: CheckedRun, conditions: Conditions) {
     this.#exceptions = conditions.exceptions;
-    this.#observers = new Map(nodeChecks.filter(this.isWanted).map((row) => [row, observerOf(row, run, conditions)]));
+    this.#observers = new Map(
+      (conditions.rows ?? nodeChecks).filter(this.isWanted).map((row) => [row, observerOf(row, run, conditions)]),
+    );
   }
 
   /** False for a check that the user has excluded. */

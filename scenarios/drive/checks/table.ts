@@ -2,8 +2,10 @@
  * All checks of a run on real programs, in the simulator and in drills. The run, `except` of store files, the baseline
  * run and `faultline list checks` follow from this table. test/harness/checks/ demands subjects for each row.
  */
+
 import { allChecks } from "../../check/all.ts";
 import type { CheckName } from "../../plan/checks.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { assertions } from "./assertions.ts";
 import { crashes } from "./crashes.ts";
 import { exceptions } from "./exceptions.ts";
@@ -38,6 +40,10 @@ export const nodeChecks: readonly NodeCheck[] = [
   idle,
   leaks,
 ];
+
+/** The other rows need clients of Faultline's own, which the plan of a folder lacks. */
+export const nodeChecksOf = ({ commands }: Pick<Plan, "commands">): readonly NodeCheck[] =>
+  commands === undefined ? nodeChecks : [crashes, assertions, exceptions, shutdowns];
 
 const partsOfHistoryChecks = new Map<string, NonNullable<CheckFacts["parts"]>>([
   [

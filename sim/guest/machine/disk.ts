@@ -18,6 +18,7 @@ import {
   type TreeNode,
 } from "../../../scenarios/disk/file-tree.ts";
 import { pageBytes, pagesAround } from "../../../scenarios/disk/pages.ts";
+import { restoreImage, type TreeImage } from "../../../scenarios/disk/tree-image.ts";
 import type { FileSystemKind, Hazard } from "../../../scenarios/plan/hazards.ts";
 import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";
 import type { Clock } from "./clock.ts";
@@ -44,6 +45,8 @@ export interface DiskOptions {
 export interface Change {
   readonly call: FileCall["call"];
   readonly path: string;
+  /** For a rename: the old path. */
+  readonly from?: string;
   apply(): TreeError | undefined;
   /** Runs instead of `apply` if a fault makes the call fail. */
   readonly fail?: () => void;
@@ -94,7 +97,7 @@ export class Disk {
   /** The kind of guest that runs on the machine sets this. */
   mappings: MappedFiles | undefined;
   underlay: Underlay | undefined;
-  /** Receives each change when it begins. */
+  /** Runs before each change, and before each further part of a call. It may end the process. */
   onChange: ((change: Change) => void) | undefined;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
@@ -123,6 +126,12 @@ export class Disk {
     this.tree.add({ directory: this.tree.root, name: "tmp" }, this.tree.newDirectory(0o1777));
     this.tree.add({ directory: this.tree.root, name: "dev" }, this.tree.newDirectory(0o755));
     this.tree.syncAll();
+  }
+
+  /** Gives a disk that no process has used the files of that image. */
+  restore(image: TreeImage): void {
+    restoreImage(this.tree, image);
+    for (const { inode } of image) this.#inodes = Math.max(this.#inodes, inode);
   }
 
   attach(): void {
@@ -217,19 +226,22 @@ export class Disk {
   /** @param onEnd gets the result, possibly before this returns */
   begin(change: Change, onEnd?: DiskCall["onEnd"]): DiskCall {
     const pending: DiskCall = { result: undefined, expectedEndNs: 0, onEnd };
-    this.onChange?.(change);
+
     this.#carryOut(change, pending);
     return pending;
   }
 
-  #carryOut({ call, path, apply, fail, next }: Change, pending: DiskCall): void {
+  #carryOut(change: Change, pending: DiskCall): void {
+    const { call, path, apply, fail, next } = change;
     const { timeline, faults, name, syncMs } = this.#options;
+    const generation = this.#generation;
+    this.onChange?.(change);
     const made: FileCall = { member: name, call, file: fileKindOf(path) };
     const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
     const isSync = call === "sync" || call === "directorySync";
     const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;
     pending.expectedEndNs = timeline.nowNs + latencyNs + faults.delayMsOf(made) * nsPerMs;
-    const generation = this.#generation;
+
     const pass = (): void => {
       if (generation !== this.#generation) return;
       faults.pass(made, {
@@ -251,7 +263,9 @@ export class Disk {
   }
 
   /** Makes a change for which the guest cannot wait. Returns 0 or an error number. */
-  changeAtOnce({ call, path, apply }: Change): number {
+  changeAtOnce(change: Change): number {
+    const { call, path, apply } = change;
+    this.onChange?.(change);
     const { timeline, faults, name } = this.#options;
     timeline.note(`${call} ${name} ${path}`);
     return this.#resultOf(faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: apply }));

@@ -33,6 +33,8 @@ export interface Launch {
   onProcessExit?(exit: GuestExit): void;
   /** Runs once for each place and outcome of the program's own assertions. Undefined: a process that has some starts. */
   onAssertion?(assertion: Assertion | undefined): void;
+  /** Receives each line that a native process writes to the file of the SDKs. */
+  onSdkLine?(line: string): void;
   /** Runs before each call that sends bytes or changes a file. It may kill the process. */
   onEffect?(): void;
 }

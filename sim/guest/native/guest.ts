@@ -4,6 +4,7 @@
  */
 
 import { isOrderly } from "../../../scenarios/drive/exit.ts";
+import type { Change } from "../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../machine/process.ts";
 import { sigterm } from "../machine/process.ts";
 import { callTable } from "./calls/table.ts";
@@ -32,10 +33,19 @@ export interface Start extends Launch {
 export interface NativeOptions extends Start {
   /** The node ends with the first of their processes that ends. After SIGTERM, it ends with the last one. */
   readonly commands: readonly NativeCommand[];
+  /** Runs before each change of the disk, and before these bytes are sent. It may kill the guest. */
+  onStep?(step: Change | Uint8Array): void;
   /** Receives each system call. */
   onCall?(call: MadeCall): void;
   /** The real CPU time for which a thread may compute without waiting. Default: 10,000. */
   readonly computeMsMax?: number;
+}
+
+/** Learns what a command of `spawn` does. */
+interface SpawnObserver {
+  onOutput(bytes: Uint8Array): void;
+  /** A kill of the whole guest does not call it. */
+  onExit(exit: GuestExit): void;
 }
 
 /** Starts its commands at once. The caller must end it with `kill`, unless it exits. */
@@ -52,6 +62,7 @@ export class NativeGuest implements GuestProcess {
   readonly #unpin = supervisor().pin();
   /** Those that still run. */
   readonly #commands = new Set<Process>();
+  readonly #spawned = new WeakMap<Process, SpawnObserver>();
   /** The first end of a command with an error after SIGTERM. */
   #failure: GuestExit | undefined;
   #isShuttingDown = false;
@@ -80,6 +91,7 @@ export class NativeGuest implements GuestProcess {
     });
     mountSystemFiles(this.kernel);
     machine.disk.attach();
+    machine.disk.onChange = options.onStep && this.#beforeStep;
     const output = new Output((bytes) => machine.timeline.note(`print ${machine.name}`, bytes));
     this.#guarded(() => {
       for (const command of commands) this.#commands.add(startCommand(this.kernel, command, output));
@@ -92,6 +104,22 @@ export class NativeGuest implements GuestProcess {
 
   get refusals(): readonly string[] {
     return this.kernel.refusals.lines;
+  }
+
+  /** Starts a command whose end is not that of the node. `kill` ends it with all its descendants. */
+  spawn(command: NativeCommand, observer: SpawnObserver): { kill(): void } {
+    const { machine, processes } = this.kernel;
+    const output = new Output((bytes) => {
+      machine.timeline.note(`print ${machine.name}`, bytes);
+      observer.onOutput(bytes);
+    });
+    this.#guarded(() => this.#spawned.set(startCommand(this.kernel, command, output), observer));
+    return {
+      kill: () => {
+        for (const process of [...processes.values()])
+          if (this.#spawned.get(process.command) === observer) this.kernel.end(process, signals.kill);
+      },
+    };
   }
 
   pause(): void {
@@ -175,9 +203,16 @@ export class NativeGuest implements GuestProcess {
     }
   }
 
-  readonly #beforeEffect = (): void => {
+  readonly #beforeEffect = (sent?: Uint8Array): void => {
     this.#options.onEffect?.();
     if (this.#hasEnded) throw ended;
+    if (sent !== undefined) this.#beforeStep(sent);
+  };
+
+  /** On a slow disk, the second part of a call begins while no thread runs. */
+  readonly #beforeStep = (step: Change | Uint8Array): void => {
+    this.#options.onStep?.(step);
+    if (this.#hasEnded && this.isRunning) throw ended;
   };
 
   readonly #beforeEnd = (process: Process, status: number): void => {
@@ -200,6 +235,7 @@ export class NativeGuest implements GuestProcess {
     const goesOn = isChild || (this.#isShuttingDown && this.#commands.size > 0);
     const ofNode = goesOn ? undefined : (this.#failure ?? exit);
     if (exit !== ofNode) onProcessExit?.(exit);
+    this.#spawned.get(process)?.onExit(exit);
     if (ofNode === undefined) return;
     this.kill(false);
     onExit(ofNode);

@@ -26,7 +26,7 @@ interface Writer {
   hasPrintedHead?: boolean;
 }
 
-type Reader = Pick<Launch, "onLine" | "onAssertion" | "isLogFile">;
+type Reader = Pick<Launch, "onLine" | "onAssertion" | "onSdkLine" | "isLogFile">;
 
 const standardError = 2;
 const sdkPath = `${sdkDirectory}/${sdkFileName}`;
@@ -95,6 +95,7 @@ export class ProcessLogs {
   }
 
   #report(lines: readonly string[]): void {
+    for (const line of lines) this.#reader.onSdkLine?.(line);
     for (const assertion of lines.flatMap(sdkAssertionsIn)) this.#reader.onAssertion?.(assertion);
   }
 

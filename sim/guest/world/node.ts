@@ -2,7 +2,7 @@
  * One node: a machine, and the Go process on it. A server adds how that process starts, and what its log means.
  */
 
-import { describeLoss } from "../../../scenarios/disk/power-loss.ts";
+import { describeLoss, type LossRandom, type PowerLoss } from "../../../scenarios/disk/power-loss.ts";
 import type { Activity } from "../../../scenarios/drive/checks/audited.ts";
 import type { DataFiles } from "../../../scenarios/drive/disk-damage.ts";
 import { keepLine } from "../../../scenarios/drive/line-streams.ts";
@@ -44,6 +44,8 @@ export abstract class GuestNode {
   isRemoved = false;
   /** The check `leaks` lets its clock skip hours at a time. */
   skipsTime = false;
+  /** Its server starts it again whenever it ends. */
+  isSupervised = false;
   process: GuestProcess | undefined;
   /** Undefined while it is down, or has told no role. */
   belief: Belief | undefined;
@@ -196,7 +198,11 @@ export abstract class GuestNode {
     this.#hasBooted = false;
     this.stage.network.setPower(this.machine.ip, false);
     const random = this.#laterRandom.fork(`power/${this.name}/${++this.#powerLosses}`);
-    return describeLoss(this.machine.disk.tree.losePower(random));
+    return describeLoss(this.losePower(random));
+  }
+
+  protected losePower(random: LossRandom): PowerLoss {
+    return this.machine.disk.tree.losePower(random);
   }
 
   /** Sends SIGTERM to a node that is not down. Returns undefined if it had to be killed after that time. */
@@ -256,6 +262,7 @@ export abstract class GuestNode {
         failedAtMs: this.stage.diskUses.of(this.name).failedAtMs,
         hasJoined: this.planned.joins === true,
         isRemoved: this.isRemoved,
+        isSupervised: this.isSupervised,
         hasSkippedTime: this.skipsTime,
         stopMs: this.#stopMs,
         log,

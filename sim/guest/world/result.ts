@@ -25,6 +25,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
   return {
     ...result,
     ...server.filesRead?.(),
+    ...(server.storyOf && result.verdict === "violated" && { story: server.storyOf(result.history) }),
     world: "sim",
     target,
     tested,

@@ -2,12 +2,15 @@
  * What the simulator needs of a server beyond what a run needs: its nodes, their start, and how a trace reads them.
  */
 
+import type { DirectoryNode } from "../../../scenarios/disk/file-tree.ts";
 import type { Operations, Operator } from "../../../scenarios/drive/machines.ts";
 import type { Origin } from "../../../scenarios/drive/run.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
 import type { Work } from "../../../scenarios/drive/work.ts";
+import type { Survey } from "../../../scenarios/folder/search/points.ts";
+import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
-import type { RunResult } from "../../../scenarios/run.ts";
+import type { RunResult, StoryStep } from "../../../scenarios/run.ts";
 import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import type { GuestNode } from "./node.ts";
 import type { Stage } from "./stage.ts";
@@ -34,13 +37,19 @@ export interface GuestServer extends Server {
   /** Starts the initial nodes, and ends when all of them serve. Otherwise it returns the problem. */
   start(): Work<string | undefined>;
   /** The history has begun. */
-  begin(): void;
+  begin?(): void;
   /** Brings the `belief` of each node up to date. Absent: it always is. */
   learnRoles?(): Work;
   /** Returns the time of the longest successful call since the last request, if it has exceeded the limit of a call. */
   takeSlowCallMs?(): number | undefined;
   /** How a trace reads the connections to that port. Undefined: it leaves them out. */
   decoderOf(port: number): Decoder | undefined;
+  /** What the run has found out for the search of a folder. */
+  readonly survey?: Survey;
+  /** Absent: reports choose the steps among the calls of the history. */
+  storyOf?(history: readonly HistoryEvent[]): readonly StoryStep[];
+  /** The files of each machine as its last fault has left them. */
+  damagedDisks?(): ReadonlyMap<string, DirectoryNode>;
   /** The files of this computer that its nodes have read so far. */
   filesRead?(): Pick<RunResult, "projectFiles" | "sources">;
 }

@@ -14,6 +14,7 @@ import { showsBugAtStart } from "../../../scenarios/drive/process-exit.ts";
 import { Run } from "../../../scenarios/drive/run.ts";
 import { type MissedLimit, runOn } from "../../../scenarios/drive/run-on.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
+import type { Inquiry } from "../../../scenarios/folder/search/points.ts";
 import type { TraceEvent } from "../../../scenarios/history/trace.ts";
 import type { Goroutine } from "../../../scenarios/log/go-stacks.ts";
 import { machineVersionOf } from "../../../scenarios/plan/machine-version.ts";
@@ -43,6 +44,8 @@ export interface WorldOptions {
   readonly isRecorded?: boolean;
   /** The world goes on after the plan, for the checks `idle` and `leaks`. */
   readonly inspects?: boolean;
+  /** Only for a folder. */
+  readonly inquiry?: Inquiry | undefined;
   /** The world runs on when it first misses the time limit of this rule, and then stops with an `overrun`. */
   readonly runsOnAfter?: string;
   /** The time of the history at which the world stops. */
@@ -261,7 +264,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     for (const { name: member, belief } of initial)
       if (belief) run.record({ type: "role", atMs: 0, member, ...belief });
     if (plan.notesLandmarks) for (const node of server.nodes) node.machine.stalls.seesAllPasses = true;
-    server.begin();
+    server.begin?.();
     for (const node of server.nodes) this.calm.set(node, node.goroutines());
     this.leaks?.countCalm();
   }

@@ -171,6 +171,7 @@ function rename(
   return caller.change(volume.disk, {
     call: "rename",
     path: pathOf({ place: to }),
+    from: pathOf({ place: from }),
     apply() {
       const [{ tree }, { watches }] = [volume.disk, caller.kernel];
       const [node, replaced] = [nodeAt(from), nodeAt(to)];

@@ -105,7 +105,7 @@ function* peekAll(caller: Caller, socket: TcpSocket, length: number, wait: Wait)
 export function* send(caller: Caller, file: OpenFile, message: Message, flags: number): Waiting {
   const { kernel, process, thread } = caller;
   const { bytes } = message;
-  if (file instanceof SocketFile) kernel.beforeEffect();
+  if (file instanceof SocketFile) kernel.beforeEffect(bytes);
   const wait = waitFor(caller, file, option.sendTimeout, flags);
   let done = 0;
   const attempt = (): number =>

@@ -29,7 +29,8 @@ const linksMax = 40;
 const [nameBytesMax, pathBytesMax] = [255, 4_095];
 /** The SDKs of Antithesis write their assertions there. */
 export const sdkDirectory = "/run/antithesis";
-const inMemory = ["/run", "/var/tmp", "/dev/shm", sdkDirectory];
+/** The directories that lie in memory. */
+export const inMemory = ["/run", "/var/tmp", "/dev/shm", sdkDirectory];
 
 const namesIn = (path: string): string[] => path.split("/").filter((name) => name !== "");
 
@@ -145,6 +146,11 @@ export class FileSystem {
     const { entry } = this.lookUp(start, path, follows || path.endsWith("/"));
     if (entry === undefined) throw new Refusal(E.NOENT);
     return entry;
+  }
+
+  /** Lets the trees of the disk and of the memory show what the processes have stored into mapped files. */
+  collectStores(): void {
+    for (const { copies } of [this.#disk, this.memory]) copies.collectAll();
   }
 
   /** Call it when no process is left. */

@@ -62,6 +62,11 @@ export class MappedCopies implements MappedFiles {
     this.beforeUse(file, 0, file.content.size);
   }
 
+  /** Turns all stores so far into unsynced writes. */
+  collectAll(): void {
+    for (const file of this.#copies.keys()) if (file.links > 0) this.beforeSync(file);
+  }
+
   afterWrite(file: FileNode, offset: number, bytes: Uint8Array): void {
     const copy = this.#copies.get(file);
     if (copy !== undefined) writeSync(copy.descriptor, bytes, 0, bytes.length, offset);

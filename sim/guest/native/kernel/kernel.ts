@@ -58,7 +58,7 @@ interface KernelOptions {
   /** Runs the thread up to its next call, and begins that call. */
   step(thread: Thread, process: Process): void;
   /** Runs before each call that sends bytes or changes a file. It may end all processes, and then throws `ended`. */
-  beforeEffect(): void;
+  beforeEffect(sent?: Uint8Array): void;
   readonly observer: ProcessObserver;
 }
 
@@ -85,7 +85,7 @@ export class Kernel {
   readonly boot: Boot;
   readonly watches = new Watches();
   readonly refusals = new Refusals();
-  readonly beforeEffect: () => void;
+  readonly beforeEffect: KernelOptions["beforeEffect"];
   /** The thread that runs, or ran last. */
   current: { readonly thread: Thread; readonly process: Process } | undefined;
   readonly observer: ProcessObserver;

@@ -1,0 +1,144 @@
+/*
+ * Reads the folder of test commands that `--target` names, and refuses one that cannot run.
+ */
+
+import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
+import { parseEnv } from "node:util";
+import { shellWord } from "../../core/text.ts";
+import {
+  kindOf,
+  lackOf,
+  prefixRemedyOf,
+  readProcfile,
+  type Service,
+  type TestFolder,
+} from "../../scenarios/folder/folder.ts";
+import { readSettings } from "../../scenarios/folder/settings.ts";
+import { UsageError } from "../exit-code.ts";
+import { hashOfTexts } from "./hash.ts";
+import { readTextFile } from "./text-file.ts";
+
+const composeFile = /(?:^|\/)(?:docker-)?compose(?:\.[\w-]+)?\.ya?ml$/;
+const composeRemedy =
+  'Faultline runs no containers; give a folder with a Procfile, which has a line "name: command" for each service';
+const backupFile = /(?:~|\.(?:bak|orig|swp))$/;
+const sourceFile = /\.(?:c|cc|cpp|go|rs|java)$/;
+
+/** @param target a path, and optionally `:name=value,name=value` @throws UsageError */
+export function readTestFolder(target: string): TestFolder {
+  const [, path = target, list] = existsSync(target) ? [] : (/^(.*?):(.*)$/s.exec(target) ?? []);
+  if (composeFile.test(path)) throw new UsageError(`${path}: ${composeRemedy}`);
+  if (!existsSync(path) || !statSync(path).isDirectory())
+    throw new UsageError(
+      `${path} is no folder here: give --target a folder of test commands, or a store file that ends in .ts`,
+    );
+  const names = readdirSync(path).sort();
+  const services = servicesIn(path, names);
+  const commands = names.filter((name) => isCommand(path, name));
+  const settings = readSettings(
+    givenSettings(path, list),
+    services.map(({ name }) => name),
+  );
+  if ("problem" in settings) throw new UsageError(`${target}: ${settings.problem}`);
+  const texts = commands.map((name) => readCommand(join(path, name), searchPathOf(settings)));
+  const hash = hashOfTexts([JSON.stringify([commands, services, settings]), ...texts]);
+  const folder = { ...settings, target, path: realpathSync(path), hash, commands, services };
+  const lack = lackOf(folder);
+  if (lack !== undefined) throw new UsageError(`${path} ${lack}`);
+  tellOfShellVariables(folder, [...texts.filter((text) => text.startsWith("#!")), ...services.map(({ line }) => line)]);
+  return folder;
+}
+
+const searchPathOf = ({ variables }: Pick<TestFolder, "variables">): string[] =>
+  (variables["PATH"] ?? process.env["PATH"])?.split(delimiter) ?? [];
+
+function servicesIn(path: string, names: readonly string[]): readonly Service[] {
+  if (names.includes("Procfile")) {
+    const services = readProcfile(readTextFile(join(path, "Procfile")));
+    if ("problem" in services) throw new UsageError(`${join(path, "Procfile")}:${services.problem}`);
+    return services;
+  }
+  for (const name of names) {
+    if (composeFile.test(name)) throw new UsageError(`${join(path, name)}: ${composeRemedy}`);
+    if (/^procfile(?:\.txt)?$/i.test(name))
+      throw new UsageError(`${join(path, name)} would be ignored: name it Procfile`);
+  }
+  return [];
+}
+
+/** A check with a mistake in its name must not be left out in silence. */
+function isCommand(path: string, name: string): boolean {
+  const file = join(path, name);
+  if (/^(?:\.|helper_|Procfile$)/.test(name) || backupFile.test(name)) return false;
+  if (statSync(file, { throwIfNoEntry: false })?.isDirectory()) return false;
+  if (kindOf(name) !== undefined) return !(sourceFile.test(name) && existsSync(file.replace(sourceFile, "")));
+  if (isExecutable(file))
+    throw new UsageError(`${file} is executable, but has no known prefix: ${prefixRemedyOf(name)}`);
+  return false;
+}
+
+function isExecutable(file: string): boolean {
+  try {
+    accessSync(file, constants.R_OK | constants.X_OK);
+    return statSync(file).isFile();
+  } catch (error) {
+    if (!(error instanceof Error && "code" in error)) throw error;
+    return false;
+  }
+}
+
+/** Returns its bytes as a text. */
+function readCommand(file: string, searchPath: readonly string[]): string {
+  if (!existsSync(file))
+    throw new UsageError(`${file} is a link to a missing file: build that file, or correct the link`);
+  if (!isExecutable(file)) throw new UsageError(`${file} is not executable: run chmod +rx ${shellWord(file)}`);
+  const text = readFileSync(file, "latin1");
+  const problem = text.startsWith("\x7fELF") ? undefined : problemOfScript(text, searchPath);
+  if (problem !== undefined) throw new UsageError(`${file} ${problem}`);
+  return text;
+}
+
+function problemOfScript(text: string, searchPath: readonly string[]): string | undefined {
+  if (/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/.test(text))
+    return "begins with a byte order mark: save it as UTF-8 without one";
+  const [, interpreter, rest = ""] = /^#![ \t]*(\S+)(.*)/.exec(text) ?? [];
+  if (interpreter === undefined)
+    return "is no program for Linux, and names no interpreter: make #!/bin/sh or a similar line its first";
+  if (/^.*\r/.test(text) || (/sh\b/.test(interpreter + rest) && text.includes("\r\n")))
+    return "has Windows line ends: save it with LF, for example with dos2unix";
+  const remedy = "install it, or correct the first line";
+  if (!isExecutable(resolve("/", interpreter)))
+    return `needs the interpreter ${interpreter}, which does not exist: ${remedy}`;
+  const program = interpreter.endsWith("/env") ? /^\s+(?:-S\s*)?(\w[\w.+-]*)(?:\s|$)/.exec(rest)?.[1] : undefined;
+  if (program === undefined || searchPath.some((folder) => isExecutable(join(folder, program)))) return undefined;
+  return `needs the interpreter ${program}, which is not in PATH: ${remedy}`;
+}
+
+/** The command line has the last word. A comma belongs to a value unless another setting follows it. */
+function givenSettings(path: string, list: string | undefined): { [name: string]: string } {
+  const file = join(path, ".env");
+  const ofFile = statSync(file, { throwIfNoEntry: false })?.isFile()
+    ? Object.entries(parseEnv(readTextFile(file)))
+    : [];
+  const given = (list?.split(/,(?=[\w-]+=)/) ?? []).map((pair) => {
+    const [, name, value] = /^([\w-]+)=(.*)$/s.exec(pair) ?? [];
+    if (name === undefined)
+      throw new UsageError(`${path}: "${pair}" is no setting; write ${path}:NAME=value,NAME=value`);
+    return [name, value];
+  });
+  return Object.fromEntries([...ofFile, ...given]);
+}
+
+const providedVariable = /^(?:PATH|HOME|PWD|OLDPWD|USER|HOSTNAME|LANG|TZ|TEST_DIR|VIRTUAL_ENV|ANTITHESIS_\w+)$/;
+
+/** `SYNC=off faultline sim` would otherwise seem to test that setting. */
+function tellOfShellVariables({ variables }: TestFolder, scripts: readonly string[]): void {
+  const used = new Set(scripts.flatMap((text) => text.match(/(?<=\$\{?|env\S{0,12}["'.])[A-Z][A-Z\d_]*\b/g) ?? []));
+  for (const name of used) {
+    if (process.env[name] === undefined || name in variables || providedVariable.test(name)) continue;
+    process.stderr.write(
+      `faultline: the commands do not get ${name} from your shell; to pass it, write --target FOLDER:${name}="$${name}"\n`,
+    );
+  }
+}

@@ -1,0 +1,51 @@
+/*
+ * Runs one command within its limits.
+ */
+
+import { type ExitStatus, isSuccess } from "../../drive/exit.ts";
+import { sleep, type Work, waitFor } from "../../drive/work.ts";
+import { plainLineOf } from "../../log/lines.ts";
+import type { FolderWorld, RunningCommand } from "./port.ts";
+
+/** A command that prints more is ended. */
+export const outputMax = { characters: 16_000_000, writes: 200_000 };
+const keptCharacters = 100_000;
+
+/** "killed": a fault has hit its machine. */
+export type Ending =
+  | { readonly type: "passed" | "killed" | "hangs" | "floods" }
+  | { readonly type: "failed"; readonly status: ExitStatus; readonly isReported: boolean };
+
+/** A command that has ended. */
+export interface EndedCommand {
+  readonly name: string;
+  readonly ending: Ending;
+  /** The end of its output. */
+  readonly lines: readonly string[];
+}
+
+/** Only a command that passes may leave processes behind. Those of another could hold locks that a check needs. */
+export function* runCommand(name: string, limitMs: number, world: FolderWorld): Work<EndedCommand> {
+  const output = { text: "", characters: 0, writes: 0 };
+  let command: RunningCommand | undefined;
+  const ending = yield* waitFor<Ending>((done) => {
+    world.later(limitMs, () => done({ type: "hangs" }));
+    command = world.start(name, {
+      onOutput(text) {
+        output.text =
+          (output.text.length > 2 * keptCharacters ? output.text.slice(-keptCharacters) : output.text) + text;
+        output.characters += text.length;
+        output.writes += 1;
+        if (output.characters > outputMax.characters || output.writes > outputMax.writes) done({ type: "floods" });
+      },
+      onEnd(status, isReported = false) {
+        if (status.type === "signal" && status.sender === "faultline") done({ type: "killed" });
+        else done(isSuccess(status) ? { type: "passed" } : { type: "failed", status, isReported });
+      },
+    });
+  });
+  // A simulated process is still inside its system call.
+  yield* sleep(world.later, 0);
+  if (ending.type !== "passed") command?.kill();
+  return { name, ending, lines: output.text.slice(-keptCharacters).split(/\r?\n/).map(plainLineOf) };
+}

@@ -1,0 +1,113 @@
+/*
+ * Finds in the output of a failed command what it complains about. The last line seldom says it if a test runner or a
+ * runtime has the last word.
+ */
+
+import { entriesIn, type LogEntry } from "../../log/entries.ts";
+import { exactIdentityOf, identityOf } from "../../log/identity.ts";
+
+/** One failed assertion or error. */
+export interface Complaint {
+  /** In the command's own words. */
+  readonly message: string;
+  /** Equal for the same assertion with other values. */
+  readonly identity: string;
+}
+
+type Reader = (lines: readonly string[]) => Complaint[];
+
+/** Returns one for each failed test, or else one. It is empty if the command has printed nothing. */
+export function complaintsIn(lines: readonly string[]): Complaint[] {
+  const readers = [ofPytest, ofPytestSummary, ofGoTest, ofTap, ofExceptions, ofLastLine];
+  return readers.map((read) => read(lines)).find(({ length }) => length > 0) ?? [];
+}
+
+/** Lost keys and damaged bytes differ from point to point. */
+const wordsOf = (message: string): string =>
+  identityOf(
+    message
+      .replace(/(?<=\s)(?:\[(?!Errno).*\]|\{.*\})|\bb'.*'|\bb".*"/g, "…")
+      .replace(/(?<=\s)(?:'[^' ]*'|"[^" ]*")/g, "…"),
+  );
+
+/** The lines from each heading up to the next, with the name in that heading. */
+function sectionsOf(lines: readonly string[], heading: RegExp): { name: string; body: string[] }[] {
+  const sections: ReturnType<typeof sectionsOf> = [];
+  for (const line of lines) {
+    const name = heading.exec(line)?.[1];
+    if (name === undefined) sections.at(-1)?.body.push(line);
+    else sections.push({ name, body: [] });
+  }
+  return sections;
+}
+
+const matchesIn = (lines: readonly string[], pattern: RegExp): string[] =>
+  lines.flatMap((line) => pattern.exec(line)?.[1] ?? []);
+
+const ofPytest: Reader = (lines) =>
+  sectionsOf(lines, /^_+ ([^_ ].*?)(?:\[.*\])? _+$/).flatMap(({ name, body }) => {
+    const position = body.findIndex((line) => line.startsWith("E  "));
+    const error = body[position]?.slice(1).trim();
+    if (error === undefined) return [];
+    // With --tb=short, no arrow marks the statement.
+    const statement = matchesIn(body, /^>\s+(.*)/)[0] ?? matchesIn(body.slice(0, position), /^\s+(\w.*)/).at(-1);
+    const isPlain = statement !== undefined && /^(?:AssertionError: )?assert /.test(error);
+    const parts = [name, statement ?? [], isPlain ? [] : wordsOf(error)].flat();
+    return { message: `${name}: ${error}`, identity: exactIdentityOf(parts.join(": ")) };
+  });
+
+const ofTest = (name: string, error: string): Complaint => ({
+  message: `${name}: ${error}`,
+  identity: `${exactIdentityOf(name)}: ${wordsOf(error)}`,
+});
+
+const ofPytestSummary: Reader = (lines) =>
+  lines.flatMap((line) => {
+    const [, name, error = "failed"] = /^FAILED \S*?::([\w:]+)\S*(?: - (.*))?/.exec(line) ?? [];
+    return name === undefined ? [] : ofTest(name, error);
+  });
+
+/** With -v, the messages of a test precede its result. */
+const ofGoTest: Reader = (lines) => {
+  const sections = sectionsOf(lines, /^\s*(?:--- FAIL:|=== (?:RUN|CONT|NAME))\s+(\S+)/);
+  return matchesIn(lines, /^\s*--- FAIL: (\S+)/).flatMap((name) => {
+    const body = sections.flatMap((it) => (it.name === name ? it.body : []));
+    const error = matchesIn(body, /^\s+(?:\S+\.go:\d+|Error|Messages):\s+(\S.*)/).at(-1);
+    return error === undefined ? [] : ofTest(name, error);
+  });
+};
+
+/** The Test Anything Protocol, as `node --test` and Bats print it. */
+const ofTap: Reader = (lines) =>
+  sectionsOf(lines, /^\s*not ok \d+ (?:- )?(.*)/).map(({ name, body }) => {
+    const [, ofNode, ofBats = "failed"] = /^\s+error: (?:\|-\s+)?(.*)|^#\s+(`.*)/m.exec(body.join("\n")) ?? [];
+    return ofTest(name, ofNode ?? ofBats);
+  });
+
+/** A script may print an exception that it has handled, and then its own complaint. Both count in that case. */
+const ofExceptions: Reader = (lines) => {
+  const entries = entriesIn(lines);
+  const entry = entries.findLast(({ exception }) => exception !== undefined);
+  if (entry === undefined) return [];
+  const isFinal = entry === entries.at(-1) || entry.exception?.ends === "process";
+  const own = { message: entry.message, identity: `${wordsOf(entry.message)}${placeOf(entry)}` };
+  const all = [own, ...(isFinal ? [] : ofLastLine(lines))];
+  return [{ message: all.map((it) => it.message).join("; "), identity: all.map((it) => it.identity).join("; ") }];
+};
+
+/** Two assertions can have the same message. Python quotes the statement, which outlasts an edit of its file. */
+function placeOf({ lines, message, exception }: LogEntry): string {
+  if (!/assert|unwrap/i.test(message)) return "";
+  const statement = matchesIn(lines, /^ {4}((?:self\.)?assert.*)/).at(-1);
+  if (statement !== undefined) return ` at ${exactIdentityOf(statement)}`;
+  const frame = exception?.frames.find(({ file }) => file !== undefined && !/Assert/.test(file));
+  return frame?.file === undefined ? "" : ` at ${frame.file.replace(/.*\//, "")}:${frame.line}`;
+}
+
+const ofLastLine: Reader = (lines) => {
+  const message = lines
+    .findLast((line) => /\S/.test(line) && !/^(?:exit status \d+|FAIL|Aborted.*)$/.test(line))
+    ?.trim()
+    .slice(0, 1_000);
+  return message === undefined ? [] : [{ message, identity: wordsOf(message) }];
+};

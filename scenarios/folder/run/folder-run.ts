@@ -1,0 +1,238 @@
+/*
+ * The order of a run on a folder, in any world: the start of the services, the set-up, the drivers under faults, and the
+ * checks. It takes the place of a plan's clients in `Run`.
+ */
+
+import { assert } from "../../../core/index.ts";
+import { type CheckResult, unknownResult } from "../../check/verdict.ts";
+import { statusText } from "../../drive/exit.ts";
+import { shortened } from "../../drive/logs/crash-log.ts";
+import { sdkAssertionsIn } from "../../drive/sdk-output.ts";
+import type { DrivenRun, OwnLoad } from "../../drive/server.ts";
+import { all, sleep, Task, type Work } from "../../drive/work.ts";
+import type { Untested } from "../../findings/untested.ts";
+import type { ProgramEvent } from "../../history/history.ts";
+import { type Fault, faultTable, isRepair, type PlannedFault } from "../../plan/faults.ts";
+import type { PlannedCommands, PointFault } from "../../plan/folder-plan.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { commandsOf, isDriver, kindOf, type TestFolder, testMachine, victimsOf } from "../folder.ts";
+import { runCommand } from "./command.ts";
+import { CommandCheck, type Disturbance } from "./command-check.ts";
+import { PointFaults, restartMs } from "./point-faults.ts";
+import type { FolderWorld, Step } from "./port.ts";
+
+/** The text of the program that `$ANTITHESIS_STOP_FAULTS` names. Its line reaches `noteSdkLine`. */
+export const stopFaultsScript = `#!/bin/sh\necho "{\\"faultline_stop_faults\\": $1}" >>"$ANTITHESIS_SDK_LOCAL_OUTPUT"\n`;
+
+const parallelDriversMax = 4;
+/** Services may still work for a driver that has ended, so their points go on for this time. */
+const lingerMs = 2_000;
+/** A service may end so often while it waits for another. */
+const restartsMax = 20;
+const shownLinesMax = 6;
+const endings = {
+  passed: "exit code 0",
+  killed: "killed",
+  hangs: "killed at its time limit",
+  floods: "killed at the limit of its output",
+};
+
+/** One for each run. */
+export class FolderRun implements OwnLoad {
+  readonly #folder: TestFolder;
+  readonly #plan: Plan;
+  readonly #commands: PlannedCommands;
+  readonly #world: FolderWorld;
+  readonly #check: CommandCheck;
+  readonly #serviceEnds: { readonly name: string; readonly log: readonly string[] }[] = [];
+  #driven: DrivenRun | undefined;
+  /** Undefined between the phases with faults. */
+  #points: PointFaults | undefined;
+  /** What the faults of the present phase have done. */
+  #disturbance: Disturbance | "crash";
+  #haveAllPassed = true;
+  #quietUntilMs = 0;
+  #setupCompleteMs: number | undefined;
+  #firstCommandMs: number | undefined;
+
+  constructor(folder: TestFolder, plan: Plan, world: FolderWorld) {
+    assert(plan.commands !== undefined, "the plan of a folder has commands");
+    this.#folder = folder;
+    this.#plan = plan;
+    this.#commands = plan.commands;
+    this.#world = world;
+    this.#check = new CommandCheck(folder);
+  }
+
+  get untested(): readonly Untested[] {
+    const reason = "the setting except names it";
+    const excluded = this.#folder.except.map((name): Untested => ({ kind: "fault", name, reason, isLasting: true }));
+    return [...excluded, ...this.#check.untested];
+  }
+
+  checks(): readonly CheckResult[] {
+    const result = this.#check.result(this.#commands.destruction);
+    const completeMs = this.#setupCompleteMs ?? 0;
+    if (completeMs <= (this.#firstCommandMs ?? completeMs)) return [result];
+    const problem = `the services reported their set-up as complete only after ${Math.ceil(completeMs)} ms; raise the setting startMs`;
+    return [unknownResult(result.name, 0, problem)];
+  }
+
+  *drive(run: DrivenRun, faults: readonly PlannedFault[]): Work {
+    const { first, destruction, pointFaults } = this.#commands;
+    this.#driven = run;
+    if (!(yield* this.#awaitServices())) return run.log.drop(faults);
+    this.#firstCommandMs = this.#world.nowMs();
+    yield* this.#world.setUp(this.#inTurn(first === undefined ? [] : [first]));
+    if (!this.#haveAllPassed) return run.log.drop(faults);
+    yield* this.#phase("drivers", all([this.#runDrivers(), this.#makeInTime(faults)]));
+    if (destruction !== undefined) yield* this.#whileDown(testMachine, this.#world.destroyData(destruction));
+    if (!(yield* this.#awaitServices())) return;
+    const finals = this.#haveAllPassed ? commandsOf(this.#folder, "finally") : [];
+    const checks = commandsOf(this.#folder, "eventually", "anytime");
+    yield* this.#inTurn(finals);
+    if (pointFaults.some(({ during }) => during === "recovery")) {
+      yield* this.#phase("recovery", this.#inTurn(checks));
+      this.#check.isRepeating = true;
+    }
+    // These points get no fault, but a search learns of them.
+    this.#points = new PointFaults("recovery", [], this.#world, run.makeFault);
+    yield* this.#inTurn(checks);
+    yield* this.#points.end(victimsOf(this.#folder));
+  }
+
+  /** A machine that gets faults is about to take this step. It may be down when the method returns. */
+  reach(node: string, step: Step): void {
+    if (!this.#isQuiet) this.#points?.reach(node, step);
+  }
+
+  /** A service has ended without a fault's signal. It is started again, as by a service manager. */
+  noteServiceEnd(name: string, log: readonly string[]): void {
+    this.#serviceEnds.push({ name, log });
+    this.#world.later(restartMs, () => this.#world.launch(this.#makeFault({ fault: "restart", target: name })));
+  }
+
+  /** Takes each line that a process of that machine writes to the file of the SDKs. */
+  noteSdkLine(node: string, line: string): void {
+    const { nowMs, later, launch } = this.#world;
+    if (sdkAssertionsIn(line).some(({ kind, condition }) => kind.startsWith("Always") && condition !== null))
+      this.#check.noteEvidence();
+    if (node !== testMachine && /"antithesis_setup".*"complete"/.test(line)) this.#setupCompleteMs ??= nowMs();
+    const seconds = /"faultline_stop_faults": (\d+(?:\.\d+)?)/.exec(line)?.[1];
+    if (seconds === undefined) return;
+    this.#quietUntilMs = Math.max(this.#quietUntilMs, nowMs() + 1_000 * Number(seconds));
+    later(0, () => launch(this.#makeFault({ fault: "healAll" })));
+  }
+
+  get #run(): DrivenRun {
+    assert(this.#driven !== undefined, "no process runs before the plan begins");
+    return this.#driven;
+  }
+
+  get #isQuiet(): boolean {
+    return this.#world.nowMs() < this.#quietUntilMs;
+  }
+
+  /** Waits until no service has ended for `startMs`. Returns false if one keeps ending. */
+  *#awaitServices(): Work<boolean> {
+    const { services, startMs } = this.#folder;
+    const ends = this.#serviceEnds;
+    ends.length = 0;
+    for (let seen = -1; services.length > 0 && seen < ends.length; ) {
+      seen = ends.length;
+      yield* sleep(this.#world.later, startMs + restartMs);
+      const looping = services.flatMap(({ name }) => ends.filter((end) => end.name === name)[restartsMax] ?? []);
+      for (const { name, log } of looping) this.#check.noteRestartLoop(name, log);
+      if (looping.length > 0) return false;
+    }
+    return true;
+  }
+
+  /** Does the work under the faults at its points, and repairs them. */
+  *#phase(during: PointFault["during"], work: Work<unknown>): Work {
+    const world = this.#world;
+    const faults = this.#commands.pointFaults.filter((fault) => fault.during === during);
+    const points = new PointFaults(during, faults, world, (fault) => this.#makeFault(fault));
+    this.#points = points;
+    if (world.points?.isShortCut !== true) yield* work;
+    if (this.#folder.services.length > 0) yield* sleep(world.later, lingerMs);
+    this.#points = undefined;
+    yield* points.end(victimsOf(this.#folder));
+    // The cache hides what a failed sync has lost.
+    for (const { by, node } of faults)
+      if (by === "failedSync" && world.points) yield* this.#whileDown(node, world.points.dropCache(node));
+    this.#disturbance = undefined;
+  }
+
+  *#whileDown(target: string, work: Work): Work {
+    yield* this.#makeFault({ fault: "kill", target, powerLoss: false });
+    yield* work;
+    yield* sleep(this.#world.later, restartMs);
+    yield* this.#makeFault({ fault: "restart", target });
+    this.#disturbance = undefined;
+  }
+
+  *#runDrivers(): Work {
+    const { nowMs, later } = this.#world;
+    const zeroMs = nowMs();
+    const drivers: Task[] = [];
+    const others: Task[] = [];
+    let isShared = true;
+    for (const { atMs, name } of this.#commands.starts) {
+      yield* sleep(later, Math.max(0, zeroMs + atMs - nowMs()));
+      if (isDriver(name)) {
+        const isParallel = kindOf(name) === "parallel_driver";
+        const staying = isParallel && isShared ? parallelDriversMax - 1 : 0;
+        yield* Task.join(drivers.splice(0, drivers.length - staying));
+        isShared = isParallel;
+      }
+      (isDriver(name) ? drivers : others).push(new Task(this.#inTurn([name])));
+    }
+    yield* Task.join([...drivers, ...others]);
+  }
+
+  *#makeInTime(faults: readonly PlannedFault[]): Work {
+    const { nowMs, later } = this.#world;
+    const zeroMs = nowMs();
+    if (faults.length === 0) return;
+    for (const { atMs, fault } of faults.toSorted((a, b) => a.atMs - b.atMs)) {
+      yield* sleep(later, Math.max(0, zeroMs + atMs - nowMs()));
+      if (this.#isQuiet && !isRepair(fault)) this.#run.log.skip(fault, "a command had stopped the faults");
+      else yield* this.#makeFault(fault);
+    }
+    yield* sleep(later, Math.max(0, zeroMs + this.#plan.phases.safetyMs - nowMs()));
+    yield* this.#makeFault({ fault: "healAll" });
+  }
+
+  *#makeFault(fault: Fault): Work {
+    if (!isRepair(fault)) {
+      const { repair } = faultTable[fault.fault];
+      this.#check.noteFault(fault);
+      if (this.#folder.services.length > 0) this.#disturbance = "service";
+      else if (repair === "mendDisk") this.#disturbance ??= "disk";
+      else if (repair === "restart") {
+        this.#disturbance = "crash";
+        this.#haveAllPassed = false;
+      }
+    }
+    yield* this.#run.makeFault(fault);
+  }
+
+  /** No command starts in the rest of a phase in which its machine has crashed. */
+  *#inTurn(names: readonly string[]): Work {
+    for (const name of names) if (this.#disturbance !== "crash") yield* this.#perform(name);
+  }
+
+  *#perform(name: string): Work {
+    const record = (kind: ProgramEvent["kind"], text: string): void =>
+      this.#run.record({ type: "program", atMs: this.#world.nowMs(), caller: name, kind, text });
+    record("started", "");
+    const ended = yield* runCommand(name, this.#folder.commandMs, this.#world);
+    const { ending, lines } = ended;
+    const shown = ending.type === "passed" || ending.type === "killed" ? [] : lines.filter((line) => /\w/.test(line));
+    for (const line of shown.slice(-shownLinesMax)) record("output", shortened(line));
+    record("exited", ending.type === "failed" ? statusText(ending.status) : endings[ending.type]);
+    this.#haveAllPassed &&= ending.type === "passed";
+    this.#check.noteEnd(ended, this.#disturbance === "crash" ? undefined : this.#disturbance);
+  }
+}

@@ -1,0 +1,61 @@
+/*
+ * What the run of a folder asks of its world, beside the `Machines` on which the table of faults works.
+ */
+
+import type { FileCall } from "../../disk/call-faults.ts";
+import type { ExitStatus } from "../../drive/exit.ts";
+import type { Work } from "../../drive/work.ts";
+import type { Later } from "../../later.ts";
+import type { Destruction, PointFault } from "../../plan/folder-plan.ts";
+
+/** A command that has been started. */
+export interface RunningCommand {
+  /** Kills it with all its descendants, also if it has ended itself. */
+  kill(): void;
+}
+
+/** Learns what one command does. */
+export interface CommandObserver {
+  /** Gets the standard output and the standard error of the command and its descendants. */
+  onOutput(text: string): void;
+  /** A kill of its machine has the sender "faultline". @param isReported the check of crashes has got this end */
+  onEnd(status: ExitStatus, isReported?: boolean): void;
+}
+
+/** The world also calls `noteServiceEnd` and `noteSdkLine` of its `FolderRun`. */
+export interface FolderWorld {
+  readonly nowMs: () => number;
+  readonly later: Later;
+  readonly launch: (work: Work<unknown>) => void;
+  /** Starts that command of the folder on the machine "test", which is up. */
+  start(name: string, observer: CommandObserver): RunningCommand;
+  /** Runs `first`, unless the machines have its files already. Then it makes all files durable. */
+  setUp(first: Work): Work;
+  /** Applies to all files on the disk of the machine "test", which is down. */
+  destroyData(how: Destruction): Work;
+  /** Absent: the world sees no single steps, so each fault at a point follows its phase. */
+  readonly points?: PointWorld;
+}
+
+/** A world that calls `FolderRun.reach` before each step of a machine. */
+export interface PointWorld {
+  /** The machine already has the files that the plan's faults leave, so only the last run of the checks remains. */
+  readonly isShortCut: boolean;
+  /** Runs before the fault of that point, if it has one. */
+  onPoint(point: Point): void;
+  /** Lets a power loss take what the fault says. */
+  prepare(fault: PointFault): void;
+  /** The pages that a failed sync has dropped leave the cache of that machine, which is down. */
+  dropCache(node: string): Work;
+}
+
+/** What a machine is about to do. */
+export interface Step {
+  /** "end" stands for the time after the last step of a phase. */
+  readonly call: FileCall["call"] | "send" | "end";
+  /** A path, or the first bytes that are sent. */
+  readonly subject: string;
+}
+
+/** A place for a fault. */
+export type Point = Step & Pick<PointFault, "node" | "during" | "point">;

@@ -1,0 +1,79 @@
+/*
+ * The words with which a report tells the run of a folder.
+ */
+
+import type { PowerLoss } from "../../disk/power-loss.ts";
+import type { TreeImage } from "../../disk/tree-image.ts";
+import type { HistoryEvent, ProgramEvent } from "../../history/history.ts";
+import { faultText } from "../../plan/fault-text.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { StoryStep } from "../../run.ts";
+
+/** @param unrecorded the steps of the machines before their faults */
+export const storyOf = (history: readonly HistoryEvent[], plan: Plan, unrecorded: readonly StoryStep[]): StoryStep[] =>
+  [...unrecorded, ...stepsOf(history, plan)].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
+
+/** The commands, the faults and the ends of services. */
+function stepsOf(history: readonly HistoryEvent[], { faults }: Plan): StoryStep[] {
+  let programEvents = 0;
+  return history.flatMap((event): StoryStep | [] => {
+    if (event.type === "meta") return [];
+    const { atMs } = event;
+    if (event.type === "program") {
+      const evidence = event.kind === "output" && { isEvidence: true as const };
+      return {
+        atMs,
+        kind: "event",
+        actor: event.caller,
+        text: textOf(event),
+        programEvent: programEvents++,
+        ...evidence,
+      };
+    }
+    if (event.type === "life" && event.byItself)
+      return { atMs, kind: "member", actor: event.member, text: `${event.member} ends by itself (${event.detail})` };
+    if (event.type !== "fault" || event.result !== "done") return [];
+    if (event.members.length === 0 && (event.fault === "restart" || event.fault === "resume")) return [];
+    const isDiskError = event.fault === "failFile" || event.fault === "failSync";
+    const text = isDiskError
+      ? `at ${event.members.join()}, ${event.detail}`
+      : faultText(event, faults[event.planned ?? -1]?.fault);
+    return { atMs, kind: "fault", text };
+  });
+}
+
+function textOf({ caller, kind, text }: ProgramEvent): string {
+  if (kind === "started") return `${caller} starts`;
+  return kind === "exited" ? `${caller} ends (${text})` : `${caller}${kind === "output" ? " prints" : ""}: ${text}`;
+}
+
+const pathsMax = 4;
+
+const someOf = (texts: readonly string[], rest: string): readonly string[] =>
+  texts.length <= pathsMax + 1 ? texts : [...texts.slice(0, pathsMax), `${texts.length - pathsMax} more ${rest}`];
+
+/** One sentence for each file and each directory entry that a power loss has changed, with the sync that it lacked. */
+export function lossTexts(
+  loss: PowerLoss,
+  { before, after }: { readonly before: TreeImage; readonly after: TreeImage },
+): string[] {
+  const ofFiles = [...loss.files].map(([path, { lostBytes, isReordered }]) => {
+    const lost = lostBytes > 0 ? `${lostBytes} written bytes` : "the change of its size";
+    return `${path} loses ${lost}${isReordered ? " but keeps later ones" : ""}, because no fsync of the file had followed`;
+  });
+  const ofNames = loss.lostNames.flatMap((path) => {
+    const [old, present] = [before, after].map((image) => image.find((it) => it.path === path)?.inode);
+    if (old === present) return [];
+    const fate = old === undefined ? "is back" : present === undefined ? "is gone" : "is the older file again";
+    return `${path} ${fate}, because no fsync of the directory ${path.replace(/\/[^/]*$/, "")} had followed`;
+  });
+  return [...someOf(ofFiles, "files lose writes"), ...someOf(ofNames, "changes of directories are undone")];
+}
+
+/** Lists the files of a disk, the newest first. */
+export function survivorsText(image: TreeImage): string {
+  const files = image
+    .toSorted((a, b) => b.modifiedMs - a.modifiedMs)
+    .flatMap(({ path, content }) => (content === undefined ? [] : `${path} (${content.size} bytes)`));
+  return `the disk now has ${someOf(files, "files").join(", ") || "no file"}`;
+}

@@ -1,0 +1,94 @@
+/*
+ * Gives the services of a folder the rounds of a store's search. Drivers start at the times of some of its calls.
+ */
+
+import { assert, type Random } from "../../../core/index.ts";
+import { generatePlan } from "../../generate/generate-plan.ts";
+import { type Fault, isRepair } from "../../plan/faults.ts";
+import type { PointFaultKind } from "../../plan/folder-plan.ts";
+import type { Plan } from "../../plan/plan.ts";
+import type { WorldProfile } from "../../plan/profile.ts";
+import { someOf } from "../../random-values.ts";
+import type { StoreFacts } from "../../store/facts.ts";
+import { storeScenario } from "../../store/search/store-scenario.ts";
+import { planOnStore } from "../../store/store-plan.ts";
+import { kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
+import { baselinesOf, commandsIn, withCommands } from "./plans.ts";
+
+/** A run with rounds starts its repeated commands so many times as often as a baseline does. */
+const repetitions = 4;
+
+/** The names under which a store file excludes the same faults. */
+const namesInStores: { readonly [Kind in PointFaultKind]: readonly string[] } = {
+  kill: ["kill"],
+  powerLoss: ["powerLoss"],
+  failedWrite: ["failFile"],
+  failedSync: ["failSync", "failFile"],
+  fullDisk: ["fillDisk"],
+  partition: ["partition"],
+  pause: ["pause", "stall"],
+};
+
+/** The scenario that generates the rounds. */
+export const roundsScenarioOf = (folder: TestFolder) => storeScenario(factsOf(folder));
+
+function factsOf(folder: TestFolder): StoreFacts {
+  const excluded = Object.entries(namesInStores).flatMap(([kind, names]) =>
+    folder.except.includes(kind) ? names : [],
+  );
+  // An interrupt waits at all machines, so it could hit the commands. The faults at points take its place.
+  const except = Object.fromEntries([...excluded, "interrupt", "clockJump"].map((name) => [name, "a folder lacks it"]));
+  // A sole service has links too: those to the commands.
+  return {
+    nodes: Math.max(2, victimsOf(folder).length),
+    ports: [],
+    promises: ["durable"],
+    has: ["read", "write"],
+    except,
+  };
+}
+
+/** @param options.random the root stream of the seed */
+export function roundsPlanOf(
+  folder: TestFolder,
+  options: { readonly seed: number; readonly random: Random; readonly world: WorldProfile },
+): Plan {
+  const random = options.random.fork("folder");
+  const rounds = planOnStore(generatePlan(roundsScenarioOf(folder), options), factsOf(folder), (name) =>
+    random.fork(name),
+  );
+  const [baseline] = someOf(random, baselinesOf(folder, options.seed), 1);
+  assert(baseline !== undefined && !("problem" in rounds), "each folder has a baseline and rounds");
+  const { safetyMs } = rounds.phases;
+  const timesMs = rounds.clients
+    .flatMap(({ calls }) => calls.map(({ atMs }) => atMs))
+    .filter((atMs) => atMs < safetyMs);
+  const starts = commandsIn(baseline)
+    .starts.flatMap(({ name }) =>
+      someOf(random, timesMs, kindOf(name) === "singleton_driver" ? 1 : repetitions).map((atMs) => ({ atMs, name })),
+    )
+    .sort((a, b) => a.atMs - b.atMs);
+  const faults = rounds.faults.flatMap(({ atMs, fault }) =>
+    onServices(fault, folder).map((each) => ({ atMs, fault: each })),
+  );
+  return { ...withCommands(baseline, { starts }), faults, phases: { ...baseline.phases, safetyMs } };
+}
+
+/** Replaces the nodes n1, n2 and so on. Only the links of a machine that is no victim can get a fault. */
+function onServices(fault: Fault, folder: TestFolder): Fault[] {
+  const victims = victimsOf(folder);
+  const machines = [...new Set([...victims, ...machinesOf(folder)])];
+  const among = (names: readonly string[], node: string): string => {
+    const name = names[(Number(node.slice(1)) - 1) % names.length];
+    assert(name !== undefined, "a fault of a store without roles names a node", node);
+    return name;
+  };
+  if (fault.fault === "killAll") return victims.map((target) => ({ ...fault, fault: "kill", target }));
+  if (fault.fault === "partition") {
+    const [first = [], ...others] = fault.groups.map((group) => group.map((node) => among(machines, node)));
+    return [{ ...fault, groups: [[...first, ...machines.slice(Math.max(2, victims.length))], ...others] }];
+  }
+  if ("from" in fault) return [{ ...fault, from: among(machines, fault.from), to: among(machines, fault.to) }];
+  if (!("target" in fault) || (fault.target === "all" && isRepair(fault))) return [fault];
+  return (fault.target === "all" ? victims : [among(victims, fault.target)]).map((target) => ({ ...fault, target }));
+}

@@ -1,0 +1,51 @@
+/*
+ * The parts of a plan that only a folder of test commands has. ../folder/ generates them and carries them out.
+ */
+
+import { listOf, name, objectOf, oneOfTexts, type ValueOf, wholeNumber } from "../shape.ts";
+import { milliseconds } from "./fault-fields.ts";
+import { lossKinds } from "./hazards.ts";
+
+/** The faults that can come at a point. A folder can exclude each by this name. */
+export const pointFaultKinds = [
+  "kill",
+  "powerLoss",
+  "failedWrite",
+  "failedSync",
+  "fullDisk",
+  "partition",
+  "pause",
+] as const;
+export type PointFaultKind = (typeof pointFaultKinds)[number];
+
+const pointFault = objectOf(
+  {
+    by: oneOfTexts(pointFaultKinds),
+    node: name,
+    /** "recovery" is the first run of the checks. They run again after such a fault. */
+    during: oneOfTexts(["drivers", "recovery"]),
+    /** The fault precedes the node's change or send with this number. If the phase has fewer, it follows the phase. */
+    point: wholeNumber({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+  },
+  { loss: oneOfTexts(lossKinds) },
+);
+
+/** A fault that waits for one step of a machine, and repairs itself. */
+export type PointFault = ValueOf<typeof pointFault>;
+
+/** The ways to destroy all data, which a check must notice. */
+export const destructions = ["overwritten", "removed"] as const;
+export type Destruction = (typeof destructions)[number];
+
+/** The shape of `PlannedCommands`. */
+export const plannedCommands = objectOf(
+  {
+    /** In this order. Their times, and those of the plan's faults, count from the end of the set-up. */
+    starts: listOf(objectOf({ atMs: milliseconds, name })),
+    pointFaults: listOf(pointFault),
+  },
+  { first: name, destruction: oneOfTexts(destructions) },
+);
+
+/** The commands of one run. All checks of the folder follow them. */
+export type PlannedCommands = ValueOf<typeof plannedCommands>;

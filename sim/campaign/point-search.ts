@@ -1,0 +1,286 @@
+/*
+ * The search of a folder. A run without faults lists the points, and each point then gets each of its faults.
+ *
+ * Without services, one run of the drivers computes what the crashes at many points would leave, and only the checks run
+ * on each different state. If they fail there, the whole plan runs, and only that run is reported.
+ */
+
+import { assert } from "../../core/index.ts";
+import type { TriedPoints } from "../../reports/explain/campaign/coverage.ts";
+import { unknownResult } from "../../scenarios/check/verdict.ts";
+import { causeOf } from "../../scenarios/findings/causes.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
+import { faultsCheck } from "../../scenarios/findings/run-verdict.ts";
+import { type TestFolder, testMachine } from "../../scenarios/folder/folder.ts";
+import { isCrash } from "../../scenarios/folder/run/point-faults.ts";
+import type { Point } from "../../scenarios/folder/run/port.ts";
+import { baselinesOf, commandsIn, withCommands } from "../../scenarios/folder/search/plans.ts";
+import { courseOf, differentFirst, faultsAt, type Inquiry } from "../../scenarios/folder/search/points.ts";
+import { destructions, type PointFault } from "../../scenarios/plan/folder-plan.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
+import { keptFolder } from "../guest/servers/folder/subject.ts";
+import type { GuestSubject } from "../guest/servers/subject.ts";
+import { subjectOf } from "../guest/subject-of.ts";
+import type { GuestTarget } from "../guest/world/target.ts";
+import { scenarioScope } from "../scopes.ts";
+import type { FinishedTask, Pool } from "./pool.ts";
+import type { RunTask } from "./worker.ts";
+
+/** What the search needs of its campaign. */
+export interface PointSearchOptions {
+  readonly guest: GuestTarget;
+  readonly pool: Pick<Pool, "run">;
+  /** Each seed gives the programs other random numbers and schedules, and so has its own points. */
+  readonly seeds: { readonly from: number; readonly to: number };
+  /** `index` counts from 1. */
+  readonly shard: { readonly index: number; readonly count: number };
+  /** True: rounds follow the points until the caller ends the search. */
+  readonly hasBudget: boolean;
+  readonly takesShortCuts: boolean;
+}
+
+/** One fault. It has no task if an earlier run has checked the state that it leaves. */
+interface Case {
+  readonly fault: PointFault;
+  readonly task: RunTask | undefined;
+}
+
+/** A plan that has passed, and the points at which a further fault can hit it. */
+interface Origin {
+  readonly plan: Plan;
+  readonly points: readonly Point[];
+}
+
+/** The points are tried in portions. The first is small, so that a short search has each kind of fault. */
+const portions = { first: 8, growth: 4, max: 256 };
+const roundsPerPortion = 4;
+const lastPoint = Number.MAX_SAFE_INTEGER;
+
+type Runs<Result = void> = AsyncGenerator<FinishedTask, Result>;
+
+/** Chooses and makes the runs of one command. */
+export class PointSearch {
+  readonly #options: PointSearchOptions;
+  readonly #folder: TestFolder;
+  readonly #subject: GuestSubject;
+  readonly #tried = new Map<string, { name: string; runs: number; total: number }>();
+  /** The hashes of the checked states, each with the mildest fault that has left it. */
+  readonly #states = new Map<string, PointFault["by"]>();
+  readonly #courses = new Set<string>();
+  readonly #recoveries: Origin[] = [];
+  #rounds = 0;
+
+  constructor(options: PointSearchOptions) {
+    assert(options.guest.folder !== undefined, "only a folder has points");
+    this.#options = options;
+    this.#folder = keptFolder(options.guest.folder);
+    this.#subject = subjectOf(options.guest);
+  }
+
+  /** The points so far, for each kind of fault. */
+  get tried(): readonly TriedPoints[] {
+    return [...this.#tried.values()];
+  }
+
+  /** Yields the runs that count. The caller leaves the loop when its budget is spent. */
+  async *runs(): Runs {
+    const { seeds, hasBudget } = this.#options;
+    for (let seed = seeds.from; seed <= seeds.to; seed++) {
+      const origins: Origin[] = [];
+      for (const plan of baselinesOf(this.#folder, seed))
+        origins.push(...(yield* this.#trial(this.#subject.complete(plan))));
+      if (origins.length === 0) return;
+      // The drivers take turns, so that a long one does not use up the budget.
+      const turns = origins.flatMap((origin) => portionsOf(origin).map((portion, turn) => ({ portion, turn })));
+      for (const { portion } of turns.sort((a, b) => a.turn - b.turn)) {
+        yield* this.#try(portion);
+        yield* this.#isAlone ? this.#tryRecoveries(portion.plan) : this.#runRounds(roundsPerPortion);
+      }
+    }
+    if (hasBudget && !this.#isAlone) yield* this.#runRounds(Number.POSITIVE_INFINITY);
+  }
+
+  get #isAlone(): boolean {
+    return this.#folder.services.length === 0;
+  }
+
+  /** Runs the plan without faults. Returns the points of this shard, unless faults could show nothing. */
+  async *#trial(plan: Plan): Runs<Origin[]> {
+    const baseline = await this.#run(plan, {});
+    if (baseline === undefined) return [];
+    const all = pointsOf(baseline, "drivers");
+    const obstacle = this.#obstacleOf(baseline, all);
+    if (obstacle !== undefined) {
+      yield undecided(baseline, obstacle);
+      return [];
+    }
+    if (this.#isAlone) yield* this.#tryDestructions(plan);
+    const { index, count } = this.#options.shard;
+    const points = differentFirst(all).filter((_, position) => position % count === index - 1);
+    this.#expect(points);
+    return [{ plan, points }];
+  }
+
+  #obstacleOf({ result }: FinishedTask, points: readonly Point[]): string | undefined {
+    if (!testedTooLittle(result)) return "no fault was tried, because the test does not pass without faults";
+    if (points.every(({ call }) => call === "end")) {
+      return this.#isAlone
+        ? "the drivers change no file in /data or /tmp, so no fault can hit them; let your program keep its files in /data"
+        : "no service sends anything or changes a file while the drivers run; let them call a service by its name";
+    }
+    return points.some((point) => faultsAt(point, this.#folder).length > 0)
+      ? undefined
+      : "except names each possible fault; remove one";
+  }
+
+  /** Yields an unknown run if the checks notice no kind of destruction. */
+  async *#tryDestructions(plan: Plan): Runs {
+    let finished: FinishedTask | undefined;
+    for (const destruction of destructions) {
+      finished = await this.#run(withCommands(plan, { destruction }));
+      if (finished?.result.verdict === "violated") return;
+    }
+    if (finished !== undefined) yield finished;
+  }
+
+  async *#try(origin: Origin): Runs {
+    const cases = await this.#casesOf(origin);
+    const runs = this.#options.pool.run(cases.flatMap(({ task }) => (task === undefined ? [] : [[task]])));
+    for (const [position, { fault, task }] of cases.entries()) {
+      const next = task && (await runs.next());
+      if (next?.done) return;
+      const finished = next && (await this.#confirmed(next.value));
+      if (next && finished === undefined) return;
+      const following = cases[position + 1]?.fault;
+      if (following?.by !== fault.by || following.point !== fault.point || following.node !== fault.node)
+        this.#rowOf(fault).runs += 1;
+      if (finished === undefined) continue;
+      this.#noteRecovery(fault, finished);
+      yield finished;
+    }
+  }
+
+  /** Kills come first, so that a state which needs no power loss is reported without one. */
+  async #casesOf({ plan, points }: Origin): Promise<Case[]> {
+    const all = points.flatMap((point) => faultsAt(point, this.#folder));
+    const crashes = all.filter(isCrash).sort((a, b) => Number(b.by === "kill") - Number(a.by === "kill"));
+    const isForeseen = this.#isAlone && this.#options.takesShortCuts;
+    const states = isForeseen ? (await this.#run(plan, { foresees: crashes }))?.feedback?.survey?.states : undefined;
+    return [...crashes, ...all.filter((fault) => !isCrash(fault))].map((fault, position) => {
+      const pointFaults = [...commandsIn(plan).pointFaults, fault];
+      const shortCut = states?.[position];
+      if (shortCut !== undefined) {
+        const known = this.#states.get(shortCut.hash);
+        const by = pointFaults.every((it) => it.by === "kill") ? "kill" : "powerLoss";
+        if (known === "kill" || known === by) return { fault, task: undefined };
+        this.#states.set(shortCut.hash, by);
+      }
+      return { fault, task: this.#taskOf(withCommands(plan, { pointFaults }), shortCut ? { shortCut } : {}) };
+    });
+  }
+
+  /** Replaces a failure after a short cut by the run of its whole plan. */
+  async #confirmed(finished: FinishedTask): Promise<FinishedTask | undefined> {
+    const { task, result } = finished;
+    if (task.plan === undefined || task.inquiry?.shortCut === undefined || result.verdict === "holds") return finished;
+    const whole = await this.#run(task.plan);
+    if (whole?.result.verdict !== "holds") return whole;
+    const remedy = "they may depend on process ids or times; --verify runs each plan as a whole";
+    return undecided(
+      whole,
+      `the checks pass after this fault, but did not on a copy of its files (${causeOf(result)}); ${remedy}`,
+    );
+  }
+
+  /** Remembers the first recovery of each course. After a kill it has unsynced data, so that is another course. */
+  #noteRecovery(fault: PointFault, finished: FinishedTask): void {
+    const { plan } = finished.task;
+    const isWanted =
+      this.#isAlone && isCrash(fault) && fault.during === "drivers" && !this.#folder.except.includes("recovery");
+    const points = pointsOf(finished, "recovery");
+    if (!isWanted || plan === undefined || finished.result.verdict !== "holds" || points.length <= 1) return;
+    const course = `${fault.by} ${courseOf(points)}`;
+    if (this.#courses.has(course)) return;
+    this.#courses.add(course);
+    this.#recoveries.push({ plan, points: differentFirst(points) });
+    this.#expect(points);
+  }
+
+  /** A fault in the recovery interrupts the checks. That is fair only to checks that can run twice. */
+  async *#tryRecoveries(baseline: Plan): Runs {
+    const recoveries = this.#recoveries.splice(0);
+    if (recoveries.length === 0) return;
+    const kill = { by: "kill", node: testMachine, during: "recovery", point: lastPoint } as const;
+    const twice = await this.#run(withCommands(baseline, { pointFaults: [kill] }));
+    if (twice?.result.verdict === "holds")
+      for (const portion of recoveries.flatMap(portionsOf)) yield* this.#try(portion);
+    else if (twice !== undefined) yield twice;
+  }
+
+  #runRounds(count: number): Runs {
+    return this.#options.pool.run(this.#roundsTasks(count));
+  }
+
+  *#roundsTasks(count: number): Generator<readonly RunTask[]> {
+    const { seeds, shard } = this.#options;
+    for (let made = 0; made < count; made++) {
+      const seed = seeds.from + shard.index - 1 + shard.count * this.#rounds++;
+      yield [this.#taskOf(this.#subject.planOf(this.#subject.searched, seed))];
+    }
+  }
+
+  #expect(points: readonly Point[]): void {
+    for (const point of points)
+      for (const row of new Set(faultsAt(point, this.#folder).map((fault) => this.#rowOf(fault)))) row.total += 1;
+  }
+
+  #rowOf({ by, during }: PointFault) {
+    const name = during === "drivers" ? by : `${by} in the recovery`;
+    const row = this.#tried.get(name) ?? { name, runs: 0, total: 0 };
+    this.#tried.set(name, row);
+    return row;
+  }
+
+  #taskOf(plan: Plan, inquiry?: Inquiry): RunTask {
+    return {
+      scope: scenarioScope,
+      scenario: plan.scenario,
+      seed: plan.seed,
+      variations: [],
+      guest: this.#options.guest,
+      plan,
+      inquiry,
+    };
+  }
+
+  /** Returns undefined after Ctrl-C. */
+  async #run(plan: Plan, inquiry?: Inquiry): Promise<FinishedTask | undefined> {
+    for await (const finished of this.#options.pool.run([[{ ...this.#taskOf(plan, inquiry), keep: true }]]))
+      return finished;
+    return undefined;
+  }
+}
+
+const pointsOf = ({ feedback }: FinishedTask, phase: Point["during"]): Point[] =>
+  feedback?.survey?.points.filter(({ during }) => during === phase) ?? [];
+
+function portionsOf({ plan, points }: Origin): Origin[] {
+  const all: Origin[] = [];
+  const rest = [...points];
+  for (let size = portions.first; rest.length > 0; size = Math.min(portions.max, portions.growth * size))
+    all.push({ plan, points: rest.splice(0, size) });
+  return all;
+}
+
+/** Adds an unknown check, which neither another run nor an accepted cause can excuse. */
+function undecided(finished: FinishedTask, reason: string): FinishedTask {
+  const { result } = finished;
+  const checks = [
+    ...result.checks.filter(({ lacksEvidence }) => !lacksEvidence),
+    unknownResult(faultsCheck, 0, reason),
+  ];
+  return {
+    ...finished,
+    result: { ...result, checks, verdict: result.verdict === "violated" ? "violated" : "unknown" },
+  };
+}

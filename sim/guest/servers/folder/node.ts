@@ -1,0 +1,179 @@
+/*
+ * A machine of a folder. It runs one service, or the commands.
+ */
+
+import { StringDecoder } from "node:string_decoder";
+import { assert } from "../../../../core/index.ts";
+import type { FileTree } from "../../../../scenarios/disk/file-tree.ts";
+import type { LossRandom, PowerLoss } from "../../../../scenarios/disk/power-loss.ts";
+import { imageOf } from "../../../../scenarios/disk/tree-image.ts";
+import { type ExitStatus, isFault, isSuccess } from "../../../../scenarios/drive/exit.ts";
+import { killedBy } from "../../../../scenarios/drive/process-ends.ts";
+import type { Service } from "../../../../scenarios/folder/folder.ts";
+import type { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
+import type { CommandObserver, RunningCommand, Step } from "../../../../scenarios/folder/run/port.ts";
+import { lossTexts, survivorsText } from "../../../../scenarios/folder/run/story.ts";
+import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
+import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
+import type { Source, StoryStep } from "../../../../scenarios/run.ts";
+import type { Change } from "../../machine/disk.ts";
+import type { GuestProcess, Launch } from "../../machine/process.ts";
+import type { HostFiles } from "../../native/files/host-files.ts";
+import { NativeGuest } from "../../native/guest.ts";
+import { GuestNode } from "../../world/node.ts";
+import { bytesText } from "../../world/repetition.ts";
+import type { Stage } from "../../world/stage.ts";
+import { setUpMachine } from "../store/first-start.ts";
+import { logLineOf } from "../store/node.ts";
+import { ipOf } from "../store/preparation.ts";
+import type { Shell } from "./commands.ts";
+import type { Notes } from "./notes.ts";
+import { stepText, Trail } from "./trail.ts";
+
+interface NodeParts {
+  /** Undefined for the machine of the commands. */
+  readonly service: Service | undefined;
+  readonly isVictim: boolean;
+  readonly shell: Shell;
+  readonly notes: Notes;
+  readonly run: FolderRun;
+}
+
+const shownBytesMax = 60;
+
+/** The machine of the commands is up while it has no process. */
+export class FolderNode extends GuestNode {
+  readonly trail = new Trail();
+  /** Its files after its last crash. */
+  damaged: FileTree | undefined;
+  readonly #parts: NodeParts;
+  readonly #hostFiles: HostFiles[] = [];
+  readonly #commands = new Set<CommandObserver>();
+  /** The step that it is about to take, and the fault that is about to hit it. */
+  #step: Step | undefined;
+  #fault: PointFault | undefined;
+
+  constructor(stage: Stage, planned: PlannedMember, parts: NodeParts) {
+    const ended: Stage["ended"] = (name, end) => {
+      stage.ended(name, end);
+      if (end.reason !== "killed" && !end.wasAsked) parts.run.noteServiceEnd(name, end.log);
+    };
+    super({ ...stage, ended }, planned, { ip: ipOf(stage.plan.members.indexOf(planned)), isOwn: () => true });
+    this.isSupervised = true;
+    this.#parts = parts;
+    setUpMachine(this.machine, []);
+  }
+
+  /** It must be up. */
+  get guest(): NativeGuest {
+    assert(this.process instanceof NativeGuest, "the machine is up", this.name);
+    return this.process;
+  }
+
+  /** The files of this computer that it has used so far. */
+  get sources(): readonly Source[] {
+    return this.#hostFiles.flatMap((host) => host.sources);
+  }
+
+  startCommand(path: string, observer: CommandObserver): RunningCommand {
+    const decoder = new StringDecoder();
+    this.#commands.add(observer);
+    return this.guest.spawn(
+      { ...this.#parts.shell, words: [path] },
+      {
+        onOutput: (bytes) => observer.onOutput(decoder.write(bytes)),
+        onExit: ({ status }) => {
+          this.#commands.delete(observer);
+          if (!isSuccess(status)) this.reportRefusals();
+          observer.onEnd(status, isOwnFault(status));
+        },
+      },
+    );
+  }
+
+  /** The fault follows at once. Returns the steps that have led to it. */
+  prepare(fault: PointFault): StoryStep[] {
+    this.#fault = fault.by === "powerLoss" ? fault : undefined;
+    this.#tell(
+      this.#step === undefined
+        ? `all points of the ${fault.during} are over`
+        : `point ${fault.point} of the ${fault.during}: about to ${stepText(this.#step)}`,
+    );
+    return this.trail.take().map(({ atMs, text }) => ({ atMs, kind: "step", text: `${this.name}: ${text}` }));
+  }
+
+  /** Applies the power loss of that fault to its tree, or to a copy of it. */
+  losePowerAt({ during, point, loss }: PointFault, tree: FileTree): PowerLoss {
+    return tree.losePower(this.stage.random.fork(`loss/${during}/${point}`), loss);
+  }
+
+  override kill(how: { readonly powerLoss: boolean }): string | undefined {
+    const loss = super.kill(how);
+    this.damaged = this.machine.disk.tree.copy();
+    if (this.#parts.service === undefined) this.tellAfterFault([survivorsText(imageOf(this.damaged))]);
+    for (const observer of this.#commands) observer.onEnd(killedBy("SIGKILL").status);
+    this.#commands.clear();
+    return loss;
+  }
+
+  /** The history gets a fault only when it has been made, and these remarks must follow it. */
+  tellAfterFault(texts: readonly string[]): void {
+    for (const text of texts) this.stage.timeline.later(0, () => this.#tell(text));
+  }
+
+  protected override losePower(random: LossRandom): PowerLoss {
+    const { tree } = this.machine.disk;
+    const before = imageOf(tree);
+    const loss = this.#fault === undefined ? super.losePower(random) : this.losePowerAt(this.#fault, tree);
+    this.#fault = undefined;
+    this.tellAfterFault(lossTexts(loss, { before, after: imageOf(tree) }));
+    return loss;
+  }
+
+  protected launch(options: Launch): GuestProcess {
+    const { service, shell, notes, run, isVictim } = this.#parts;
+    // The exit code of a command judges its exceptions and those of its children. But no script can excuse a SIGSEGV.
+    const ofCommands: Partial<Launch> = {
+      onLine: (line) => this.read(line),
+      onProcessExit: (exit) => isOwnFault(exit.status) && options.onProcessExit?.(exit),
+    };
+    const guest = new NativeGuest({
+      ...options,
+      ...(service === undefined && ofCommands),
+      ...(isVictim && { onStep: this.#beforeStep }),
+      commands: service === undefined ? [] : [{ ...shell, words: ["/bin/sh", "-c", service.line] }],
+      onSdkLine: (line) => run.noteSdkLine(this.name, line),
+      giveUp: this.stage.giveUp,
+    });
+    notes.mountIn(guest.kernel.files);
+    this.#hostFiles.push(guest.kernel.files.host);
+    return guest;
+  }
+
+  protected read(line: string): void {
+    this.stage.log(this.name, logLineOf(line));
+  }
+
+  readonly #beforeStep = (made: Change | Uint8Array): void => {
+    const isSend = made instanceof Uint8Array;
+    if (isSend && this.#parts.service === undefined) return;
+    const step: Step = isSend ? { call: "send", subject: bytesText(made, shownBytesMax) } : stepOf(made);
+    this.#step = step;
+    this.#parts.run.reach(this.name, step);
+    this.#step = undefined;
+    if (this.process !== undefined) this.trail.add(step, this.stage.nowMs());
+  };
+
+  #tell(text: string): void {
+    this.stage.record({ type: "program", atMs: this.stage.nowMs(), caller: this.name, kind: "log", text });
+  }
+}
+
+const isOwnFault = (status: ExitStatus): boolean =>
+  isFault(status) && status.type === "signal" && status.sender !== "otherProcess";
+
+/** Describes a change of a file. */
+export const stepOf = ({ call, path, from }: Change): Step => ({
+  call,
+  subject: from === undefined ? path || "a file without a name" : `${from} to ${path}`,
+});

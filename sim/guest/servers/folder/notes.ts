@@ -1,0 +1,38 @@
+/*
+ * The files that all machines of a run share, and that no fault reaches.
+ */
+
+import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
+import { stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
+import { Clock } from "../../machine/clock.ts";
+import { Disk } from "../../machine/disk.ts";
+import { DiskEntry, Volume } from "../../native/files/disk-files.ts";
+import type { FileSystem } from "../../native/files/file-system.ts";
+import type { Stage } from "../../world/stage.ts";
+import { stopFaultsPath } from "./commands.ts";
+
+const device = 9;
+
+/** Has /notes, and the program that stops the faults. */
+export class Notes extends Volume {
+  readonly directory = this.disk.tree.newDirectory(0o777);
+  readonly #script = this.disk.tree.newFile(0o555);
+
+  constructor({ timeline, random }: Stage) {
+    const faults = new CallFaults(timeline.later, () => undefined);
+    const clock = new Clock(timeline);
+    super(
+      new Disk({ timeline, clock, name: "notes", faults, syncMs: { min: 0, max: 0 }, random: random.fork("notes") }),
+      device,
+    );
+    const { tree } = this.disk;
+    tree.add({ directory: tree.root, name: "notes" }, this.directory);
+    tree.add({ directory: tree.root, name: "stop-faults" }, this.#script);
+    tree.write(this.#script, 0, Buffer.from(stopFaultsScript));
+  }
+
+  mountIn(files: FileSystem): void {
+    files.mount("/notes", () => new DiskEntry(this, this.directory));
+    files.mount(stopFaultsPath, () => new DiskEntry(this, this.#script));
+  }
+}

@@ -1,0 +1,221 @@
+/*
+ * A folder of test commands on simulated machines.
+ */
+
+import { join } from "node:path";
+import { assert } from "../../../../core/index.ts";
+import { wholeFile } from "../../../../scenarios/disk/extents.ts";
+import type { DirectoryNode } from "../../../../scenarios/disk/file-tree.ts";
+import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
+import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
+import { machinesOf, type TestFolder, testMachine, victimsOf } from "../../../../scenarios/folder/folder.ts";
+import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
+import { isDiskError } from "../../../../scenarios/folder/run/point-faults.ts";
+import type { Point } from "../../../../scenarios/folder/run/port.ts";
+import { storyOf } from "../../../../scenarios/folder/run/story.ts";
+import type { Inquiry, MachineState } from "../../../../scenarios/folder/search/points.ts";
+import type { HistoryEvent } from "../../../../scenarios/history/history.ts";
+import { unreported } from "../../../../scenarios/history/operations.ts";
+import type { Destruction, PointFault } from "../../../../scenarios/plan/folder-plan.ts";
+import type { RunResult, Source, StoryStep } from "../../../../scenarios/run.ts";
+import { nsPerMs } from "../../machine/timeline.ts";
+import { inMemory, sdkDirectory } from "../../native/files/file-system.ts";
+import { isBelow } from "../../native/files/project.ts";
+import type { GuestServer } from "../../world/server.ts";
+import type { Stage } from "../../world/stage.ts";
+import { projectFilesOf } from "../store/project-files.ts";
+import { writesOf } from "../store/server.ts";
+import type { Shell } from "./commands.ts";
+import { FolderNode, stepOf } from "./node.ts";
+import { Notes } from "./notes.ts";
+import { States } from "./states.ts";
+
+/** What a run gets beside its plan. */
+export interface FolderParts extends Inquiry {
+  readonly folder: TestFolder;
+  readonly shell: Shell;
+  /** What the set-up has left in an earlier run, and what it has read. Absent: it runs now. */
+  readonly setUp?: { readonly value: MachineState | undefined; readonly sources: readonly Source[] } | undefined;
+}
+
+/** It ends a driver that writes for ever. */
+const pointsMax = 200_000;
+
+/** Call `close` when no process is left. */
+export class GuestFolder implements GuestServer {
+  readonly names: readonly string[];
+  readonly nodes: readonly FolderNode[];
+  readonly origin: GuestServer["origin"];
+  readonly ownLoad: FolderRun;
+  readonly survey: { readonly points: Point[]; readonly states: (MachineState | undefined)[] } = {
+    points: [],
+    states: [],
+  };
+  isSetUp = false;
+  readonly #stage: Stage;
+  readonly #parts: FolderParts;
+  readonly #notes: Notes;
+  readonly #states = new States();
+  readonly #stepsBeforeFaults: StoryStep[] = [];
+
+  constructor(stage: Stage, parts: FolderParts) {
+    const { folder, shell, shortCut } = parts;
+    this.#stage = stage;
+    this.#parts = parts;
+    this.#notes = new Notes(stage);
+    this.names = machinesOf(folder);
+    this.origin = {
+      target: folder.target,
+      tested: { program: folder.target, binary: `commands ${folder.hash}`, flags: [] },
+      startRevision: unreported,
+    };
+    this.ownLoad = new FolderRun(folder, stage.plan, {
+      nowMs: stage.nowMs,
+      later: stage.timeline.later,
+      launch,
+      start: (name, observer) => this.tester.startCommand(join(folder.path, name), observer),
+      setUp: (first) => this.#setUp(first),
+      destroyData: (how) => atOnce(() => this.#destroyData(how)),
+      points: {
+        isShortCut: shortCut !== undefined,
+        onPoint: (point) => this.#notePoint(point),
+        prepare: (fault) => this.#stepsBeforeFaults.push(...this.#node(fault.node).prepare(fault)),
+        dropCache: (name) => atOnce(() => this.#dropCache(this.#node(name))),
+      },
+    });
+    this.nodes = stage.plan.members.map((planned) => {
+      const service = folder.services.find(({ name }) => name === planned.name);
+      const isVictim = victimsOf(folder).includes(planned.name);
+      return new FolderNode(stage, planned, { service, isVictim, shell, notes: this.#notes, run: this.ownLoad });
+    });
+    this.#notes.disk.onChange = (change) => this.tester.trail.add(stepOf(change), stage.nowMs());
+  }
+
+  /** The machine of the commands. */
+  get tester(): FolderNode {
+    return this.#node(testMachine);
+  }
+
+  clientsOf = () => [];
+  allServe = () => ready(true);
+  decoderOf = () => writesOf;
+
+  /** The history begins at once, because a service may end while it waits for another. */
+  start(): Work<undefined> {
+    return computed(() => {
+      for (const node of this.nodes) node.start();
+      return undefined;
+    });
+  }
+
+  /** The state of the commands' machine now, or after that crash. */
+  stateAfter(crash?: PointFault): MachineState {
+    const { machine, guest } = this.tester;
+    const { memory } = guest.kernel.files;
+    const losesPower = crash?.by === "powerLoss";
+    const tree = losesPower ? machine.disk.tree.copy() : machine.disk.tree;
+    if (losesPower) this.tester.losePowerAt(crash, tree);
+    return this.#states.add({
+      wallMs: Math.ceil(machine.clock.wallNs / nsPerMs),
+      disk: imageOf(tree),
+      notes: imageOf(this.#notes.disk.tree),
+      memory: imageOf(memory.disk.tree).filter(({ path }) =>
+        losesPower ? inMemory.some((own) => isBelow(own, path)) : !path.startsWith(`${sdkDirectory}/`),
+      ),
+    });
+  }
+
+  filesRead(): Pick<RunResult, "projectFiles"> {
+    const { shell, setUp, shortCut } = this.#parts;
+    if (shell.project === undefined || shortCut !== undefined) return {};
+    return {
+      projectFiles: projectFilesOf(shell.project, [
+        ...(setUp?.sources ?? []),
+        ...this.nodes.flatMap((node) => node.sources),
+      ]),
+    };
+  }
+
+  storyOf(history: readonly HistoryEvent[]): readonly StoryStep[] {
+    return storyOf(history, this.#stage.plan, this.#stepsBeforeFaults);
+  }
+
+  damagedDisks(): ReadonlyMap<string, DirectoryNode> {
+    const disks = this.nodes.map(({ name, damaged, machine }) => [name, (damaged ?? machine.disk.tree).root] as const);
+    return new Map([...disks, ["notes", this.#notes.directory]]);
+  }
+
+  close(): void {
+    this.#notes.copies.close();
+  }
+
+  *#setUp(first: Work): Work {
+    const state = this.#parts.shortCut ?? this.#parts.setUp?.value;
+    if (state === undefined) yield* first;
+    else {
+      const { machine, guest } = this.tester;
+      machine.clock.jump(state.wallMs);
+      machine.disk.restore(state.disk);
+      guest.kernel.files.memory.disk.restore(state.memory);
+      this.#notes.disk.restore(state.notes);
+      this.#stage.diskFaults.noteChange(testMachine);
+    }
+    for (const node of this.nodes) {
+      this.#collectStores(node);
+      node.machine.disk.tree.syncAll();
+      node.trail.take();
+    }
+    this.isSetUp = true;
+  }
+
+  #notePoint(point: Point): void {
+    const { points, states } = this.survey;
+    if (points.push(point) > pointsMax)
+      this.#stage.giveUp(`the run has more than ${pointsMax} points; let its commands do less`);
+    if (point.node !== testMachine) return;
+    // Each run does this, so a foreseen power loss finds the same unsynced writes as a real one.
+    this.#collectStores(this.tester);
+    const hasDiskError = this.#stage.plan.commands?.pointFaults.some(
+      (it) => it.during === point.during && isDiskError(it),
+    );
+    if (point.call === "end" && hasDiskError) this.tester.damaged = this.tester.machine.disk.tree.copy();
+    for (const [position, crash] of this.#parts.foresees?.entries() ?? [])
+      if (crash.point === point.point && crash.during === point.during) states[position] = this.stateAfter(crash);
+  }
+
+  #collectStores(node: FolderNode): void {
+    if (node.process !== undefined) node.guest.kernel.files.collectStores();
+    this.#notes.copies.collectAll();
+  }
+
+  #dropCache(node: FolderNode): void {
+    const { tree } = node.machine.disk;
+    for (const [path, file] of pathsBelow(tree.root)) {
+      if (file.type !== "file" || file.content.failures === 0) continue;
+      file.content.evict(wholeFile);
+      node.tellAfterFault([`${path} leaves the cache, and lacks what only the failed fsync would have stored`]);
+    }
+    node.damaged = tree.copy();
+  }
+
+  #destroyData(how: Destruction): void {
+    const { tree } = this.tester.machine.disk;
+    for (const [, node] of [...pathsBelow(tree.root)]) {
+      if (how === "removed" && node.type === "directory") node.entries.clear();
+      if (node.type !== "file") continue;
+      for (const [offset, page] of [...node.content.storedPages()])
+        tree.store(
+          node,
+          offset,
+          page.subarray(0, node.content.size - offset).map((byte) => ~byte),
+        );
+    }
+    this.tester.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
+  }
+
+  #node(name: string): FolderNode {
+    const node = this.nodes.find((each) => each.name === name);
+    assert(node !== undefined, "the plan has each machine of its folder", name);
+    return node;
+  }
+}

@@ -1,0 +1,129 @@
+/*
+ * A simulated folder as commands see it.
+ */
+
+import { resolve } from "node:path";
+import { ownBuildFiles } from "../../../../reports/cli/bundles.ts";
+import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
+import { commandsIn, folderScenario, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
+import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
+import { roundsPlanOf, roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
+import { newestMachine } from "../../../../scenarios/plan/machine-version.ts";
+import type { Plan, PlannedFolder } from "../../../../scenarios/plan/plan.ts";
+import { SimRandom } from "../../../random.ts";
+import { hashOf } from "../../compile/cache.ts";
+import { BuildError } from "../../compile/go/build-error.ts";
+import { usedAs } from "../../native/files/host-files.ts";
+import { profileWith } from "../../world/profile.ts";
+import { resultOfWorld } from "../../world/result.ts";
+import type { GuestTarget } from "../../world/target.ts";
+import { advance } from "../../world/watchdog.ts";
+import { GuestWorld, type WorldOptions } from "../../world/world.ts";
+import { keep, kept } from "../store/kept.ts";
+import { processorName } from "../store/native-programs.ts";
+import { Remembered } from "../store/remembered.ts";
+import type { GuestSubject } from "../subject.ts";
+import { shellOf } from "./commands.ts";
+import { type FolderParts, GuestFolder } from "./server.ts";
+
+const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string =>
+  `folder-${hashOf(JSON.stringify([resolve(), target, hash]))}`;
+
+/** Puts the folder into the cache, where all threads find it. */
+export function targetOfFolder(folder: TestFolder): GuestTarget {
+  const { target, hash } = keep(keyOf(folder), folder);
+  return { builds: [], folder: { target, hash, native: { files: [], processor: processorName() } } };
+}
+
+/** @throws BuildError */
+export function keptFolder(planned: PlannedFolder): TestFolder {
+  const folder = kept<TestFolder>(keyOf(planned));
+  if (folder === undefined)
+    throw new BuildError(`the cache no longer describes ${planned.target}; run the command again`);
+  return folder;
+}
+
+/** @throws BuildError */
+export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSystem"]): GuestSubject {
+  const folder = keptFolder(planned);
+  const profile = profileWith();
+  const searched = { ...roundsScenarioOf(folder), name: folderScenario };
+  const adopt = (plan: Plan): Plan => {
+    const misfit = misfitOf(plan, folder);
+    if (misfit !== undefined)
+      throw new BuildError(`${folder.target} does not fit: ${misfit}; give the target on which it ran`);
+    return { ...plan, builds: [], folder: planned };
+  };
+  const hazards = ["tornAppends", "narrowSyncs", "hashedListings"] as const;
+  const complete = (plan: Plan): Plan =>
+    adopt({ ...plan, machine: newestMachine, hazards, ...(fileSystem && { fileSystem }) });
+  return {
+    name: folder.target,
+    profile,
+    searched,
+    scenarios: () => [searched],
+    planOf: (_, seed) => complete(roundsPlanOf(folder, { seed, random: new SimRandom(seed), world: profile })),
+    complete,
+    adopt,
+    run(plan, options, look) {
+      const parts = { folder, shell: shellOf(folder), ...options.inquiry };
+      return withWorld(plan, { ...parts, setUp: setUpOf(plan, parts) }, options, look);
+    },
+  };
+}
+
+function withWorld<Result>(
+  plan: Plan,
+  parts: FolderParts,
+  options: WorldOptions & { readonly endsAfterSetUp?: true },
+  look: (world: GuestWorld<GuestFolder>) => Result,
+): Result {
+  // The set-up has random numbers of its own, or a driver would repeat the names that it has generated.
+  const name = options.endsAfterSetUp ? "folder/set-up" : "folder";
+  const world = new GuestWorld(plan, { name, create: (stage) => new GuestFolder(stage, parts) }, options);
+  try {
+    world.start();
+    const step = (): boolean => !(options.endsAfterSetUp && world.server.isSetUp) && world.step();
+    const obstacle = advance({ step, interrupted: () => world.interrupted() });
+    world.obstacle ??= obstacle;
+    return look(world);
+  } finally {
+    world.close();
+    world.server.close();
+  }
+}
+
+/**
+ * Runs the set-up, unless the cache has its files and nothing that it has read has changed. Files cannot stand for a
+ * set-up that fails, evaluates assertions, leaves processes or uses services. Each run makes such a set-up itself.
+ */
+function setUpOf(plan: Plan, { folder, shell, shortCut }: FolderParts): FolderParts["setUp"] {
+  const { first } = commandsIn(plan);
+  if (first === undefined || folder.services.length > 0 || shortCut !== undefined) return undefined;
+  const { seed, machine, hazards, fileSystem, syncMs } = plan;
+  const inputs = [
+    first,
+    [...(shell.variables ?? [])],
+    shell.project?.root,
+    folder.commandMs,
+    seed,
+    machine,
+    hazards,
+    fileSystem,
+    syncMs,
+    ownBuildFiles(),
+  ];
+  return new Remembered<MachineState | undefined>("set-up", inputs).recallOr(() =>
+    withWorld(plan, { folder, shell }, { endsAfterSetUp: true }, (world) => {
+      const { server } = world;
+      const isPlain =
+        server.isSetUp &&
+        server.tester.guest.kernel.threads.length === 0 &&
+        resultOfWorld(world).checks.every(({ verdict, parts = [] }) => verdict !== "violated" && parts.length === 0);
+      return {
+        value: isPlain ? server.stateAfter() : undefined,
+        sources: [...server.tester.sources, ...usedAs("read", ownBuildFiles())],
+      };
+    }),
+  );
+}
