@@ -146,6 +146,7 @@ const benchmarks: { readonly [name: string]: Benchmark } = {
   "search of a Go server": versusGoals("go-search.ts"),
   "native servers": versusGoals("native-servers.ts"),
   "cost of native runs": versusGoals("native-cost.ts"),
+  "faults at every point": versusGoals("points.ts"),
   "Go package": versusGoals("go-package.ts"),
   "cost of an event": only(/: total|% of a run/, versusGoals("cost/event.ts")),
   "cost of a request": only(/: total/, versusGoals("cost/request.ts")),

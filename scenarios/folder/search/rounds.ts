@@ -41,7 +41,7 @@ function factsOf(folder: TestFolder): StoreFacts {
   // A sole service has links too: those to the commands.
   return {
     nodes: Math.max(2, victimsOf(folder).length),
-    ports: [],
+    ports: ["client"],
     promises: ["durable"],
     has: ["read", "write"],
     except,

@@ -1,0 +1,25 @@
+/*
+ * Each example under all faults, with its default and with its safe setting.
+ */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { whyNotNative } from "../native/native.ts";
+import { searched } from "./folders.ts";
+
+const lack = whyNotNative();
+describe.skipIf(lack).each([
+  ["sqlite", "SYNCHRONOUS=EXTRA", "the confirmed order N is missing, after a power loss"],
+  ["git", "FSYNC=all", "git cannot read the history, after a power loss"],
+  ["job-queue", "TAKE=keep", "is not finished after three minutes"],
+])(`the example %s${lack ? ` (${lack})` : ""}`, { timeout: 1_800_000 }, (name, safe, cause) => {
+  const folder = join(import.meta.dirname, "../../../sim/examples", name);
+
+  test("is violated", async () => {
+    expect((await searched(folder)).causes).toEqual([expect.stringContaining(cause)]);
+  });
+
+  test(`holds with ${safe}`, async () => {
+    const { verdict, causes, doubts } = await searched(`${folder}:${safe}`);
+    expect([verdict, ...causes, ...doubts]).toEqual(["holds"]);
+  });
+});

@@ -1,0 +1,39 @@
+/*
+ * Searches folders of test commands in this thread.
+ */
+import assert from "node:assert";
+import { findingsOf } from "../../../scenarios/findings/causes.ts";
+import { judge } from "../../../scenarios/findings/judgement.ts";
+import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
+import { PointSearch, type PointSearchOptions } from "../../../sim/campaign/point-search.ts";
+import type { FinishedTask } from "../../../sim/campaign/pool.ts";
+import { runBatch } from "../../../sim/campaign/worker.ts";
+import { defaultMode } from "../../../sim/scope.ts";
+
+/** The setting that leaves only kills and power losses of the drivers. */
+export const onlyCrashes = "except=recovery+failedWrite+failedSync+fullDisk";
+
+const pool: PointSearchOptions["pool"] = {
+  async *run(batches) {
+    for (const tasks of batches) {
+      const outcomes = await runBatch({ tasks, mode: defaultMode });
+      assert(!("usageError" in outcomes) && tasks[0] && outcomes[0]);
+      yield { task: tasks[0], ...outcomes[0] };
+    }
+  },
+};
+
+/** Tries all points of the target. */
+export async function searched(target: string, options: Partial<PointSearchOptions> = {}) {
+  const guest = await guestOfTarget(target);
+  assert(guest !== undefined);
+  const usual = { seeds: { from: 1, to: 1 }, shard: { index: 1, count: 1 }, hasBudget: false, takesShortCuts: true };
+  const search = new PointSearch({ guest, pool, ...usual, ...options });
+  const finished: FinishedTask[] = [];
+  for await (const each of search.runs()) finished.push(each);
+  const runs = finished.map(({ result }) => result);
+  const { verdict, untested, failed } = judge({ runs, isSearch: true });
+  const causes = [...new Set(runs.flatMap((run) => findingsOf(run).map(({ cause }) => cause)))];
+  const doubts = failed.flatMap(({ checks }) => checks.flatMap((it) => (it.verdict === "unknown" ? it.detail : [])));
+  return { verdict, untested, causes, doubts, finished, tried: search.tried };
+}

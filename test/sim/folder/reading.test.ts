@@ -1,0 +1,116 @@
+/*
+ * The mistakes in a folder, the causes in the output of commands, and the order of points.
+ */
+import { chmodSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import { complaintsIn } from "../../../scenarios/folder/run/complaints.ts";
+import type { Point } from "../../../scenarios/folder/run/port.ts";
+import { differentFirst } from "../../../scenarios/folder/search/points.ts";
+import { roundsPlanOf } from "../../../scenarios/folder/search/rounds.ts";
+import { parseAnyPlan } from "../../../scenarios/plan/any-plan.ts";
+import { isRepair } from "../../../scenarios/plan/faults.ts";
+import { profileWith } from "../../../sim/guest/world/profile.ts";
+import { SimRandom } from "../../../sim/random.ts";
+import { folderWith } from "./scripts.ts";
+
+const good = { singleton_driver_a: "true", eventually_b: "true" };
+
+test.each<[{ [name: string]: string }, RegExp]>([
+  [{ first_a: "#!/bin/sh\r\ntrue\r\n" }, /first_a has Windows line ends: save it with LF/],
+  [{ first_a: "\ufeff#!/bin/sh\n" }, /first_a begins with a byte order mark/],
+  [{ first_a: "\n#!/bin/sh\n" }, /first_a .* names no interpreter/],
+  [{ first_a: "#!/bin/absent\n" }, /first_a needs the interpreter \/bin\/absent, .*install it/],
+  [{ first_a: "#!/usr/bin/env absent\n" }, /first_a needs the interpreter absent, which is not in PATH/],
+  [{ eventualy_sorted: "true" }, /eventualy_sorted is executable, but has no known prefix: .*eventually_sorted/],
+  [{ Procfile: "a: x\nredis-server\n" }, /Procfile:2: this is no service; write "name: command"/],
+  [{ Procfile: "a: x\na: y\n" }, /Procfile:2: the name a is used twice/],
+  [{ Procfile: "test: x\n" }, /Procfile:1: the name test is reserved/],
+  [{ Procfile: "a: x &\n" }, /Procfile:1: a must stay in the foreground/],
+  [{ "docker-compose.yaml": "" }, /docker-compose.yaml: .*Procfile/],
+  [{ ".env": "except=powerloss" }, /"powerloss" is no fault and no service; .*powerLoss/],
+  [{ ".env": "commandMs=5s" }, /commandMs=5s is no time/],
+])("a folder with %j is refused", (files, message) => {
+  expect(() => readTestFolder(folderWith({ ...good, ...files }))).toThrow(message);
+});
+
+test("a folder needs a driver, a check and run bits", () => {
+  expect(() => readTestFolder(folderWith({ eventually_b: "true" }))).toThrow(/has no driver/);
+  expect(() => readTestFolder(folderWith({ singleton_driver_a: "true", finally_b: "true" }))).toThrow(/has no check/);
+  const folder = folderWith(good);
+  chmodSync(join(folder, "eventually_b"), 0o644);
+  expect(() => readTestFolder(folder)).toThrow(/eventually_b is not executable: run chmod/);
+});
+
+test("the command line overrides .env, and a Procfile may come from Windows", () => {
+  const folder = folderWith({ ...good, ".env": "A=1\nB=2\n", Procfile: "\ufeff# a\r\n\r\ndb : run a:b \r\n" });
+  expect(readTestFolder(`${folder}:B=x,y,startMs=7`)).toMatchObject({
+    variables: { A: "1", B: "x,y" },
+    startMs: 7,
+    services: [{ name: "db", line: "run a:b" }],
+  });
+});
+
+test.each<[string, (assertion: string, value: number) => string]>([
+  [
+    "pytest",
+    (it, n) =>
+      `____ test_a ____\n>       assert ${it} == 0\nE       assert ${n} == 0\n\nt.py:3: AssertionError\n1 failed in 0.1s`,
+  ],
+  [
+    "Python",
+    (it, n) =>
+      `Traceback (most recent call last):\n  File "/t.py", line 3, in <module>\n    assert ${it}, x\nAssertionError: ${n}`,
+  ],
+  ["go test", (it, n) => `--- FAIL: TestA (0.00s)\n    a_test.go:9: wrong ${it}: ${n}\nFAIL`],
+  [
+    "Rust",
+    (it, n) =>
+      `thread 'main' panicked at src/${it}.rs:4:5:\nassertion \`left == right\` failed\n  left: ${n}\n right: 0\nnote: run with \`RUST_BACKTRACE=1\` environment variable to display a backtrace`,
+  ],
+  [
+    "Java",
+    (it, n) => `Exception in thread "main" java.lang.IllegalStateException: ${it} ${n}\n\tat Check.main(Check.java:5)`,
+  ],
+  ["Node", (it, n) => `/t.js:1\nthrow e;\n^\n\nError: ${it} ${n}\n    at main (/t.js:1:7)\n\nNode.js v22.1.0`],
+  ["TAP", (it, n) => `not ok 1 - intact\n  ---\n  error: 'wrong ${it} ${n}'\n  ...\n# fail 1`],
+  ["a shell", (it, n) => `opening\nwrong ${it}: [${"a, ".repeat(n)}]\n`],
+])("the cause in the output of %s depends on the assertion, and not on its values", (_, outputOf) => {
+  const causes = (assertion: string, value: number) =>
+    complaintsIn(outputOf(assertion, value).split("\n")).map(({ identity }) => identity);
+  expect(causes("rows", 1)).toEqual(causes("rows", 2));
+  expect(causes("rows", 1)).not.toEqual(causes("total", 1));
+});
+
+test("a rare kind of point comes before the repeats of a frequent one", () => {
+  const points = Array.from(
+    { length: 100 },
+    (_, at): Point => ({
+      node: "test",
+      during: "drivers",
+      point: at + 1,
+      call: at === 77 ? "rename" : "write",
+      subject: `/data/${at}.log`,
+    }),
+  );
+  const order = differentFirst(points).map(({ point }) => point);
+  expect(order.slice(0, 4)).toEqual(expect.arrayContaining([78, 79]));
+  expect(new Set(order).size).toBe(100);
+});
+
+test.each(["a: x\nspared: x", "a: x\nb: x\nc: x\nspared: x"])(
+  "the rounds of %j are valid, and hit only victims",
+  (Procfile) => {
+    const folder = readTestFolder(`${folderWith({ ...good, Procfile })}:except=spared+powerLoss`);
+    const plans = Array.from({ length: 40 }, (_, seed) =>
+      roundsPlanOf(folder, { seed, random: new SimRandom(seed), world: profileWith() }),
+    );
+    expect(plans.map((plan) => parseAnyPlan(JSON.stringify(plan))).filter(({ ok }) => !ok)).toEqual([]);
+    const faults = plans.flatMap((plan) => plan.faults.map(({ fault }) => fault)).filter((fault) => !isRepair(fault));
+    expect(
+      faults.filter((it) => ("target" in it && !/^[abc]$/.test(it.target)) || ("powerLoss" in it && it.powerLoss)),
+    ).toEqual([]);
+    expect(faults.map(({ fault }) => fault)).toEqual(expect.arrayContaining(["kill", "pause", "isolate", "failFile"]));
+  },
+);

@@ -1,0 +1,194 @@
+/*
+ * The verdicts on small folders, each with one thing that a real test does.
+ */
+import assert from "node:assert";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { imageOf } from "../../../scenarios/disk/tree-image.ts";
+import { pointFaultKinds } from "../../../scenarios/plan/folder-plan.ts";
+import { GuestFolder } from "../../../sim/guest/servers/folder/server.ts";
+import { subjectOf } from "../../../sim/guest/subject-of.ts";
+import { whyNotNative } from "../native/native.ts";
+import { onlyCrashes, searched } from "./folders.ts";
+import { folderWith } from "./scripts.ts";
+
+const only = (...kinds: string[]): string =>
+  `except=${[...pointFaultKinds, "recovery"].filter((it) => !kinds.includes(it)).join("+")}`;
+const confirm = ": >/notes/done";
+const check = '[ ! -e /notes/done ] || { read -r x <f; [ "$x" = new ]; } || { echo lost; exit 1; }';
+const safe = { first_a: ": >f", singleton_driver_a: `echo new >>f && sync f && ${confirm}`, eventually_a: check };
+const assertion = '{"antithesis_assert":{"display_type":"Always","message":"sum","hit":true,"condition":false}}';
+type Files = { readonly [name: string]: string };
+
+const lack = whyNotNative();
+describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
+  const search = (files: Files, settings: string) => searched(`${folderWith({ ...safe, ...files })}:${settings}`);
+
+  test.each<[string, Files, string]>([
+    ["its driver stops after a disk error", {}, "except="],
+    [
+      "a failed driver leaves a child",
+      { singleton_driver_a: `(sleep 5; ${confirm}) & ${safe.singleton_driver_a}` },
+      only("kill", "failedWrite"),
+    ],
+    [
+      "its set-up starts a daemon",
+      { first_a: "sleep 999 & echo $! >pid", finally_a: "read -r p <pid; kill -0 $p" },
+      only("kill"),
+    ],
+    [
+      "it uses the paths of a template",
+      { helper_a: "true", first_a: '/opt/antithesis/test/v1/*/helper_a && "$TEST_DIR/helper_a"' },
+      only("kill"),
+    ],
+    [
+      "its driver stops the faults for an unsafe step",
+      { singleton_driver_a: `$ANTITHESIS_STOP_FAULTS 3; ${confirm}; echo new >f; sleep 4; : >g` },
+      only("kill"),
+    ],
+    [
+      "serial drivers exclude the others",
+      {
+        serial_driver_a: "[ ! -e /run/busy ]",
+        parallel_driver_a: `: >/run/busy; ${safe.singleton_driver_a}; rm -f /run/busy`,
+      },
+      only("kill"),
+    ],
+  ])("holds if %s", async (_, files, settings) => {
+    const { verdict, causes, doubts, tried } = await search(files, settings);
+    expect([verdict, ...causes, ...doubts]).toEqual(["holds"]);
+    expect(tried.map(({ runs }) => runs)).toEqual(tried.map(({ total }) => total));
+  });
+
+  test.each<[string, Files, string, RegExp]>([
+    [
+      "only the notes tell two states apart",
+      { singleton_driver_a: `echo new >>f; ${confirm}` },
+      only("powerLoss"),
+      /lost, after a power loss$/,
+    ],
+    [
+      "it confirms too early",
+      { singleton_driver_a: `${confirm}; echo new >>f; sync f` },
+      only("kill", "powerLoss"),
+      /lost, after a kill$/,
+    ],
+    [
+      "it keeps its data in /tmp",
+      { first_a: "ln -s /tmp/f f", singleton_driver_a: `echo new >f; ${confirm}` },
+      only("powerLoss"),
+      /lost/,
+    ],
+    [
+      "it ignores a failed write",
+      { singleton_driver_a: `echo new >>f; ${confirm}` },
+      only("failedWrite"),
+      /lost, after a disk error$/,
+    ],
+    [
+      "it ignores a full disk",
+      { singleton_driver_a: `echo new >>f; ${confirm}` },
+      only("fullDisk"),
+      /lost, after a disk error$/,
+    ],
+    [
+      "it repeats a failed sync",
+      { singleton_driver_a: `echo new >>f; sync f || sync f; ${confirm}` },
+      only("failedSync"),
+      /lost, after a disk error$/,
+    ],
+    [
+      "it crashes after a disk error",
+      { singleton_driver_a: `${safe.singleton_driver_a} || kill -SEGV $$` },
+      only("failedWrite"),
+      /SIGSEGV/,
+    ],
+    [
+      "its recovery rewrites a file in place",
+      { eventually_a: `read -r x <f; echo $x >f; ${check}` },
+      only("kill", "recovery"),
+      /lost, after a kill$/,
+    ],
+    ["its set-up fails", { first_a: "echo no; exit 1" }, "except=", /first_a: no, without any fault$/],
+    [
+      "its set-up breaks an assertion",
+      { first_a: `echo '${assertion}' >>$ANTITHESIS_SDK_LOCAL_OUTPUT` },
+      "except=",
+      /^assertions: always: sum/,
+    ],
+    ["a command hangs", { eventually_a: "sleep 700" }, "except=", /command-hangs: eventually_a/],
+    [
+      "a command prints without end",
+      { eventually_a: `yes ${"y".repeat(4_000)}` },
+      "except=",
+      /command-floods: eventually_a/,
+    ],
+    [
+      "a service keeps ending",
+      { Procfile: "db: echo bad flag; exit 2" },
+      "except=",
+      /service-keeps-ending: db: bad flag/,
+    ],
+    [
+      "a service aborts once",
+      { Procfile: "db: [ -e f ] && exec sleep 999; : >f; kill -ABRT $$" },
+      "except=",
+      /^members-stay-up/,
+    ],
+  ])("is violated if %s", async (_, files, settings, cause) => {
+    expect(await search(files, settings)).toMatchObject({
+      verdict: "violated",
+      causes: [expect.stringMatching(cause)],
+    });
+  });
+
+  test.each<[string, Files, RegExp]>([
+    ["its check cannot fail", { eventually_a: "true" }, /so they cannot fail/],
+    ["its driver writes no file", { singleton_driver_a: "true" }, /change no file/],
+    ["its data lies in memory", { first_a: "ln -s /dev/shm/f f" }, /change no file/],
+  ])("is unknown if %s", async (_, files, doubt) => {
+    expect(await search(files, only("kill"))).toMatchObject({
+      verdict: "unknown",
+      doubts: [expect.stringMatching(doubt)],
+    });
+  });
+
+  test("the set-up runs again when a variable or a file that it has read changes", async () => {
+    const folder = folderWith({
+      ...safe,
+      word: "one",
+      first_a: 'read -r w <"$TEST_DIR/word"; echo $w $W >g',
+      eventually_a: "cat g; false",
+    });
+    const causeWith = async (value: string) => (await searched(`${folder}:W=${value}`)).causes.join();
+    expect([await causeWith("x"), await causeWith("y")]).toEqual([
+      expect.stringContaining("one x"),
+      expect.stringContaining("one y"),
+    ]);
+    writeFileSync(join(folder, "word"), "two");
+    expect(await causeWith("y")).toContain("two y");
+  });
+
+  test("each short cut has the files that its whole plan leaves", async () => {
+    const driver = `printf %9000s a >g; printf b 1<>g; mv g f; echo c >>f; ln f h; echo new >f; sync f; ${confirm}`;
+    const { finished } = await search({ singleton_driver_a: driver }, onlyCrashes);
+    expect(finished.length).toBeGreaterThan(10);
+    for (const { guest, plan, inquiry } of finished.map(({ task }) => task)) {
+      assert(guest && plan && inquiry?.shortCut);
+      const left = await subjectOf(guest).run(
+        plan,
+        {},
+        ({ server }) => server instanceof GuestFolder && server.tester.damaged,
+      );
+      assert(left);
+      assert.deepStrictEqual(imageOf(left), inquiry.shortCut.disk);
+    }
+  });
+
+  test("shards divide the points", async () => {
+    const target = `${folderWith(safe)}:${only("kill")}`;
+    const triedBy = async (index: number) => (await searched(target, { shard: { index, count: 2 } })).tried;
+    expect([...(await triedBy(1)), ...(await triedBy(2))].map(({ runs }) => runs)).toEqual([2, 1]);
+  });
+});
