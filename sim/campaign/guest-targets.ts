@@ -4,6 +4,7 @@
 
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
+import { ownBuildFiles } from "../../reports/cli/bundles.ts";
 import { namesFolder } from "../../reports/cli/flags.ts";
 import { UsageError } from "../../reports/exit-code.ts";
 import { presentTargetOf } from "../../reports/files/scenario-file/compile-store.ts";
@@ -47,7 +48,7 @@ function folderTargetOf(target: string, kind?: GuestKind): GuestTarget {
   const folder = readTestFolder(target);
   const lack = kind === "wasm" ? "--guest wasm is given; leave it out" : whyNoNativeGuests();
   if (lack !== undefined) throw new UsageError(`the commands of ${target} must run as native guests, but ${lack}`);
-  return targetOfFolder(folder);
+  return targetOfFolder({ ...folder, buildFiles: ownBuildFiles() });
 }
 
 /**

@@ -5,6 +5,7 @@
 
 import { entriesIn, type LogEntry } from "../../log/entries.ts";
 import { exactIdentityOf, identityOf } from "../../log/identity.ts";
+import { logLineOf } from "../../log/lines.ts";
 
 /** One failed assertion or error. */
 export interface Complaint {
@@ -109,5 +110,5 @@ const ofLastLine: Reader = (lines) => {
     .findLast((line) => /\S/.test(line) && !/^(?:exit status \d+|FAIL|Aborted.*)$/.test(line))
     ?.trim()
     .slice(0, 1_000);
-  return message === undefined ? [] : [{ message, identity: wordsOf(message) }];
+  return message === undefined ? [] : [{ message, identity: wordsOf(logLineOf(message).message || message) }];
 };

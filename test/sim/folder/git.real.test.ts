@@ -4,8 +4,8 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { loadBundled } from "../../../reports/cli/bundles.ts";
 import { describe, expect, test } from "vitest";
+import { loadBundled } from "../../../reports/cli/bundles.ts";
 import { printedBy } from "../../kit/printed.ts";
 import { runAmong } from "../../kit/run-command.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";

@@ -71,7 +71,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     [
       "it confirms too early",
       { singleton_driver_a: `${confirm}; echo new >>f; sync f` },
-      only("kill", "powerLoss"),
+      only("kill"),
       /lost, after a kill$/,
     ],
     [

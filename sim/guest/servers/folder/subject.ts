@@ -3,7 +3,7 @@
  */
 
 import { resolve } from "node:path";
-import { ownBuildFiles } from "../../../../reports/cli/bundles.ts";
+
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import { commandsIn, folderScenario, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
 import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
@@ -26,18 +26,23 @@ import type { GuestSubject } from "../subject.ts";
 import { shellOf } from "./commands.ts";
 import { type FolderParts, GuestFolder } from "./server.ts";
 
+interface KeptFolder extends TestFolder {
+  /** The files of Faultline itself, on which a remembered set-up depends too. */
+  readonly buildFiles: readonly string[];
+}
+
 const keyOf = ({ target, hash }: Pick<PlannedFolder, "target" | "hash">): string =>
   `folder-${hashOf(JSON.stringify([resolve(), target, hash]))}`;
 
 /** Puts the folder into the cache, where all threads find it. */
-export function targetOfFolder(folder: TestFolder): GuestTarget {
+export function targetOfFolder(folder: KeptFolder): GuestTarget {
   const { target, hash } = keep(keyOf(folder), folder);
   return { builds: [], folder: { target, hash, native: { files: [], processor: processorName() } } };
 }
 
 /** @throws BuildError */
-export function keptFolder(planned: PlannedFolder): TestFolder {
-  const folder = kept<TestFolder>(keyOf(planned));
+export function keptFolder(planned: PlannedFolder): KeptFolder {
+  const folder = kept<KeptFolder>(keyOf(planned));
   if (folder === undefined)
     throw new BuildError(`the cache no longer describes ${planned.target}; run the command again`);
   return folder;
@@ -97,7 +102,10 @@ function withWorld<Result>(
  * Runs the set-up, unless the cache has its files and nothing that it has read has changed. Files cannot stand for a
  * set-up that fails, evaluates assertions, leaves processes or uses services. Each run makes such a set-up itself.
  */
-function setUpOf(plan: Plan, { folder, shell, shortCut }: FolderParts): FolderParts["setUp"] {
+function setUpOf(
+  plan: Plan,
+  { folder, shell, shortCut }: FolderParts & { readonly folder: KeptFolder },
+): FolderParts["setUp"] {
   const { first } = commandsIn(plan);
   if (first === undefined || folder.services.length > 0 || shortCut !== undefined) return undefined;
   const { seed, machine, hazards, fileSystem, syncMs } = plan;
@@ -111,7 +119,7 @@ function setUpOf(plan: Plan, { folder, shell, shortCut }: FolderParts): FolderPa
     hazards,
     fileSystem,
     syncMs,
-    ownBuildFiles(),
+    folder.buildFiles,
   ];
   return new Remembered<MachineState | undefined>("set-up", inputs).recallOr(() =>
     withWorld(plan, { folder, shell }, { endsAfterSetUp: true }, (world) => {
@@ -122,7 +130,7 @@ function setUpOf(plan: Plan, { folder, shell, shortCut }: FolderParts): FolderPa
         resultOfWorld(world).checks.every(({ verdict, parts = [] }) => verdict !== "violated" && parts.length === 0);
       return {
         value: isPlain ? server.stateAfter() : undefined,
-        sources: [...server.tester.sources, ...usedAs("read", ownBuildFiles())],
+        sources: [...server.tester.sources, ...usedAs("read", folder.buildFiles)],
       };
     }),
   );
