@@ -5,9 +5,11 @@
 
 import { firstRuleOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
+import { PlanClock } from "../../scenarios/findings/plan-clock.ts";
 import { listText } from "../../scenarios/history/operation-text.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { machinesText, neededHazardsOf } from "../../scenarios/plan/hazards.ts";
+import type { Plan } from "../../scenarios/plan/plan.ts";
 import { failedTestsIn } from "../../scenarios/program/go/go-tests.ts";
 import { programCheck } from "../../scenarios/program/program-failure.ts";
 import type { RunResult, RunSummary, StoryStep } from "../../scenarios/run.ts";
@@ -126,6 +128,12 @@ function answeringText({ calls }: Violation, history: RunResult["history"]): str
   return turned.length === 0 ? "" : `The client turned to another node: ${listText(turned)}.`;
 }
 
+/** The faults of the plan, each with the time of the history at which it was due. */
+function dueFaultsOf(plan: Plan, history: RunResult["history"]): Plan["faults"] {
+  const clock = new PlanClock(plan, history);
+  return plan.faults.map(({ atMs, fault }) => ({ atMs: clock.historyMsOf(atMs), fault }));
+}
+
 function storyOf(
   { history = [], plan, lastStep, checks }: CheckedHistory,
   violation: Violation,
@@ -134,7 +142,7 @@ function storyOf(
   const recorded = storyOfHistory(
     history,
     violation,
-    plan !== undefined && "faults" in plan ? plan.faults : [],
+    plan !== undefined && "faults" in plan ? dueFaultsOf(plan, history) : [],
     background,
   );
   // The request of an exercise may also be the reason for a crash.

@@ -91,7 +91,8 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
 /**
  * Returns the cause with which a smaller plan shows the same bug. A cause can name faults and signs of a halt that the bug
  * does not need, so the other run may lack them. The error with which a halted node refuses calls often depends on their
- * number, so it may differ. Undefined if the other run names another fault, or if most of its signs are new.
+ * number, so it may differ. Undefined if most signs of the other run are new, or if it names another fault and does not
+ * lose the same write.
  */
 export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
   const wanted = findingsOf(run).find((it) => it.cause === cause);
@@ -102,7 +103,8 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
     if (wanted.haltSigns !== undefined)
       return check === wanted.check && haltSigns !== undefined && isSameHalt(wanted.haltSigns, haltSigns);
     const hasNoOther = faults?.every((fault) => wanted.faults?.includes(fault)) === true;
-    return wanted.faults !== undefined && hasNoOther && isSameSymptom;
+    const losesSameWrite = violation.losses !== undefined && violation.calls[0] === wanted.violation.calls[0];
+    return wanted.faults !== undefined && (hasNoOther || losesSameWrite) && isSameSymptom;
   };
   return findingsOf(other).find(isAlike)?.cause;
 }

@@ -33,3 +33,10 @@ export function namedValue(value: string): string {
   while (value[intact] === whole[intact]) intact += 1;
   return `${name}, ${intact === value.length ? "cut off" : "damaged"} after ${intact} bytes`;
 }
+
+/** Limits the size of a named value, or of one that is padded with dots. The part that makes it unique stays. */
+export function shortenedValue(text: string, bytesMax: number): string {
+  if (sizeOfValue(text) <= bytesMax) return text;
+  if (sizeOfValue(text) > text.length) return text.replace(/size\d+$/, bytesMax > text.length ? `size${bytesMax}` : "");
+  return /^([^.]+)\.+$/.exec(text)?.[1]?.padEnd(bytesMax, ".") ?? text;
+}

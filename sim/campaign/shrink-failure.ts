@@ -55,6 +55,10 @@ export async function shrinkFailure(
   /** The last run that was not ended early, and the plans that have failed since. */
   let whole = { run: lastFailed, since: [] as AnyPlan[] };
   const first = showingCauseOf(failed, failed) ?? failed;
+  // A smaller plan may lose another write than the first one did. That write then identifies the bug too.
+  const showing = (result: RunResult<AnyPlan>): RunResult<AnyPlan> | undefined =>
+    showingCauseOf(failed, result) ??
+    (lastFailed?.checks[0]?.violations[0]?.losses && showingCauseOf(lastFailed, result));
   const smallest = new SmallestPlan(failed.plan);
   for (const attempt of scope.shrink(smallest, () => lastFailed ?? first)) {
     onProgress?.(smallest.plan);
@@ -62,7 +66,7 @@ export async function shrinkFailure(
     if (result === undefined) break;
     tries += 1;
     if (isGuestPlan(attempt.plan)) effort += effortOf(result);
-    const shown = showingCauseOf(failed, result);
+    const shown = showing(result);
     // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
     attempt.fails = shown !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
     if (!attempt.fails) continue;
@@ -75,7 +79,8 @@ export async function shrinkFailure(
   for (const plan of whole.since.toReversed().filter(isFirstLastOrPowerOfTwo)) {
     const result = await run(plan);
     if (result === undefined) return { plan: smallest.plan, tries, run: lastFailed };
-    if (showingCauseOf(failed, result) !== undefined) return { plan, tries, run: result };
+    const shown = showing(result);
+    if (shown !== undefined) return { plan, tries, run: shown };
   }
   return { plan: (whole.run ?? failed).plan, tries, run: whole.run };
 }

@@ -114,7 +114,7 @@ export async function shrunkRunOf(
   const explained = repeated(run ?? failed, await explanationRunOf(plan, how), how);
   progress.clear();
   return {
-    shrunk: { ...(showingCauseOf(failed, explained) ?? explained), shrinking, repeat },
+    shrunk: { ...(showingCauseOf(run ?? failed, explained) ?? explained), shrinking, repeat },
     tries,
   };
 }

@@ -1,92 +1,94 @@
 /*
- * Shrinks the first failure of each cause that a search of a Go server has told, with the default budget.
+ * Shrinks failures of simulated servers. Each ends at 20 parts, or after the CPU time of 30 runs of its search.
  *
- *     faultline sim --search-runs 60 --target etcd@3.5.2 --no-shrink --drills 0 --out FOLDER
- *     node --import tsx test/bench/shrinking-guests.ts FOLDER [--causes 10] [--only PATTERN] [--attempts]
+ *     node --import tsx test/bench/shrinking-guests.ts TARGET... [--seed 1] [--failures 1] [--attempts]
  *
- * `--only` selects among these causes by their text or directory. `--attempts` prints each run.
+ * It searches each target for so many failures, in at most 40 runs. `--attempts` prints each run of the shrinking.
  */
-import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+
 import { parseArgs } from "node:util";
-import { spending } from "../../reports/campaign/budget.ts";
-import { readRun } from "../../reports/files/read-run.ts";
-import { findingsOf, focusedOn, groupOfCause, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import { callsOf, sizeOf } from "../../scenarios/findings/shrink/shrink-plan.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
-import { readPlan } from "../../sim/campaign/read-plan.ts";
+import { PlanSearch } from "../../scenarios/search/plan-search.ts";
+import { guestOfTarget } from "../../sim/campaign/guest-targets.ts";
 import { showingCauseOf, shrinkFailure } from "../../sim/campaign/shrink-failure.ts";
-import { defaultShrinking } from "../../sim/commands/write-run-command.ts";
+import { setV8Flags } from "../../sim/campaign/v8-flags.ts";
 import { guestScope } from "../../sim/guest/scope.ts";
-import { isGuestPlan } from "../../sim/guest/world/target.ts";
+import { subjectOf } from "../../sim/guest/subject-of.ts";
+import { SimRandom } from "../../sim/random.ts";
 import { defaultMode, type RunMode } from "../../sim/scope.ts";
+import { scopeOf } from "../../sim/scope-of-plan.ts";
+import { cpuS } from "./cost/cpu-time.ts";
 import { printFigure } from "./cost/figure.ts";
 
-const goal = { parts: 30, cpuS: 120 };
+const goal = { parts: 20, runs: 30 };
+const searchRuns = { min: 4, max: 40 };
 
-const { values, positionals } = parseArgs({
+const { values, positionals: targets } = parseArgs({
   allowPositionals: true,
   options: {
-    causes: { type: "string", default: "10" },
-    only: { type: "string", default: "" },
+    seed: { type: "string", default: "1" },
+    failures: { type: "string", default: "1" },
     attempts: { type: "boolean" },
   },
 });
-const [folder] = positionals;
-if (folder === undefined) throw new Error("give the output folder of a search");
+if (targets.length === 0) throw new Error("give one or more targets, as for --target");
 
-/** A search runs its seeds in ascending order. */
-function firstFailuresIn(out: string) {
-  const firsts = new Map<string, { readonly name: string; readonly cause: string; readonly failed: RunResult }>();
-  const names = readdirSync(out).filter((name) => existsSync(join(out, name, "verdict.json")));
-  for (const name of names.sort((a, b) => a.localeCompare(b, "en", { numeric: true }))) {
-    const plan = readPlan(join(out, name));
-    if (!isGuestPlan(plan)) throw new Error(`${name} is no run of a Go server`);
-    const run = { ...readRun(join(out, name)).run, plan };
-    for (const finding of toldCausesOf(findingsOf(run))) {
-      if (firsts.has(groupOfCause(finding))) continue;
-      const failed = focusedOn(run, (cause) => (cause === finding.cause ? 0 : 1)) ?? run;
-      firsts.set(groupOfCause(finding), { name, cause: finding.cause, failed });
-    }
+const runOf = (plan: Plan, untilMs?: number) => guestScope.run(plan, { ...defaultMode, untilMs, isAttempt: true });
+
+/** Returns the first failures, and the mean CPU time of a run. The first run warms V8 up, so its time does not count. */
+async function search(target: string) {
+  const guest = await guestOfTarget(target);
+  if (guest === undefined) throw new Error(`${target} is no simulated server`);
+  const { searched: scenario, profile, complete } = subjectOf(guest);
+  const randomOf = (seed: number) => new SimRandom(seed);
+  const plans = new PlanSearch({ scenario, profile, firstSeed: Number(values.seed), seedStep: 1, randomOf });
+  const failures: RunResult[] = [];
+  const needsMore = (): boolean => failures.length < Number(values.failures);
+  let [runs, warmS] = [0, 0];
+  while (runs < (needsMore() ? searchRuns.max : searchRuns.min)) {
+    const run = await runOf(complete(plans.next()));
+    if (run.verdict === "violated" && needsMore()) failures.push(run);
+    if (++runs === 1) warmS = cpuS();
   }
-  return [...firsts.values()];
-}
-
-function cpuS(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000_000;
+  if (needsMore()) console.error(`${target}: only ${failures.length} of ${runs} runs have failed`);
+  return { failures, runS: (cpuS() - warmS) / (runs - 1) };
 }
 
 const partsText = ({ faults, clients, watches, phases }: Plan): string =>
   `${faults.length} faults, ${clients.length} clients, ${callsOf(clients).length} calls, ${watches.length} watches, ${phases.safetyMs} ms`;
 
-const failures = firstFailuresIn(folder)
-  .slice(0, Number(values.causes))
-  .filter(({ name, cause }) => new RegExp(values.only).test(`${name} ${cause}`));
-let met = 0;
-for (const { name, cause, failed } of failures) {
+/** Returns whether the failure has met the goal. */
+async function shrink(target: string, failed: RunResult, runS: number): Promise<boolean> {
   const beganS = cpuS();
+  const spentRuns = (): number => (cpuS() - beganS) / runS;
+  let parts = sizeOf(failed.plan);
+  const onProgress = (plan: AnyPlan): void => {
+    parts = scopeOf(plan).sizeOf(plan);
+  };
   const runOnGuests = async (plan: Plan, { untilMs }: Pick<RunMode, "untilMs"> = {}) => {
-    const run = await guestScope.run(plan, { ...defaultMode, untilMs });
-    if (values.attempts) {
-      const result = showingCauseOf(failed, run) === undefined ? "lost" : "kept";
-      process.stderr.write(`  ${(cpuS() - beganS).toFixed(1)} s, ${result}: ${partsText(plan)}\n`);
-    }
+    const run = await runOf(plan, untilMs);
+    if (values.attempts) console.error(`  ${spentRuns().toFixed(1)}, ${run.verdict}: ${partsText(plan)}`);
     return run;
   };
-  const { plan, tries } = await shrinkFailure(failed, {
-    mayGoOn: spending(defaultShrinking(true)),
-    pool: { runOnGuests },
-  });
-  const spentS = cpuS() - beganS;
-  if (sizeOf(plan) <= goal.parts && spentS <= goal.cpuS) met += 1;
-  const figures = `${sizeOf(failed.plan)} to ${sizeOf(plan)} parts, ${tries} runs, ${spentS.toFixed(0)} CPU s`;
-  process.stderr.write(`${figures}: ${cause} (${name})\n`);
+  const mayGoOn = (): boolean => parts > goal.parts && spentRuns() < goal.runs;
+  const { plan, run = failed } = await shrinkFailure(failed, { mayGoOn, onProgress, pool: { runOnGuests } });
+  const figures = `${sizeOf(failed.plan)} to ${sizeOf(plan)} parts in the time of ${spentRuns().toFixed(1)} runs`;
+  console.error(`${target}: ${figures}: ${showingCauseOf(run, run)?.causes?.[0]?.cause}`);
+  return sizeOf(plan) <= goal.parts && spentRuns() <= goal.runs;
+}
+
+setV8Flags(0, true);
+const results: boolean[] = [];
+for (const target of targets) {
+  const { failures, runS } = await search(target);
+  for (const failed of failures) results.push(await shrink(target, failed, runS));
 }
 printFigure({
-  what: `first failures of ${failures.length} causes that shrink to ${goal.parts} parts in ${goal.cpuS} CPU seconds`,
+  what: `of ${results.length} failures, those that shrink to ${goal.parts} parts in the CPU time of ${goal.runs} runs`,
   unit: "%",
-  value: (100 * met) / failures.length,
-  atLeast: 80,
+  value: (100 * results.filter(Boolean).length) / results.length,
+  atLeast: 90,
 });

@@ -169,13 +169,19 @@ test.each([
   expect(history.end().causes).toEqual(circumstances.map((words) => `durable: lost-write ${words}`.trim()));
 });
 
-test("a smaller plan shows the same bug if its cause names no other fault", () => {
+test("a smaller plan shows the same bug if its cause names no other fault, or if it loses the same write", () => {
   const large = store().keeps().cut().loses().killOne().heal().keeps().end();
   const [cause = ""] = large.causes;
-  const smaller = [store().keeps().loses().killOne(), store().keeps().loses().killAll(), store().keeps().loses()];
+  const smaller = [
+    store().keeps().loses().killOne(),
+    store().keeps().keeps().loses().killAll(),
+    store().keeps().loses().killAll(),
+    store().keeps().loses(),
+  ];
   expect(cause).toBe("durable: lost-write during a cut and after a power loss of one of several members");
   expect(smaller.map((it) => sameBugIn(it.keeps().end(), large, cause))).toEqual([
     "durable: lost-write after a power loss of one of several members",
+    "durable: lost-write after a power loss of all members",
     undefined,
     "durable: lost-write",
   ]);

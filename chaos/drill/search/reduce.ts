@@ -2,16 +2,21 @@
  * Real processes as the world of a campaign. A plan does not determine its run, so the time of one finding is spent on two
  * things: shrinking its plan, and measuring how often the result fails again.
  */
+
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { World } from "../../../reports/campaign/world.ts";
+import { readRun } from "../../../reports/files/read-run.ts";
 import { rewriteReport } from "../../../reports/files/rewrite-report.ts";
 import { writeShrunk } from "../../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../../reports/page/scripts.ts";
 import { focusedOn } from "../../../scenarios/findings/causes.ts";
+import { failureOf } from "../../../scenarios/findings/shrink/first-sign.ts";
+import { suspectedRounds, withOnly, withRoles } from "../../../scenarios/findings/shrink/round-cuts.ts";
 import { shrinkSlowPlan, sizeOf } from "../../../scenarios/findings/shrink/shrink-plan.ts";
 import { SmallestPlan } from "../../../scenarios/findings/shrink/smallest-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { roundsOf } from "../../../scenarios/plan/rounds.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { type DrillOptions, drillOne, repeatCommandOf } from "../record/drill-plans.ts";
 
@@ -20,7 +25,8 @@ export const drilledWorld = (options: DrillOptions): World<Plan> => ({
   repeatsExactly: false,
   shrinkJobs: 1,
   sizeOf,
-  async shrink({ run: { plan: found, causes }, listed }, budget, progress) {
+  async shrink({ run: failed, listed }, budget, progress) {
+    const { plan: found, causes } = failed;
     const { directory } = listed;
     const untilMs = performance.now() + budget.ms;
     const leftMs = (): number => (options.signal.aborted ? 0 : untilMs - performance.now());
@@ -38,7 +44,7 @@ export const drilledWorld = (options: DrillOptions): World<Plan> => ({
       await drilled.discard(drilled.run);
       return options.signal.aborted ? undefined : run !== undefined;
     };
-    const { plan, repeats } = await reduce(found, fails, leftMs);
+    const { plan, repeats } = await reduce(found, fails, leftMs, singleRoundsOf(failed, directory));
     const shrinking = { parts: sizeOf(plan), partsBefore: sizeOf(found) };
     const repeat = repeatCommandOf(join(directory, "shrunk.json"), options);
     for (const run of shown) writeShrunk(directory, { ...run, shrinking, repeat });
@@ -48,6 +54,14 @@ export const drilledWorld = (options: DrillOptions): World<Plan> => ({
     return { summary: { ...listed.summary, ...learned, reduced }, directory };
   },
 });
+
+/** Plans with only the rounds that the failure probably needs. */
+function singleRoundsOf(run: RunResult, directory: string): Plan[] {
+  if (roundsOf(run.plan).length === 1) return [];
+  // A campaign keeps the history of a real run only in its directory.
+  const failure = failureOf({ ...run, history: readRun(directory).run.history });
+  return suspectedRounds(run.plan, failure).flatMap((round) => withOnly(round, withRoles(run.plan, failure)) ?? []);
+}
 
 function moveLogs(from: string, to: string): void {
   rmSync(to, { recursive: true, force: true });
@@ -59,9 +73,14 @@ const repeatsMax = 5;
 const overheadMs = 2_000;
 
 /** @param fails runs the plan once: true if it fails with the same cause, undefined if it was interrupted */
-export async function reduce(given: Plan, fails: (plan: Plan) => Promise<boolean | undefined>, leftMs: () => number) {
+export async function reduce(
+  given: Plan,
+  fails: (plan: Plan) => Promise<boolean | undefined>,
+  leftMs: () => number,
+  likely: readonly Plan[] = [],
+) {
   const smallest = new SmallestPlan(given);
-  for (const attempt of shrinkSlowPlan(smallest)) {
+  for (const attempt of shrinkSlowPlan(smallest, likely)) {
     if (leftMs() <= (repeatsMax + 1) * (plannedMsOf(smallest.plan) + overheadMs)) break;
     attempt.fails = (await fails(attempt.plan)) === true;
   }

@@ -4,12 +4,12 @@
  */
 
 import { checkRun, prefixBudget } from "../../check/check-run.ts";
-import type { Violation } from "../../check/verdict.ts";
 import { findsHangs } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import type { RunResult } from "../../run.ts";
 import { findingsOf } from "../causes.ts";
 import { acknowledgedWritesOf } from "../halts.ts";
+import { PlanClock } from "../plan-clock.ts";
 import type { Failure } from "./plan-parts.ts";
 
 const precisionMs = 100;
@@ -18,17 +18,23 @@ const precisionMs = 100;
 export function failureOf(run: RunResult): Failure {
   const check = run.checks.find(({ verdict }) => verdict === "violated");
   const violation = check?.violations[0];
-  const shownMs = violation?.endedAtMs ?? firstSignMs(run);
+  const clock = new PlanClock(run.plan, run.history);
+  const history = run.history.map((it) => (it.type === "meta" ? it : { ...it, atMs: clock.plannedMsOf(it.atMs) }));
+  const [shownMs, brokenMs] = [violation?.endedAtMs ?? firstSignMs(run), violation?.atMs].map(
+    (ms) => ms && clock.plannedMsOf(ms),
+  );
   const isHalt = check !== undefined && findsHangs(check) && violation?.calls.length === 0;
-  return { history: run.history, violation, shownMs, haltedMs: isHalt ? haltedMsOf(run, violation) : undefined };
+  const wroteMs = acknowledgedWritesOf(history).findLast(({ atMs }) => atMs < (brokenMs ?? Infinity))?.atMs ?? 0;
+  return {
+    history,
+    violation,
+    shownMs: shownMs ?? (isHalt || run.plan.store === undefined ? undefined : brokenMs),
+    haltedMs: isHalt && wroteMs < run.plan.phases.safetyMs ? wroteMs : undefined,
+    reachedMs: clock.reachedMs,
+  };
 }
 
-function haltedMsOf({ history, plan }: RunResult, { atMs = Number.POSITIVE_INFINITY }: Violation): number | undefined {
-  const wroteMs = acknowledgedWritesOf(history).findLast((call) => call.atMs < atMs)?.atMs ?? 0;
-  return wroteMs < plan.phases.safetyMs ? wroteMs : undefined;
-}
-
-/** Bisects the history before the final reads. */
+/** Bisects the history. Only the final reads of a store are a part of it, because they wait long for a lost write. */
 function firstSignMs(run: RunResult): number | undefined {
   const { history, plan, causes } = run;
   const timeOf = (event: HistoryEvent | undefined): number =>
@@ -38,7 +44,7 @@ function firstSignMs(run: RunResult): number | undefined {
     const findings = findingsOf({ ...run, history: known, checks: checkRun(known, plan, prefixBudget) });
     return findings.some(({ cause }) => cause === causes?.[0]?.cause);
   };
-  const final = history.find((event) => event.type === "phase" && event.phase === "final");
+  const final = history.find((it) => it.type === "phase" && it.phase === "final" && plan.store === undefined);
   let [earlyMs, lateMs] = [0, final === undefined ? Math.ceil(timeOf(history.at(-1))) + 1 : Math.floor(timeOf(final))];
   if (history.length === 0 || !shows(lateMs)) return undefined;
   while (lateMs - earlyMs > precisionMs) {

@@ -5,8 +5,10 @@
  *
  * Source: probabilistic delta debugging (Wang, Shen, Chen, Xiong, Zhang 2021).
  */
+
 import { isRepair } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { roundsOf } from "../../plan/rounds.ts";
 import { withRevisionsKept } from "./made-plan.ts";
 import { type Failure, type Part, type PartId, partsOf, withoutParts } from "./plan-parts.ts";
 import type { Attempts, SmallestPlan } from "./smallest-plan.ts";
@@ -23,7 +25,7 @@ interface Cut {
   readonly isGroup?: true;
 }
 
-/** How many parts of each family a failure is expected to need, apart from its evidence. */
+/** How many parts of each family a failure is expected to need in each round, apart from its evidence. */
 const neededAtFirst = { fault: 1.5, call: 2, watch: 0.2 } as const;
 const oddsMin = { evidence: 9, support: 1 };
 const unusedFactor = 0.05;
@@ -74,12 +76,13 @@ export class LikelyCuts {
 
   #estimates(): Estimate[] {
     const parts = partsOf(this.#smallest.plan, this.#failure()).filter(({ id }) => !this.#kept.has(id));
+    const rounds = roundsOf(this.#smallest.plan).length;
     const totals = { fault: 0, call: 0, watch: 0 };
     for (const { family, suspicion, role } of parts) if (role === undefined) totals[family] += suspicion;
     return parts.map((part) => {
       const { id, family, suspicion, role } = part;
       const share = suspicion / Math.max(suspicion, totals[family]);
-      const odds = this.#odds.get(id) ?? neededAtFirst[family] * share;
+      const odds = this.#odds.get(id) ?? rounds * neededAtFirst[family] * share;
       this.#odds.set(id, odds);
       if (role === "evidence" || role === "support") return { ...part, odds: Math.max(odds, oddsMin[role]) };
       return { ...part, odds: role === "unused" ? odds * unusedFactor : odds };

@@ -2,11 +2,13 @@
  * Writes into a plan what its run has decided. A busy client calls seconds after the planned time, and a role selects its
  * member only at the fault. Without this step, a cut would also move the remaining calls, and aim faults at other members.
  */
+
 import type { FaultEvent, HistoryEvent } from "../../history/history.ts";
 import { answerWrote } from "../../history/operations.ts";
 import { isRole } from "../../plan/fault-fields.ts";
 import type { Fault, PlannedFault } from "../../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedClient } from "../../plan/plan.ts";
+import { roundsOf } from "../../plan/rounds.ts";
 import { callsOf } from "./shrink-plan.ts";
 
 /** Gives each call the time at which the run has made it, and each fault its member. That seldom changes the run. */
@@ -34,13 +36,15 @@ export function asMade(plan: Plan, history: readonly HistoryEvent[]): Plan {
 }
 
 /** The event of each fault that the run has made; for an interrupt, that of its moment, and for a stall, of its first sleep. */
-export function eventsOfFaults({ faults }: Plan, history: readonly HistoryEvent[]): Map<Fault, FaultEvent> {
+export function eventsOfFaults(plan: Plan, history: readonly HistoryEvent[]): Map<Fault, FaultEvent> {
   const made = history.filter((it) => it.type === "fault").filter(({ result }) => result === "done");
+  const checked = roundsOf(plan).slice(0, -1);
+  const endOfRound = (atMs: number): number => checked.find(({ untilMs }) => atMs <= untilMs)?.untilMs ?? Infinity;
   return new Map(
-    faults.flatMap(({ atMs, fault }, position) => {
+    plan.faults.flatMap(({ atMs, fault }, position) => {
       const event =
         fault.fault === "stall"
-          ? made.find((it) => it.atMs >= atMs && isSleepOf(fault, it))
+          ? made.find((it) => it.atMs >= atMs && it.atMs <= endOfRound(atMs) && isSleepOf(fault, it))
           : made.findLast(({ planned }) => planned === position);
       return event === undefined ? [] : [[fault, event]];
     }),

@@ -27,6 +27,7 @@ export interface Part {
   readonly role?: "evidence" | "support" | "unused" | undefined;
 }
 
+/** Its times are those of the plan, also in the history. Only the violation has the times of the run. */
 export interface Failure {
   readonly history: readonly HistoryEvent[];
   readonly violation: Violation | undefined;
@@ -34,6 +35,8 @@ export interface Failure {
   readonly shownMs: number | undefined;
   /** For a halt that begins among the faults: the time of the last write that succeeds before it. */
   readonly haltedMs?: number | undefined;
+  /** The end of the last round that the run has begun. Absent: it has begun all. */
+  readonly reachedMs?: number;
 }
 
 export const callIdOf = ({ id }: Pick<PlannedCall, "id">): PartId => `call ${id}`;

@@ -9,6 +9,7 @@ import { isRepair } from "../../plan/faults.ts";
 import type { Plan, PlannedMember, PlannedOperation } from "../../plan/plan.ts";
 import { checkPlan } from "../../plan/plan-format.ts";
 import { isOfStore, storeWorkloadOf } from "../../workload/index.ts";
+import { shortenedValue } from "../../workload/large-values.ts";
 import type { Attempts, PlanList, SmallestPlan } from "./smallest-plan.ts";
 
 /** Number of parts that shrinking can remove: faults, watches, clients and calls. */
@@ -31,8 +32,11 @@ export const shrinkPlan = (smallest: SmallestPlan<Plan>): Attempts<Plan> =>
 /**
  * For real processes, where an attempt takes seconds and can miss the bug by chance. The largest cuts come first. The
  * settings stay, and so do the calls after the fault phase, which prove progress.
+ *
+ * @param likely smaller plans to try first
  */
-export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>, likely: readonly Plan[]): Attempts<Plan> {
+  yield* smallest.offer(...likely);
   if (smallest.plan.faults.length > 0) yield* smallest.offer({ ...smallest.plan, faults: [] });
   while (yield* smallest.offer(firstHalf(smallest.plan)));
   yield* smallest.removeKinds(
@@ -55,6 +59,7 @@ export function* shrinkSlowPlan(smallest: SmallestPlan<Plan>): Attempts<Plan> {
     );
   while (loadOf(smallest.plan).length > 1 && (yield* smallest.offer(thinned(smallest.plan))));
   yield* smallest.removeItems([faultList]);
+  yield* shortenValues(smallest);
 }
 
 /** The fault of a program, or of a plan. */
@@ -139,7 +144,9 @@ export function withoutSpan(plan: Plan, { fromMs, toMs }: { readonly fromMs: num
     ...plan,
     faults: plan.faults.filter((it) => isKept(it) && it.atMs < plan.phases.safetyMs).map(moved),
     watches: plan.watches.map(moved),
-    clients: plan.clients.map((client) => ({ ...client, calls: client.calls.filter(isKept).map(moved) })),
+    clients: plan.clients
+      .map((client) => ({ ...client, calls: client.calls.filter(isKept).map(moved) }))
+      .filter(({ calls }) => calls.length > 0),
     phases: { ...plan.phases, safetyMs },
   });
 }
@@ -192,6 +199,19 @@ export function* lowerThresholds(smallest: SmallestPlan<Plan>): Attempts<Plan> {
       const watches = smallest.plan.watches.with(position, { ...watch, startRevision });
       if (!(yield* smallest.offer({ ...smallest.plan, watches }))) break;
     }
+  }
+}
+
+/** Gives all values the lowest of a few limits with which the plan still fails. */
+export function* shortenValues(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+  const { plan } = smallest;
+  const text = JSON.stringify(plan.clients);
+  for (const bytesMax of [0, 2 ** 9, 2 ** 13, 2 ** 17]) {
+    // Each workload has its values in other fields.
+    const clients: Plan["clients"] = JSON.parse(text, (field, value: unknown) =>
+      typeof value === "string" && field !== "key" ? shortenedValue(value, bytesMax) : value,
+    );
+    if (JSON.stringify(clients) === text || (yield* smallest.offer({ ...plan, clients }))) return;
   }
 }
 

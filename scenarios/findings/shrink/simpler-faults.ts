@@ -2,11 +2,13 @@
  * Replaces faults by simpler ones with the same effect. A failure that many faults have caused together is lost by almost
  * any cut, because each cut changes what the others do.
  */
+
 import type { HistoryEvent } from "../../history/history.ts";
 import { isRole } from "../../plan/fault-fields.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { at } from "../../plan/timeline.ts";
 import { eventsOfFaults } from "./made-plan.ts";
 import type { Failure } from "./plan-parts.ts";
 import { readable, withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
@@ -15,31 +17,22 @@ const lag = { fromMs: 700, toMs: 2_500, planMs: 3_200 };
 
 /**
  * Many faults only let a member fall behind, so that it needs a snapshot. These plans cut off one member instead, under the
- * first seconds of the load.
+ * first seconds of the load. The members of the violation come first.
  */
-export function withLaggingMember(plan: Plan, failure: Failure): Plan[] {
+export function withLaggingMember(plan: Plan, { history, violation }: Failure): Plan[] {
   const { safetyMs } = plan.phases;
   const short = withoutSpan({ ...plan, faults: [] }, { fromMs: Math.min(safetyMs, lag.planMs), toMs: safetyMs });
   if (short === undefined || safetyMs <= lag.toMs) return [];
-  return lagsOf(plan, failure, lag).map((faults) => ({ ...(withSnapshotsAfter(short, 2) ?? short), faults }));
-}
-
-/** For each of up to three members: the faults that cut it off for that time. The members of the violation come first. */
-export function lagsOf(
-  plan: Plan,
-  { history, violation }: Failure,
-  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
-): PlannedFault[][] {
   const named = history.flatMap((it) => {
     if (it.type === "watchOpen" && violation?.watches.includes(it.watch)) return it.member;
     return it.type === "call" && violation?.calls.includes(it.id) ? it.member : [];
   });
   const initial = plan.members.flatMap(({ name, joins }) => (joins ? [] : name));
   const targets = [...new Set([...named, ...initial])].filter((name) => initial.includes(name)).slice(0, 3);
-  return targets.map((target) => [
-    { atMs: fromMs, fault: { fault: "isolate", target } },
-    { atMs: toMs, fault: { fault: "healNetwork" } },
-  ]);
+  return targets.map((target) => ({
+    ...(withSnapshotsAfter(short, 2) ?? short),
+    faults: [at(lag.fromMs).isolate(target), at(lag.toMs).healNetwork()],
+  }));
 }
 
 /**

@@ -10,21 +10,16 @@ import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
 
 /** They cover the phases of a timer. */
-const delayPercents = [0, 37, 71, 13, 53, 89, 23, 61];
+const delaysMs = [0, 37, 71, 13, 53, 89, 23, 61];
 
 /**
  * The plan with other schedules: all calls and faults come a little later, while heartbeats and other timers keep their
  * times, and restarts and power losses get other random numbers. Any removal changes the schedule too, and can lose a failure by chance.
- *
- * @param options.timerMs the period of the timers whose phases matter. Default: 100
  */
-export function schedulesOf(
-  plan: Plan | undefined,
-  { first = 0, count, timerMs = 100 }: { first?: number; count: number; timerMs?: number },
-): Plan[] {
+export function schedulesOf(plan: Plan | undefined, { first = 0, count }: { first?: number; count: number }): Plan[] {
   if (plan === undefined) return [];
   return Array.from({ length: count }, (_, turn) => {
-    const byMs = Math.round(((delayPercents[(first + turn) % delayPercents.length] ?? 0) * timerMs) / 100);
+    const byMs = delaysMs[(first + turn) % delaysMs.length] ?? 0;
     const later = <Timed extends { readonly atMs: number }>(it: Timed): Timed => ({ ...it, atMs: it.atMs + byMs });
     return {
       ...plan,
@@ -60,8 +55,6 @@ export function withoutBeginning(plan: Plan, failure: Failure, leadMs: number): 
   const lasting = plan.faults
     .filter((it) => it.atMs >= fromMs && (isPending(it) || lastsUntil(it, toMs, plan)))
     .map((it) => ({ ...it, atMs: fromMs }));
-  const leaderAt = (ms: number) =>
-    failure.history.filter((it) => it.type === "role").findLast((it) => it.role === "leader" && it.atMs <= ms)?.member;
   const memberOf = new Map(failure.history.flatMap((it) => (it.type === "call" ? [[it.id, it.member]] : [])));
   const clients = rest.clients.flatMap((client) => {
     const [first] = client.calls;
@@ -71,7 +64,10 @@ export function withoutBeginning(plan: Plan, failure: Failure, leadMs: number): 
   });
   const faults = [...lasting, ...rest.faults].sort((a, b) => a.atMs - b.atMs);
   return readable(
-    withSwapped(withRevisionsKept({ ...rest, clients, faults }, failure.history), [leaderAt(0), leaderAt(toMs)]),
+    withSwapped(withRevisionsKept({ ...rest, clients, faults }, failure.history), [
+      leaderAt(0, failure),
+      leaderAt(toMs, failure),
+    ]),
   );
 }
 
@@ -84,17 +80,27 @@ function lastsUntil(planned: PlannedFault, untilMs: number, { faults }: Plan): b
   return repairs[0] !== undefined && !later.some((it) => repairs.includes(it.fault.fault));
 }
 
-function withSwapped(plan: Plan, [one, other]: readonly (string | undefined)[]): Plan {
+/** The member that has last claimed the lead up to that time. */
+export const leaderAt = (ms: number, { history }: Failure): string | undefined =>
+  history.filter((it) => it.type === "role").findLast((it) => it.role === "leader" && it.atMs <= ms)?.member;
+
+/** Lets two members change places in the faults, clients and watches that begin at `fromMs` or later. */
+export function withSwapped(plan: Plan, [one, other]: readonly (string | undefined)[], fromMs = 0): Plan {
   if (one === undefined || other === undefined || one === other) return plan;
   const names = plan.members.map(({ name }) => name);
   const swap = <Value>(name: Value) => (name === one ? other : name === other ? one : name);
-  const moved = <Homed extends { readonly home: number }>(it: Homed): Homed => {
+  const moved = <Homed extends { readonly home: number }>(it: Homed, atMs = 0): Homed => {
     const name = names[it.home];
-    return name === undefined ? it : { ...it, home: names.indexOf(swap(name)) };
+    return name === undefined || atMs < fromMs ? it : { ...it, home: names.indexOf(swap(name)) };
   };
   // Faults name members in many fields.
-  const faults: Plan["faults"] = JSON.parse(JSON.stringify(plan.faults), (_, value: unknown) => swap(value));
-  return { ...plan, faults, clients: plan.clients.map(moved), watches: plan.watches.map(moved) };
+  const aimed = (it: PlannedFault): PlannedFault => JSON.parse(JSON.stringify(it), (_, value: unknown) => swap(value));
+  return {
+    ...plan,
+    faults: plan.faults.map((it) => (it.atMs < fromMs ? it : aimed(it))),
+    clients: plan.clients.map((it) => moved(it, it.calls[0]?.atMs)),
+    watches: plan.watches.map((it) => moved(it, it.atMs)),
+  };
 }
 
 /** Leaves time for an election. */

@@ -1,21 +1,18 @@
 /*
- * Shrinks a plan for Go servers. A run takes seconds, so the cuts with the highest expected gain come first, and a run
- * ends soon after the time at which the last one failed. Each stall is narrowed to the functions that matter.
+ * Shrinks a plan for guests. A run takes seconds, so the cuts with the highest expected gain come first, and a run ends
+ * soon after the time at which the last one failed. Each stall is narrowed to the functions that matter.
  *
- * 1. If an exercise has failed, it runs that exercise without load and faults.
- * 2. It removes all that follows the violation, and then most of what precedes it. Calls keep the times at which the
- *    run made them.
- * 3. If the violation names no call, it tries a far smaller load, and for a store a rebuilt plan. It tries
- *    simpler faults: one isolated member if the run has installed a snapshot, and fixed times in place of interrupts.
+ * 1. It runs a failed exercise or round alone.
+ * 2. It removes all that follows the violation. Calls keep the times at which the run made them.
+ * 3. For a store, it tries only the calls of the violation, and then removes single rounds. The plans of etcd have no
+ *    rounds, so it tries their last seconds, a far smaller load, and simpler faults.
  * 4. It removes faults and calls in large groups. Reads go first, and the parts that are furthest from the violation in
  *    time and key. If a large removal loses the failure, it is tried again with other random numbers.
  *
- * Of the faults that the cause names, as in "after a crash", one always stays. An attempt looks for leaks only if the
- * failure is a leak. A whole run confirms the result.
+ * An attempt looks for leaks only if the failure is a leak. A whole run confirms the result.
  */
 
 import { isInspection } from "../../../scenarios/drive/checks/table.ts";
-import { BulkWrites } from "../../../scenarios/findings/shrink/bulk-writes.ts";
 import {
   fewerExercises,
   keepingExercises,
@@ -25,13 +22,21 @@ import {
 import { failureOf } from "../../../scenarios/findings/shrink/first-sign.ts";
 import { LikelyCuts } from "../../../scenarios/findings/shrink/likely-cuts.ts";
 import { asMade, withAlikeClientsMerged } from "../../../scenarios/findings/shrink/made-plan.ts";
-import { callIdOf, type Failure, partsOf, withoutParts } from "../../../scenarios/findings/shrink/plan-parts.ts";
+import {
+  callIdOf,
+  type Failure,
+  type Part,
+  partsOf,
+  withoutParts,
+} from "../../../scenarios/findings/shrink/plan-parts.ts";
+import { suspectedRounds, withOnly, withoutRound } from "../../../scenarios/findings/shrink/round-cuts.ts";
 import {
   callsOf,
   firstHalf,
   lowerThresholds,
   mergeClients,
   resetOptions,
+  shortenValues,
   simplifyCalls,
   simplifyLinks,
   sizeOf,
@@ -48,6 +53,7 @@ import {
 } from "../../../scenarios/findings/shrink/time-cuts.ts";
 import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall } from "../../../scenarios/plan/plan.ts";
+import { roundsOf } from "../../../scenarios/plan/rounds.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { provesProgress } from "../../../scenarios/workload/index.ts";
 
@@ -55,10 +61,14 @@ import { provesProgress } from "../../../scenarios/workload/index.ts";
 const gainMin = { large: 4, medium: 1, small: 0.2 };
 /** A plan with more parts is worth a second series of cuts. */
 const readableParts = 20;
+/** Each pair of clients costs an attempt to merge them. */
+const fewClients = 6;
 /** Other faults can make a plan larger at first, so only plans above both sizes get them. */
 const tangled = { faults: 4, parts: 60 };
 /** Another schedule can show the violation so much later. */
 const slackMs = 1_000;
+/** The final reads wait for an election and a write, and must outlast the usual lag of a follower. */
+const finalSlackMs = 6_000;
 /** No plan lasts so long. A run with any such limit leaves out the search for leaks, which can repeat the plan three times. */
 const wholePlanMs = 86_400_000;
 /** Many failures need only their last moments. Such a short run is cheap, so it gets the most schedules. */
@@ -74,7 +84,6 @@ export function* shrinkOnGuests(smallest: SmallestPlan<Plan>, failedRun: () => R
   smallest.plan = { ...plan, faults: plan.faults.map((planned) => ({ ...planned, fault: { ...planned.fault } })) };
   const shrinking = new GuestShrinking(smallest, failedRun);
   for (const attempt of shrinking.attempts()) {
-    if (!shrinking.keepsProbes(attempt.plan)) continue;
     attempt.untilMs = shrinking.endMsOf(attempt.plan);
     yield attempt;
   }
@@ -84,38 +93,40 @@ class GuestShrinking {
   readonly #smallest: SmallestPlan<Plan>;
   readonly #failedRun: () => RunResult;
   readonly #probes: ReadonlySet<ReturnType<typeof callIdOf>>;
-  readonly #failsOver: boolean;
   readonly #check: string | undefined;
   /** The failure shows only while the world inspects the nodes after the plan. */
   readonly #needsInspection: boolean;
-  readonly #bulk: BulkWrites;
   #cuts: LikelyCuts;
   #last: { readonly run: RunResult; readonly failure: Failure } | undefined;
   #endsEarly = true;
   #idleMissesLeft = 2;
+  /** The size of the plan when its rounds were last tried. */
+  #sizeAtRounds = 0;
 
   constructor(smallest: SmallestPlan<Plan>, failedRun: () => RunResult) {
-    const { probes, failover } = probesOf(smallest.plan);
     this.#smallest = smallest;
     this.#failedRun = failedRun;
-    this.#probes = new Set(probes.map(callIdOf));
-    this.#failsOver = failover;
+    this.#probes = new Set(probesOf(smallest.plan).map(callIdOf));
     this.#check = failedRun().checks.find(({ verdict }) => verdict === "violated")?.name;
     const { violation } = this.#failure();
     const isAfterPlan = (violation?.endedAtMs ?? violation?.atMs ?? 0) >= (failedRun().simulatedMs ?? Infinity);
     this.#needsInspection = isAfterPlan || isInspection(this.#check);
-    this.#bulk = new BulkWrites(smallest.plan, this.#probes);
     this.#cuts = new LikelyCuts(smallest, this.#failure, this.#probes);
   }
 
   *attempts(): Attempts<Plan> {
     const smallest = this.#smallest;
     if (this.#check === "exercises") yield* this.#isolateExercise();
+    yield* this.#isolateRound();
     yield* this.#dropAudits();
     const whole = smallest.plan;
     yield* this.#shorten();
-    yield* this.#simplifyLoad();
-    yield* this.#simplifyFaults(whole);
+    if (whole.store === undefined) {
+      yield* this.#dropBeginning();
+      yield* this.#simplifyLoad();
+      yield* this.#simplifyFaults(whole);
+    } else yield* this.#keepEvidence();
+    yield* this.#dropRounds();
     yield* this.#dropExercises();
     for (const gain of [gainMin.large, gainMin.medium]) {
       yield* this.#hastenSnapshots();
@@ -137,26 +148,23 @@ class GuestShrinking {
       fewerExercises,
       () => this.#beginAgain(),
     );
-    yield* smallest.repeat(mergeClients, simplifyLinks, dropHazards, resetOptions, simplifyCalls);
-  }
-
-  keepsProbes({ clients }: Plan): boolean {
-    const able = clients.filter(({ failover }) => failover || !this.#failsOver);
-    return (
-      callsOf(able).filter((call) => provesProgress(call.operation) && this.#probes.has(callIdOf(call))).length >=
-      this.#probes.size
-    );
+    yield* smallest.repeat(mergeClients, simplifyLinks, dropHazards, resetOptions, shortenValues, simplifyCalls);
   }
 
   /** Undefined: the violation needs the inspection after the plan. */
-  endMsOf({ phases }: Plan): number | undefined {
+  endMsOf(plan: Plan): number | undefined {
     const { history, shownMs: signMs } = this.#failure();
     if (this.#needsInspection) return undefined;
+    const finalMs = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "final")?.atMs;
     // After a halt, each member uses up the time limit of the final reads, which are no part of that failure.
-    const final = history.find((it) => it.type === "phase" && it.phase === "final");
-    const shownMs = this.#check === "progress" && final?.type === "phase" ? final.atMs : signMs;
-    if (!this.#endsEarly || shownMs === undefined) return wholePlanMs;
-    return phases.safetyMs + Math.ceil(Math.max(0, shownMs - this.#smallest.plan.phases.safetyMs)) + slackMs;
+    const shownMs = this.#check === "progress" ? (finalMs ?? signMs) : signMs;
+    // No plan says how long its checkpoints take.
+    if (!this.#endsEarly || shownMs === undefined || roundsOf(plan).length > 1) return wholePlanMs;
+    const { safetyMs, progressBoundMs } = plan.phases;
+    const failed = this.#smallest.plan;
+    const needsFinal = shownMs > (finalMs ?? Infinity) || roundsOf(failed).length > 1;
+    const lateMs = Math.ceil(Math.max(0, shownMs - failed.phases.safetyMs));
+    return safetyMs + lateMs + (needsFinal ? Math.max(finalSlackMs, progressBoundMs >> 3) : slackMs);
   }
 
   readonly #failure = (): Failure => {
@@ -176,10 +184,36 @@ class GuestShrinking {
     yield* this.#smallest.offer(...plans);
   }
 
+  /** A single round is cheap, and has another schedule anyway. So it gets several. */
+  *#isolateRound(): Attempts<Plan> {
+    const [{ plan }, failure] = [this.#smallest, this.#failure()];
+    const made = asMade(plan, failure.history);
+    const plans = suspectedRounds(plan, failure).map((round) => withOnly(round, made, failure));
+    yield* this.#smallest.offer(...plans.flatMap((it, rank) => schedulesOf(it, { count: rank === 0 ? 4 : 2 })));
+  }
+
+  /** Tries each round but the last, which shows the failure. */
+  *#dropRounds(): Attempts<Plan> {
+    for (const round of roundsOf(this.#smallest.plan).slice(0, -1).reverse())
+      yield* this.#smallest.offer(withoutRound(round, this.#smallest.plan, this.#failure()));
+    this.#sizeAtRounds = sizeOf(this.#smallest.plan);
+  }
+
+  /** Keeps only the calls that the violation names: first without faults, then with them, and then with their support. */
+  *#keepEvidence(): Attempts<Plan> {
+    const { plan } = this.#smallest;
+    const load = partsOf(plan, this.#failure()).filter(({ id, family }) => family === "call" && !this.#probes.has(id));
+    const keeping = (...roles: readonly Part["role"][]) =>
+      withoutParts(plan, new Set(load.flatMap(({ id, role }) => (roles.includes(role) ? [] : id))));
+    const bare = keeping("evidence");
+    yield* this.#smallest.offer(bare && { ...bare, faults: [] }, bare, keeping("evidence", "support"));
+  }
+
   /** Each attempt is shorter without them. */
   *#dropAudits(): Attempts<Plan> {
     const { plan } = this.#smallest;
-    const audits = plan.audits?.filter((name) => name === this.#check || name === "agreement") ?? [];
+    const audits =
+      plan.audits?.filter((name) => name === this.#check || name === "agreement" || name === "checkpoints") ?? [];
     if (audits.length < (plan.audits?.length ?? 0)) yield* this.#smallest.offer({ ...plan, audits });
   }
 
@@ -189,14 +223,14 @@ class GuestShrinking {
     yield* this.#smallest.offer(...schedulesOf(withoutExercises(plan), { count: 2 }));
   }
 
-  /** Removes what follows the violation, and then most of what precedes it. */
+  /** Removes what follows the violation. */
   *#shorten(): Attempts<Plan> {
     const smallest = this.#smallest;
     const made = asMade(smallest.plan, this.#failure().history);
     // These cuts change no event before the violation. If they lose the cause, that needs the end of the run.
     if (!(yield* smallest.offer(this.#usedPart(made), this.#usedPart(smallest.plan)))) this.#endsEarly = false;
-    while (this.#failure().shownMs === undefined && (yield* smallest.offer(firstHalf(smallest.plan))));
-    yield* this.#dropBeginning();
+    const isLate = (): boolean => (this.#failure().shownMs ?? Infinity) > smallest.plan.phases.safetyMs;
+    while (isLate() && (yield* smallest.offer(firstHalf(smallest.plan))));
   }
 
   *#dropBeginning(): Attempts<Plan> {
@@ -204,7 +238,8 @@ class GuestShrinking {
     const plain = this.#plain(asMade(smallest.plan, this.#failure().history));
     for (const { leadMs, count } of beginnings) {
       const rest = withoutBeginning(plain, this.#failure(), leadMs);
-      if (yield* smallest.offer(...schedulesOf(rest, { count }))) return yield* this.#dropEnd();
+      if (yield* smallest.offer(...schedulesOf(rest, { count: plain.store ? 1 : count })))
+        return yield* this.#dropEnd();
     }
   }
 
@@ -228,9 +263,6 @@ class GuestShrinking {
       withoutParts(asMade(plan, history), new Set(calls.map(callIdOf))),
     );
     if (yield* this.#smallest.offer(...schedulesOf(none, { count: 2 }))) return;
-    // For etcd, shrinking knows whether the run had a snapshot, and lowers its threshold instead.
-    if (plan.store !== undefined && (yield* this.#bulk.rebuild(this.#smallest, this.#failure())))
-      return yield* this.#dropAudits();
     yield* this.#smallest.offer(fewer && withAlikeClientsMerged(fewer, []), fewer);
   }
 
@@ -266,6 +298,9 @@ class GuestShrinking {
       withAlikeClientsMerged(plan, []),
       withAlikeClientsMerged(plan, this.#failure().history),
     );
+    // A round has a client for each few calls, so the clients of a store soon are a third of its parts.
+    if (plan.store !== undefined && this.#smallest.plan.clients.length <= fewClients)
+      yield* mergeClients(this.#smallest);
   }
 
   /** The estimates have learnt from larger plans. If many parts are left, some of their cuts have missed by chance. */
@@ -281,6 +316,7 @@ class GuestShrinking {
     for (let before = smallest.plan; yield* this.#cuts.tryNext(gain); before = smallest.plan) {
       if (smallest.plan === before) continue;
       yield* this.#dropEnd();
+      if (sizeOf(smallest.plan) < 0.75 * this.#sizeAtRounds) yield* this.#dropRounds();
       const shorter = this.#idleMissesLeft > 0 ? withoutIdleTime(smallest.plan) : undefined;
       if (shorter !== undefined && !(yield* smallest.offer(shorter))) this.#idleMissesLeft -= 1;
     }
@@ -291,6 +327,8 @@ class GuestShrinking {
     const failure = this.#failure();
     const { safetyMs } = plan.phases;
     const endMs = Math.ceil(failure.shownMs ?? Infinity);
+    const lastMs = Math.min(endMs, failure.reachedMs ?? safetyMs);
+    const roundEndMs = roundsOf(plan).find(({ untilMs }) => lastMs <= untilMs)?.untilMs ?? safetyMs;
     const unused = partsOf(plan, failure).filter(
       ({ id, family, role, atMs }) => family === "call" && !this.#probes.has(id) && (role === "unused" || atMs > endMs),
     );
@@ -301,31 +339,16 @@ class GuestShrinking {
       (this.#check === "members-stay-up" && endMs > safetyMs);
     const early = keepingExercises(plan, (_, list) => list === "during" || needsLater);
     const used = withoutParts(early, new Set(unused.map(({ id }) => id)));
-    return used && withoutSpan(used, { fromMs: Math.min(safetyMs, endMs + 200), toMs: safetyMs });
+    return used && withoutSpan(used, { fromMs: Math.min(roundEndMs, endMs + 200), toMs: safetyMs });
   }
 }
 
-/**
- * The writes after the faults that must stay. Without them the check `progress` is undecided, so the plan could not hold
- * on a repaired release. An early one ends most runs soon. An election may make it fail, and then each member gets another.
- */
-function probesOf({ clients, members, phases: { safetyMs, progressBoundMs } }: Plan) {
-  const candidates = clients.map(({ calls, failover }) => {
-    const writes = calls.filter((call) => call.atMs >= safetyMs && provesProgress(call.operation));
-    const plain = writes.filter(({ operation }) => operation.op !== "txn");
-    return { failover, writes: plain.length > 0 ? plain : writes };
-  });
-  const rankOf = ({ failover, writes }: (typeof candidates)[number]): number => writes.length * (failover ? 100 : 1);
-  const [{ writes, failover } = { writes: [], failover: false }] = candidates.sort((a, b) => rankOf(b) - rankOf(a));
-  const late = Math.max(3, members.length);
-  const shares = [0.05, ...Array.from({ length: late }, (_, turn) => 0.25 + (0.6 * turn) / (late - 1))];
-  const probes = new Set<PlannedCall>();
-  for (const share of shares) {
-    const left = writes.filter((call) => !probes.has(call));
-    const probe = left.find(({ atMs }) => atMs >= safetyMs + share * progressBoundMs) ?? left.at(-1);
-    if (probe !== undefined) probes.add(probe);
-  }
-  return { probes: [...probes], failover };
+/** One early write after the faults stays, because it ends most runs soon. If it fails, the run makes writes of its own. */
+function probesOf({ clients, phases: { safetyMs, progressBoundMs } }: Plan): PlannedCall[] {
+  const writes = callsOf(clients).filter(
+    (call) => call.atMs >= safetyMs + progressBoundMs / 20 && provesProgress(call.operation),
+  );
+  return [...writes.filter(({ operation }) => operation.op !== "txn"), ...writes].slice(0, 1);
 }
 
 function* promptInterrupts(smallest: SmallestPlan<Plan>, failure: () => Failure): Attempts<Plan> {

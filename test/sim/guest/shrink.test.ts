@@ -1,6 +1,7 @@
 /*
  * Shrinks plans for etcd against stand-ins for their runs.
  */
+
 import { expect, test } from "vitest";
 import { spending } from "../../../reports/campaign/budget.ts";
 import { violationOf } from "../../../reports/explain/explanation.ts";
@@ -15,6 +16,7 @@ import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { parsePlan, serialisePlan } from "../../../scenarios/plan/plan-format.ts";
 import { at } from "../../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { sizeOfValue } from "../../../scenarios/workload/large-values.ts";
 import { shrinkFailure } from "../../../sim/campaign/shrink-failure.ts";
 import { defaultShrinking } from "../../../sim/commands/write-run-command.ts";
 import { putsPlan } from "./puts-plan.ts";
@@ -84,14 +86,8 @@ const crashOfN2: Bug = ({ faults, clients }) => {
 test("a failure shrinks in 25 runs, which end at their violation, and a whole run confirms it", async () => {
   const { plan, ends } = await shrink(busyPlan(), crashOfN2, 25);
   expect(plan.faults.filter(({ fault }) => fault.fault === "kill")).toMatchObject([{ fault: { target: "n2" } }]);
-  // The writes after the faults stay, so that the plan can hold on a repaired release.
-  expect(callsOf(plan.clients).map(({ atMs }) => atMs >= plan.phases.safetyMs)).toEqual([
-    false,
-    true,
-    true,
-    true,
-    true,
-  ]);
+  // One write after the faults stays, which proves progress on a repaired release.
+  expect(callsOf(plan.clients).map(({ atMs }) => atMs >= plan.phases.safetyMs)).toEqual([false, true]);
   expect([ends[0], ends.indexOf(undefined)]).toEqual([8_650, ends.length - 1]);
 });
 
@@ -112,28 +108,37 @@ test("a plan whose whole run shows another cause gives way to an earlier one", a
   expect(sizeOf(plan)).toBeLessThan(sizeOf(busyPlan()));
 });
 
-test("a halt of a store that any cut loses is built anew: one node misses as many writes as a snapshot needs", async () => {
-  const tangled: Plan = { ...busyPlan(), store: { target: "kv.ts", hash: "0123456789abcdef" } };
-  const halt: Bug = (plan) => {
-    const [cut, healing] = plan.faults;
-    const missed = callsOf(plan.clients).filter(({ atMs }) => atMs >= (cut?.atMs ?? 0) && atMs < (healing?.atMs ?? 0));
-    const lags = cut?.fault.fault === "isolate" && cut.fault.target === "n2" && missed.length >= 14;
-    return sizeOf(plan) === sizeOf(tangled) || (lags && plan.audits?.includes("restarts")) ? {} : undefined;
-  };
-  const { plan } = await shrink(tangled, halt, 25, "final-reads");
-  expect(plan.faults.map(({ fault }) => fault)).toEqual([{ fault: "isolate", target: "n2" }, { fault: "healNetwork" }]);
-  // The first write precedes the cut, and four follow the faults.
-  expect(plan.clients.map(({ calls }) => calls.length)).toEqual([1 + 14 + 4]);
+const store = { target: "kv.ts", hash: "0123456789abcdef" };
+
+test("the first attempt is the failing round alone", async () => {
+  const busy = busyPlan();
+  const faults = [...busy.faults, ...[3_000, 6_900, 7_700].map((ms) => at(ms).healAll())].sort(
+    (a, b) => a.atMs - b.atMs,
+  );
+  const { plan } = await shrink({ ...busy, store, faults, audits: ["checkpoints"] }, crashOfN2, 1);
+  expect(plan.faults.map(({ fault }) => fault.fault)).toEqual(["kill", "restart"]);
   expect(parsePlan(serialisePlan(plan))).toMatchObject({ ok: true });
 });
 
-test("a rebuilt lack of progress gets a new leader before the healing, whatever calls wait in it", async () => {
-  const tangled: Plan = { ...busyPlan(), store: { target: "kv.ts", hash: "0123456789abcdef" } };
-  const halt: Bug = (plan) => {
-    const deposes = plan.faults.some(({ fault }) => fault.fault === "isolate" && fault.target === "leader");
-    return sizeOf(plan) === sizeOf(tangled) || deposes ? { rule: "no-progress", calls: [1] } : undefined;
-  };
-  expect(sizeOf((await shrink(tangled, halt, 25, "progress")).plan)).toBeLessThan(10);
+test("a failure of a store that needs only the calls of its evidence loses all else in three runs", async () => {
+  const calls = [71, 72];
+  const bug: Bug = ({ clients }) =>
+    callsOf(clients).filter(({ id }) => calls.includes(id)).length === 2 ? { calls } : undefined;
+  const { plan } = await shrink({ ...busyPlan(), store }, bug, 3);
+  expect([plan.faults, callsOf(plan.clients).map(({ id }) => id)]).toEqual([[], [...calls, expect.any(Number)]]);
+});
+
+test.each([
+  ["v1size900000", 0, "v1"],
+  ["v1size900000", 5_000, "v1size8192"],
+  ["v1size900000", 800_000, "v1size900000"],
+  ["v1......", 0, "v1"],
+])("the value %s of a failure that needs %i bytes becomes %s", async (value, bytes, expected) => {
+  const clients = [{ ...client, calls: [{ id: 1, atMs: 5, operation: { ...put, value } }] }];
+  const bug: Bug = (of) =>
+    callsOf(of.clients).some(({ operation: it }) => it.op === "put" && sizeOfValue(it.value) >= bytes) ? {} : undefined;
+  const { plan } = await shrink({ ...putsPlan(builds, []), store, clients }, bug);
+  expect(callsOf(plan.clients)).toMatchObject([{ operation: { value: expected } }]);
 });
 
 test.each([[[27_001]], [[1_001, 1_729]]])(
@@ -186,7 +191,7 @@ test("a failed exercise loses its load, its faults and the other exercises in on
   const bug: Bug = (of) => (of.exercises?.after.includes("rights") ? { place: "rights: a put" } : undefined);
   const { plan } = await shrink({ ...busyPlan(), exercises }, bug, 1, "exercises");
   expect(plan.exercises).toMatchObject({ during: [], after: ["rights"], procedures: [] });
-  expect(sizeOf(plan)).toBe(5);
+  expect(sizeOf(plan)).toBe(2);
   expect(parsePlan(serialisePlan(plan))).toMatchObject({ ok: true });
 });
 
