@@ -3,12 +3,12 @@
  */
 
 import { describe, expect, test } from "vitest";
-import { generatePlan, variantStreamOf } from "../../scenarios/generate/generate-plan.ts";
-import { isRepair, repairOf } from "../../scenarios/plan/faults.ts";
+import { generatePlan } from "../../scenarios/generate/generate-plan.ts";
+import { isRepair } from "../../scenarios/plan/faults.ts";
 import { allAbilitiesOf, withMadeFault } from "../../scenarios/plan/interrupt-faults.ts";
 import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
-import { profiles, type WorldProfile } from "../../scenarios/plan/profile.ts";
+import { profiles } from "../../scenarios/plan/profile.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
@@ -66,18 +66,23 @@ describe("the plans of a store", () => {
     }
   });
 
-  test.each([guestProfile, profiles.real])("have the $pace.rounds rounds of their world, each with its own clients", (profile) => {
-    const plans = mixedOf(plansOf(12, {}, profile));
-    expect(new Set(plans.map((plan) => roundsOf(plan).length))).toEqual(new Set([profile.pace.rounds]));
-    for (const plan of plans) {
-      const roundAt = (ms: number) => roundsOf(plan).findIndex(({ untilMs }) => ms < untilMs);
-      const spanning = plan.clients.filter(({ calls }) => new Set(calls.map(({ atMs }) => roundAt(atMs))).size > 1);
-      expect(spanning).toEqual([]);
-    }
-  });
+  test.each([guestProfile, profiles.real])(
+    "have the $pace.rounds rounds of their world, each with its own clients",
+    (profile) => {
+      const plans = mixedOf(plansOf(12, {}, profile));
+      expect(new Set(plans.map((plan) => roundsOf(plan).length))).toEqual(new Set([profile.pace.rounds]));
+      for (const plan of plans) {
+        const roundAt = (ms: number) => roundsOf(plan).findIndex(({ untilMs }) => ms < untilMs);
+        const spanning = plan.clients.filter(({ calls }) => new Set(calls.map(({ atMs }) => roundAt(atMs))).size > 1);
+        expect(spanning).toEqual([]);
+      }
+    },
+  );
 
   test("use each part of a round", () => {
-    expect(simulated.flatMap(({ features }) => features)).toEqual(expect.arrayContaining(partNames.map((it) => `part/${it}`)));
+    expect(simulated.flatMap(({ features }) => features)).toEqual(
+      expect.arrayContaining(partNames.map((it) => `part/${it}`)),
+    );
   });
 
   test("keep the faults that only the simulator has", () => {
@@ -127,7 +132,9 @@ describe("the plans of a store", () => {
 
   test("have only the parts whose faults the store survives, even before they are fitted", () => {
     const scenario = storeScenario({ ...facts, ...contractOf({ exceptFaults: ["pause", "slowLinks", "slowDisk"] }) });
-    const unfitted = simulated.map(({ seed }) => generatePlan(scenario, { seed, random: randomOf(seed), world: guestProfile }));
+    const unfitted = simulated.map(({ seed }) =>
+      generatePlan(scenario, { seed, random: randomOf(seed), world: guestProfile }),
+    );
     expect(namesOf(unfitted).filter((name) => /^(?:stall|slow|lag)/.test(name))).toEqual([]);
   });
 
@@ -200,18 +207,21 @@ describe("the plans of a store", () => {
   });
 });
 
-test.each([1, 77, 10_000_000])("a search from seed %i begins with plain faults, and a seed alone repeats its plan", (firstSeed) => {
-  const [scenario, profile] = [storeScenario(facts), guestProfile];
-  const search = new PlanSearch({ scenario, profile, firstSeed, seedStep: 1, randomOf });
-  const plans = Array.from({ length: 3 }, () => search.next());
-  const faults = faultsOf(plans.slice(0, 2));
-  expect(faults).toContainEqual({ fault: "kill", target: "leader", powerLoss: false });
-  for (const target of ["n1", "n2", "n3"]) expect(faults).toContainEqual({ fault: "kill", target, powerLoss: true });
-  expect(mixedOf(plans)).toEqual(plans.slice(2));
-  for (const plan of plans) {
-    expect(generatePlan(scenario, { seed: plan.seed, random: randomOf(plan.seed), world: profile })).toEqual(plan);
-  }
-});
+test.each([1, 77, 10_000_000])(
+  "a search from seed %i begins with plain faults, and a seed alone repeats its plan",
+  (firstSeed) => {
+    const [scenario, profile] = [storeScenario(facts), guestProfile];
+    const search = new PlanSearch({ scenario, profile, firstSeed, seedStep: 1, randomOf });
+    const plans = Array.from({ length: 3 }, () => search.next());
+    const faults = faultsOf(plans.slice(0, 2));
+    expect(faults).toContainEqual({ fault: "kill", target: "leader", powerLoss: false });
+    for (const target of ["n1", "n2", "n3"]) expect(faults).toContainEqual({ fault: "kill", target, powerLoss: true });
+    expect(mixedOf(plans)).toEqual(plans.slice(2));
+    for (const plan of plans) {
+      expect(generatePlan(scenario, { seed: plan.seed, random: randomOf(plan.seed), world: profile })).toEqual(plan);
+    }
+  },
+);
 
 test.for([
   [["1", "2"], { vary: true }, "write { varies: true }"],

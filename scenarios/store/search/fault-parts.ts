@@ -17,7 +17,7 @@ export const faultParts = {
   secondOutage: { percent: 35, stepsOf: secondOutage },
   handovers: { percent: 25, stepsOf: handovers },
   outageAtFileStep: { percent: 30, stepsOf: outageAtFileStep },
-  diskError: { percent: 10, stepsOf: diskError },
+  diskError: { percent: 15, stepsOf: diskError },
   anyFault: { percent: 10, stepsOf: (it) => anyFault({ ...it, ...episodeFrom(anyMomentMs(it), it) }) },
   lateRestart: { percent: 25, stepsOf: lateRestart },
   sleepers: { percent: 30, stepsOf: sleepThroughOutage },
@@ -139,7 +139,7 @@ function sleepThroughOutage(scene: Scene): Step[] {
   const target = oneVictim(scene);
   return [
     ...sleepers(target, { fromMs: beginMs, untilMs }, random),
-    { fromMs: beginMs + 1, untilMs: fromMs, calls: 2, sources: [writes(1)] },
+    { fromMs: beginMs + 1, untilMs: (beginMs + fromMs) >> 1, calls: 2, sources: [writes(1)] },
     ...atTarget(scene, target, { fromMs: untilMs - upTo(random, unitMs), calls: 1, sources: [newKeys(1)] }),
     { waitsUntilMs: untilMs },
   ];

@@ -6,7 +6,7 @@ import { gets } from "../../generate/workload/register.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import { atEachNode, atTarget, type Part, type Scene, type Step, several } from "./scene.ts";
-import { largeWrites, newKeys, writes } from "./store-load.ts";
+import { largeWrites, newKeys, passingKeys, writes } from "./store-load.ts";
 
 /** By the name that `features` of a plan has. */
 export const loadParts = {
@@ -15,6 +15,7 @@ export const loadParts = {
   backlog: { percent: 35, stepsOf: backlog },
   burst: { percent: 10, stepsOf: burst },
   largeValues: { percent: 6, stepsOf: largeValues },
+  missedDelete: { percent: 40, stepsOf: missedDelete },
   readsAtReturn: { percent: 30, stepsOf: readsAtReturn },
   readsAfterNews: { percent: 15, stepsOf: readsAfterNews },
   steadyLoad: { percent: 1, stepsOf: steadyLoad },
@@ -82,6 +83,13 @@ function largeValues(scene: Scene): Step[] {
   return [{ fromMs: oneOf(random, [beginMs, (fromMs + untilMs) >> 1]), calls: 3, sources, ...besideVictim(scene) }];
 }
 
+/** The victim has a key when it goes, and the others delete it shortly before it returns. */
+function missedDelete(scene: Scene): Step[] {
+  const { random, beginMs, fromMs, untilMs } = scene;
+  const deleteMs = untilMs - upTo(random, (untilMs - fromMs) >> 1, 64);
+  return [{ fromMs: beginMs, untilMs: deleteMs, calls: 2, sources: [passingKeys(1)], ...besideVictim(scene) }];
+}
+
 /** Two nodes get a write, because one may be away. The victim may then handle a read before it learns of that write. */
 function readsAtReturn(scene: Scene): Step[] {
   const { random, fromMs, untilMs } = scene;
@@ -100,7 +108,7 @@ function readsAtReturn(scene: Scene): Step[] {
 function readsAfterNews(scene: Scene): Step[] {
   const { random, victim, fromMs, untilMs, unitMs } = scene;
   // Without a write just before the outage, an old state would give the right answer too.
-  const written = { fromMs: fromMs - upTo(random, 128, 16), untilMs: fromMs, calls: 3, sources: [writes(1)] };
+  const written = { fromMs: fromMs - upTo(random, 128, 32), untilMs: fromMs - 16, calls: 3, sources: [writes(1)] };
   const times =
     victim === "all" ? { fromMs: untilMs + (unitMs >> 3), calls: 8 } : { fromMs, calls: oneOf(random, [3, 6]) };
   const reads = atEachNode(scene, { ...times, sources: [gets(1)], followsLog: true });

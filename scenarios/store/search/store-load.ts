@@ -53,6 +53,20 @@ export const newKeys = (weight: number): OperationSource => ({
   begin: () => (call) => ({ op: "put", key: `w${call.callId}`, value: uniqueValue(call) }),
 });
 
+/** Writes a new key, and then deletes it. No later write hides the return of such a key. */
+export const passingKeys = (weight: number): OperationSource => ({
+  name: "passingKeys",
+  weight,
+  begin() {
+    let written: string | undefined;
+    return (call) => {
+      const key = written ?? `w${call.callId}`;
+      written = written === undefined ? key : undefined;
+      return written === undefined ? { op: "deleteRange", key } : { op: "put", key, value: uniqueValue(call) };
+    };
+  },
+});
+
 /** Reads a key, and then replaces the value that it has read. */
 const updates = (weight: number): OperationSource => ({
   name: "updates",

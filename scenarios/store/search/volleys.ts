@@ -11,7 +11,7 @@ import type { LoadShape } from "./store-load.ts";
 /** The calls of one client. */
 export interface Volley {
   readonly fromMs: number;
-  /** The calls are spread evenly until then. Absent: each follows the answer to the last. */
+  /** The time of the last call; the others are spread evenly. Absent: each follows the answer to the last. */
   readonly untilMs?: number;
   readonly calls: number;
   readonly sources: readonly OperationSource[];
@@ -50,7 +50,7 @@ export function clientsOf(
       ...{ client, home: home ?? random.below(members.length), timeoutMs, failover: stays === undefined },
       ...(followsLog && { followsLog }),
       calls: Array.from({ length: calls }).flatMap((_, step) => {
-        const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / calls));
+        const atMs = Math.max(0, fromMs + Math.floor((step * (untilMs - fromMs)) / Math.max(1, calls - 1)));
         const operation = generators[positionOf(weights, random.below(total))]?.({ callId: ++lastId, random });
         return operation === undefined ? [] : { id: lastId, atMs, operation: padded(operation, valueBytes) };
       }),
