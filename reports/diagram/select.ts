@@ -63,6 +63,7 @@ export function selectEvents(events: readonly RunEvent[], subject: Subject): Sel
   for (const [index, number] of stepNumbers) {
     const { isEvidence, kind, call } = steps[number - 1] ?? {};
     const isDrawable =
+      (kind === "event" && violation?.rule === "command-failed") ||
       kind === "call" ||
       kind === "watch" ||
       kind === "lease" ||

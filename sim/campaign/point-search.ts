@@ -69,6 +69,8 @@ export class PointSearch {
   readonly #courses = new Set<string>();
   readonly #recoveries: Origin[] = [];
   #rounds = 0;
+  /** The drivers keep files in /data, so those that a check has in /tmp are only its own scratch files. */
+  #usesData = false;
 
   constructor(options: PointSearchOptions) {
     assert(options.guest.folder !== undefined, "only a folder has points");
@@ -114,6 +116,7 @@ export class PointSearch {
       yield undecided(baseline, obstacle);
       return [];
     }
+    this.#usesData ||= all.some(isInData);
     if (this.#isAlone) yield* this.#tryDestructions(plan);
     const { index, count } = this.#options.shard;
     const points = differentFirst(all).filter((_, position) => position % count === index - 1);
@@ -197,7 +200,7 @@ export class PointSearch {
     const { plan } = finished.task;
     const isWanted =
       this.#isAlone && isCrash(fault) && fault.during === "drivers" && !this.#folder.except.includes("recovery");
-    const points = pointsOf(finished, "recovery");
+    const points = pointsOf(finished, "recovery").filter((it) => it.call === "end" || isInData(it) || !this.#usesData);
     if (!isWanted || plan === undefined || finished.result.verdict !== "holds" || points.length <= 1) return;
     const course = `${fault.by} ${courseOf(points)}`;
     if (this.#courses.has(course)) return;
@@ -263,6 +266,8 @@ export class PointSearch {
 
 const pointsOf = ({ feedback }: FinishedTask, phase: Point["during"]): Point[] =>
   feedback?.survey?.points.filter(({ during }) => during === phase) ?? [];
+
+const isInData = ({ subject }: Point): boolean => /(?:^| )\/data(?:\/|$)/.test(subject);
 
 function portionsOf({ plan, points }: Origin): Origin[] {
   const all: Origin[] = [];

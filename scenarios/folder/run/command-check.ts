@@ -19,7 +19,7 @@ import { isOfNetwork } from "../../log/end-reason.ts";
 import { printable } from "../../log/identity.ts";
 import type { Fault } from "../../plan/faults.ts";
 import type { Destruction } from "../../plan/folder-plan.ts";
-import { isDriver, type TestFolder, testMachine } from "../folder.ts";
+import { isDriver, type TestFolder } from "../folder.ts";
 import { type EndedCommand, outputMax } from "./command.ts";
 import { complaintsIn } from "./complaints.ts";
 
@@ -155,7 +155,6 @@ export class CommandCheck {
   #add({ text, identity, ...rest }: Omit<Violation, "calls" | "watches"> & { readonly identity: string }): void {
     const when = this.#circumstance;
     this.#violations.push({
-      member: testMachine,
       ...rest,
       text: `${when}, ${text}`,
       identity: `${identity}, ${when}`,

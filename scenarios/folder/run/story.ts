@@ -11,7 +11,11 @@ import type { StoryStep } from "../../run.ts";
 
 /** @param unrecorded the steps of the machines before their faults */
 export const storyOf = (history: readonly HistoryEvent[], plan: Plan, unrecorded: readonly StoryStep[]): StoryStep[] =>
-  [...unrecorded, ...stepsOf(history, plan)].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
+  [...unrecorded, ...withoutLoops(stepsOf(history, plan))].sort((a, b) => (a.atMs ?? 0) - (b.atMs ?? 0));
+
+/** A service that keeps ending would fill the report with the same two steps. */
+const withoutLoops = (steps: readonly StoryStep[]): StoryStep[] =>
+  steps.filter(({ kind, text }, at) => kind === "event" || [2, 4].some((back) => steps[at - back]?.text !== text));
 
 /** The commands, the faults and the ends of services. */
 function stepsOf(history: readonly HistoryEvent[], { faults }: Plan): StoryStep[] {

@@ -27,6 +27,8 @@ export function shellOf({ path, variables }: TestFolder): Shell {
     ...(environment && { VIRTUAL_ENV: environment }),
     LANG: "C.UTF-8",
     PYTHONUNBUFFERED: "1",
+    // The folder is read-only, and the warnings about that would hide the failure.
+    PYTEST_ADDOPTS: "-o cache_dir=/run/pytest",
     TEST_DIR: path,
     ANTITHESIS_STOP_FAULTS: stopFaultsPath,
     ...variables,
