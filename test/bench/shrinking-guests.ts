@@ -86,6 +86,7 @@ for (const target of targets) {
   const { failures, runS } = await search(target);
   for (const failed of failures) results.push(await shrink(target, failed, runS));
 }
+if (results.length === 0) throw new Error("no run has failed; give other targets or another --seed");
 printFigure({
   what: `of ${results.length} failures, those that shrink to ${goal.parts} parts in the CPU time of ${goal.runs} runs`,
   unit: "%",
