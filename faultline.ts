@@ -37,6 +37,12 @@ const commands: readonly Command[] = [
     run: async (argv) => (await real()).all(argv),
   },
   {
+    name: "init",
+    group: "Test",
+    purpose: "write a first test: a folder of commands, or a store file",
+    run: async (argv) => (await results()).init(argv),
+  },
+  {
     name: "sim",
     group: "Test",
     purpose: "test your server or etcd in the simulator, where a seed repeats exactly",

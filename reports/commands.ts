@@ -1,5 +1,5 @@
 /*
- * The commands that work on results, which share one bundle. Each is loaded only when it is used. It takes the
+ * The commands that work only on files, which share one bundle. Each is loaded only when it is used. It takes the
  * arguments after its name, and returns the exit code.
  */
 
@@ -9,3 +9,5 @@ export const report = async (argv: readonly string[]): Promise<number> =>
   (await import("./cli/report-command.ts")).runReport(argv);
 export const merge = async (argv: readonly string[]): Promise<number> =>
   (await import("./campaign/merge-command.ts")).runMerge(argv);
+export const init = async (argv: readonly string[]): Promise<number> =>
+  (await import("./init/init-command.ts")).runInit(argv);

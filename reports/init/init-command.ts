@@ -1,0 +1,73 @@
+/*
+ * faultline init writes a first folder of test commands, or a first store file.
+ */
+
+import { closeSync, lstatSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, normalize } from "node:path";
+import { namesStore } from "../../scenarios/store/store-name.ts";
+import { newCommand, runVerb } from "../cli/command.ts";
+import { faultlineLine } from "../command-line.ts";
+import { exitCodes, UsageError } from "../exit-code.ts";
+import { createDirectory, writingTo } from "../files/output.ts";
+import { folderTemplate, storeTemplate } from "./templates.ts";
+
+interface NewFile {
+  readonly path: string;
+  readonly text: string;
+  readonly mode: number;
+}
+
+/** @param argv after the command @returns the exit code of the process */
+export function runInit(argv: readonly string[]): Promise<number> {
+  const program = newCommand("faultline init")
+    .description("Writes a small folder of test commands, or a first store file. It never overwrites a file.")
+    .argument("<NAME>", "a new or empty folder, or a new file that ends in .ts")
+    .addHelpText("after", "\nExamples:\n  faultline init crash-test\n  faultline init kv.ts\n");
+  return runVerb(program, argv, init);
+}
+
+function init(name: string): number {
+  if (name === "") throw new UsageError("the name is empty: give one such as crash-test or kv.ts");
+  if (name.includes(":"))
+    throw new UsageError(`${name}: a colon begins the settings of --target; give a name without one`);
+  // Without a slash, a name such as redis would mean the built-in target.
+  const target = /^\.{0,2}\//.test(name) ? name : `./${name}`;
+  const isStore = namesStore(target);
+  if (isStore && !/\.m?ts$/.test(name))
+    throw new UsageError(`${name}: the first store file is a module in TypeScript; give a name that ends in .ts`);
+  const path = normalize(name);
+  const isFree = writingTo(name, () => {
+    const found = lstatSync(path, { throwIfNoEntry: false });
+    return found === undefined || (!isStore && found.isDirectory() && readdirSync(path).length === 0);
+  });
+  if (!isFree) throw new UsageError(`${name} exists already: give another name, or move it aside`);
+  const files = isStore
+    ? [{ path, text: storeTemplate, mode: 0o666 }]
+    : Object.entries(folderTemplate).map(([command, text]) => ({ path: join(path, command), text, mode: 0o777 }));
+  createAll(files);
+  const next = isStore
+    ? `fill in its three numbered parts, then run ${faultlineLine(["sim", "--search-runs", "10", "--target", target])}`
+    : faultlineLine(["sim", "--target", target]);
+  process.stdout.write(`${files.map((file) => `wrote    ${file.path}\n`).join("")}next     ${next}\n`);
+  return exitCodes.passed;
+}
+
+/** Creates all files or none. It renames nothing, because that would replace a file that has appeared meanwhile. */
+function createAll(files: readonly NewFile[]): void {
+  const created: { readonly path: string; readonly handle: number }[] = [];
+  try {
+    for (const { path, text, mode } of files) {
+      writingTo(path, () => {
+        createDirectory(dirname(path));
+        const handle = openSync(path, "wx", mode);
+        created.push({ path, handle });
+        writeFileSync(handle, text);
+      });
+    }
+  } catch (error) {
+    for (const { path } of created) rmSync(path);
+    throw error;
+  } finally {
+    for (const { handle } of created) closeSync(handle);
+  }
+}

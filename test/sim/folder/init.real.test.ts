@@ -1,0 +1,50 @@
+/*
+ * `faultline init`, and what the simulator makes of its files.
+ */
+import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { runInit } from "../../../reports/init/init-command.ts";
+import { builtProgram } from "../../kit/build.ts";
+import { printedBy } from "../../kit/printed.ts";
+import { temporaryFolder } from "../../kit/temporary-folder.ts";
+import { whyNotNative } from "../native/native.ts";
+import { onlyCrashes, searched } from "./folders.ts";
+
+const init = (name: string) => printedBy(() => runInit([name]));
+const lack = whyNotNative();
+
+test.skipIf(lack)(`the first folder holds, and fails without its marked line${lack ? ` (${lack})` : ""}`, async () => {
+  const folder = join(temporaryFolder(), "tests/crash");
+  expect(await init(folder)).toMatchObject({ code: 0, stdout: expect.stringContaining(`sim --target ${folder}\n`) });
+  expect((await searched(folder)).verdict).toBe("holds");
+  const driver = join(folder, "singleton_driver_count");
+  writeFileSync(driver, readFileSync(driver, "utf8").replace(/# Remove the next line.*\n.*/, ""));
+  const { causes } = await searched(`${folder}:${onlyCrashes}`);
+  expect(causes).toEqual([expect.stringContaining("a saved count is lost, after a power loss")]);
+});
+
+test("the first store file says what to fill in", async () => {
+  const file = join(temporaryFolder(), "kv.ts");
+  expect((await init(file)).code).toBe(0);
+  // A store file needs a process of its own.
+  const words = [builtProgram, "sim", "--search-runs", "10", "--target", file];
+  const { status, stderr } = spawnSync(process.execPath, words, { cwd: temporaryFolder(), encoding: "utf8" });
+  expect([status, stderr]).toEqual([2, expect.stringContaining("fill in the command of your server")]);
+});
+
+test.each([
+  ["kv.ts", "exists already"],
+  ["link.ts", "exists already"],
+  [".", "exists already"],
+  ["kv.ts/below", "cannot write"],
+  ["kv.js", "ends in .ts"],
+  ["a:b", "a colon"],
+])("init refuses the name %s, and changes nothing", async (name, problem) => {
+  const folder = temporaryFolder({ "kv.ts": "mine" });
+  symlinkSync("missing", join(folder, "link.ts"));
+  expect(await init(join(folder, name))).toMatchObject({ code: 2, stderr: expect.stringContaining(problem) });
+  expect(readdirSync(folder).sort()).toEqual(["kv.ts", "link.ts"]);
+  expect(readFileSync(join(folder, "kv.ts"), "utf8")).toBe("mine");
+});
