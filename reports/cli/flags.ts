@@ -175,7 +175,7 @@ const targetForms = [
     name: "folder",
     pattern: { test: (text: string) => /^[^:]*\/|\.ya?ml$/.test(text) || existsSync(text.replace(/:\D.*/s, "")) },
     help: "./FOLDER (your own test commands)",
-    elsewhere: "Only faultline sim runs a folder of test commands",
+    elsewhere: "Only faultline sim and drill run a folder of test commands",
   },
   { name: "endpoints", pattern: /^/, help: "host:port,host:port (a running cluster)" },
 ] as const;
@@ -193,7 +193,14 @@ const formOf = (text: string) => targetForms.find(({ pattern }) => pattern.test(
 /** What the simulator runs, what every starter of local processes runs, and what a drill runs. */
 export const simulatedTargets: readonly TargetForm[] = ["faultline", "member", "binary", "build", "store", "folder"];
 export const localTargets: readonly TargetForm[] = ["faultline", "binary", "build"];
-export const drilledTargets: readonly TargetForm[] = [...localTargets, "command", "nodes", "store", "endpoints"];
+export const drilledTargets: readonly TargetForm[] = [
+  ...localTargets,
+  "command",
+  "nodes",
+  "store",
+  "folder",
+  "endpoints",
+];
 
 /** `--target`. It refuses the other forms, and names the command that takes them. */
 export function targetFlag(accepted: readonly TargetForm[], note?: string): Option {

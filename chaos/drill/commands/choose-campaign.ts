@@ -1,6 +1,7 @@
 /*
  * Turns the arguments of `faultline drill` into a campaign. It reports mistakes in scenarios before any process starts.
  */
+
 import { existsSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
@@ -34,7 +35,8 @@ import { planSourceOf } from "../search/plan-source.ts";
 import { plannedDrills, searchedDrills } from "../search/stages.ts";
 import { SearchLoad, summaryOfSearch } from "../search/summary.ts";
 import type { TargetOptions } from "../targets/parse-target.ts";
-import type { Target } from "../targets/target.ts";
+import type { Planner, Target } from "../targets/target.ts";
+import { surveyTarget } from "./survey.ts";
 
 export interface DrillFlags extends TargetOptions {
   readonly target?: string;
@@ -84,23 +86,37 @@ const seedsMax = 1_000;
 export async function chooseCampaign(request: Request): Promise<DrillCampaign> {
   const { names, flags, target, plan } = request;
   const { searchS, from = [], out, json = false, shrinkS = shrinkSDefault } = flags;
-  const runsAll = names.length + from.length === 0 && plan === undefined && flags.probe !== true;
+  const hasOwnPlans = target.survey !== undefined;
+  if (hasOwnPlans && (from.length > 0 || names.some((name) => name !== searchedOf(target).name)))
+    throw new UsageError(`${target.name} makes its own load, so it runs no scenario; leave the names and --from out`);
+  const runsAll = !hasOwnPlans && names.length + from.length === 0 && plan === undefined && flags.probe !== true;
   if (runsAll && target.whyNotAll !== undefined) throw new UsageError(target.whyNotAll);
   const all = runsAll ? scenarios.filter((scenario) => whyNotDrilled(scenario, target) === undefined) : [];
-  const chosen = await chooseScenarios({ names, from }, target, searchS === undefined ? all : [searchedOf(target)]);
+  const chosen = await chooseScenarios(
+    { names, from },
+    target,
+    searchS === undefined && !hasOwnPlans ? all : [searchedOf(target)],
+  );
   const shard = shardOfFlags(flags);
   const choice = { ...request, ...chosen, shard, runsAll };
   const causes = openKnownFailures(flags);
   const stagesOf = searchS === undefined ? choosePlans(choice) : chooseSearch(choice, searchS * 1_000);
+  const surveyed = async (options: DrillOptions): Promise<ReturnType<StagesOf>> => {
+    const found = plan === undefined ? await surveyTarget(options) : undefined;
+    return found !== undefined && "stage" in found ? { stages: [found.stage] } : stagesOf(options, found?.planner);
+  };
   return async (options) => ({
     ...{ out, causes, json, text: json ? "stderr" : "stdout", signal: options.signal },
     shrinking: { cause: { ms: Infinity, runs: Infinity }, totalMs: shrinkS * 1_000 },
     shard: shard && { ...shard, config: await configOf(choice), blob: join(out, shardFileOf(shard)) },
-    ...stagesOf(options),
+    ...(await surveyed(options)),
   });
 }
 
-type StagesOf = (options: DrillOptions) => Pick<CampaignOrder, "stages" | "view"> & { readonly json?: false };
+type StagesOf = (
+  options: DrillOptions,
+  planner?: Planner,
+) => Pick<CampaignOrder, "stages" | "view"> & { readonly json?: false };
 
 const searchedOf = (target: Target) => target.searchScenario ?? combined;
 
@@ -117,15 +133,15 @@ function choosePlans({
   if (!("seed" in seeds)) requireAtMost(seeds, seedsMax, "use --search-s for a longer campaign");
   const runs = given === undefined ? chooseRuns({ scenarios: chosen, seeds, shard }) : [];
   if (shard === undefined && !runsAll) tellScenariosWithoutRun(chosen, runs);
-  const makers = runs.map(({ scenario, seed }): ((options: DrillOptions) => Plan | []) => {
+  const makers = runs.map(({ scenario, seed }): ((options: DrillOptions, planner?: Planner) => Plan | []) => {
     if (scenario === combined || scenario === target.searchScenario)
-      return (options) => generateDrill(scenario, seed, profileOf(options));
+      return (options, planner) => planner?.(seed) ?? generateDrill(scenario, seed, profileOf(options));
     const file = files.find((one) => one.scenario === scenario)?.compiled;
     const plan = file === undefined ? generateDrill(scenario, seed) : verifiedPlanOfFile(file, seed, generateDrill);
     return () => (!runsAll || target.facilities.includes("ownMember") || isPromised(plan) ? plan : []);
   });
-  return (options) => {
-    const plans = (given === undefined ? makers.flatMap((make) => make(options)) : [given]).flatMap((plan) => {
+  return (options, planner) => {
+    const plans = (given === undefined ? makers.flatMap((make) => make(options, planner)) : [given]).flatMap((plan) => {
       const fitted = fitPlan(plan, options.target);
       if (!("problem" in fitted)) return [fitted];
       if (!runsAll) throw new UsageError(fitted.problem);
@@ -153,9 +169,9 @@ function chooseSearch(choice: Choice, ms: number): StagesOf {
   const { flags, seeds, files } = choice;
   const { jobs = flags.network === "proxy" ? Math.min(jobsDefaultMax, availableParallelism()) : 1 } = flags;
   const memberFlags = (flags.memberFlag ?? []).map((flag) => `--member-flag=${flag}`);
-  return (options) => {
+  return (options, planner) => {
     const seed = "seed" in seeds ? seeds.seed : seeds.from;
-    const source = planSourceOf({ ...choice, searched: searchedOf(choice.target), seed }, options);
+    const source = planSourceOf({ ...choice, searched: searchedOf(choice.target), planner, seed }, options);
     const load = new SearchLoad();
     const repeatOf = (plan: Plan): string => {
       const file = files.find(({ scenario }) => scenario.name === plan.scenario);

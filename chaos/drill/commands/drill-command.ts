@@ -15,6 +15,7 @@ import {
   defaultOut,
   drilledTargets,
   flag,
+  namesFolder,
   refuseKeepGoing,
   targetFlag,
 } from "../../../reports/cli/flags.ts";
@@ -23,6 +24,7 @@ import { exitCodes, UsageError } from "../../../reports/exit-code.ts";
 import { replaceTextFile, requireWritableDirectory } from "../../../reports/files/output.ts";
 import { readPlanFile } from "../../../reports/files/plan-file.ts";
 import { compileStore, presentTargetOf, storePathOf } from "../../../reports/files/scenario-file/compile-store.ts";
+import { readTestFolder } from "../../../reports/files/test-folder.ts";
 import { isStepPlan } from "../../../scenarios/plan/any-plan.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { hasCrashed } from "../../../scenarios/store/trial.ts";
@@ -109,6 +111,7 @@ Examples:
   faultline drill --probe --target 'command:server --listen {client-address} --data {data-dir}'
   faultline drill leader-killed --target zookeeper
   faultline drill --search-s 300 --target ./my-store.ts
+  faultline drill --target ./crash-test
   faultline drill --search-s 300 --target nats@2.15.3
   faultline drill --plan reports/out/RUN/shrunk.json
   faultline drill steady --target 127.0.0.1:2379,127.0.0.1:22379
@@ -116,17 +119,23 @@ Examples:
 
 async function drill(names: readonly string[], given: GivenFlags): Promise<number> {
   const plan = given.plan === undefined ? undefined : readPlan(given, given.plan, [...names, ...(given.from ?? [])]);
-  const text = given.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
+  const text =
+    given.target ?? plan?.folder?.target ?? (plan?.store === undefined ? "faultline" : presentTargetOf(plan.store));
   const storeFiles: string[] = [];
-  const target = await loadTarget(text, given, async (name) => {
+  const folder = namesFolder(text) ? readTestFolder(text) : undefined;
+  const target = await loadTarget(text, { ...given, folder }, async (name) => {
     const compiled = await compileStore(storePathOf(name));
     storeFiles.push(...compiled.files);
     return compiled;
   });
   if ("problem" in target) throw new UsageError(target.problem);
+  if (plan?.commands !== undefined && target.survey === undefined)
+    throw new UsageError(`--plan ${given.plan} runs the commands of a folder: give that folder as --target`);
   const { network = target.prefersNamespaces === true ? "auto" : "proxy" } = given;
   const flags = { ...applyNoShrink(given), network };
-  const seeds = seedsOf(flags, Math.floor(Date.now() / 1_000) % 1_000_000);
+  const from = Math.floor(Date.now() / 1_000) % 1_000_000;
+  const isSample = target.survey !== undefined && (flags.seed ?? flags.seeds ?? flags.searchS) === undefined;
+  const seeds = isSample ? { from, to: from + sampledSeeds - 1 } : seedsOf(flags, from);
   const seed = "seed" in seeds ? seeds.seed : seeds.from;
   if (network !== "proxy" && network !== "netns" && network !== "auto") {
     throw new UsageError(`--network "${network}" is unknown; use proxy, netns or auto`);
@@ -140,6 +149,8 @@ async function drill(names: readonly string[], given: GivenFlags): Promise<numbe
 }
 
 const jobsMax = 16;
+/** The default number of runs for a target without scenarios. */
+const sampledSeeds = 10;
 
 function checkCombination(flags: DrillFlags, target: Target): void {
   const { searchS, seed, seeds, shrinkS = 0, jobs = 1, network } = flags;

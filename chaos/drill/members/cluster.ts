@@ -11,7 +11,7 @@ import type { MemberClient } from "../../../scenarios/drive/clients/member-clien
 import type { Candidates } from "../../../scenarios/drive/fault-targets.ts";
 import type { Operations } from "../../../scenarios/drive/machines.ts";
 import type { Server } from "../../../scenarios/drive/server.ts";
-import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
+import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
 import { auditedEtcdOf } from "../../../scenarios/server/etcd/audited.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import { plainRange } from "../../client/plain-range.ts";
@@ -55,6 +55,13 @@ export interface MemberStatus {
   readonly isLearner?: boolean;
 }
 
+/** What a server with a load of its own needs of its run. */
+export interface RunContext {
+  readonly plan: Plan;
+  /** The clock of the history. */
+  readonly nowMs: () => number;
+}
+
 export class Cluster {
   readonly names: readonly string[];
   readonly clients: readonly EtcdClient[];
@@ -82,7 +89,7 @@ export class Cluster {
   }
 
   /** @param broken receives the error of a call that has failed without a result */
-  serverOf(broken: (error: unknown) => void): Server {
+  serverOf(broken: (error: unknown) => void, _run: RunContext): Server {
     return {
       names: this.names,
       clientsOf: (user = "root") => this.#clientsOf(user).map((client) => withCallbacks(client, broken)),

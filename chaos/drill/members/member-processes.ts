@@ -51,7 +51,7 @@ export type Launcher = (
 >;
 
 /** What the members run. */
-export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup"> {
+export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup">, Pick<EndedProcess, "isSupervised"> {
   readonly launcher: Launcher;
   /** The binaries that members can change to. */
   readonly releases?: () => Promise<readonly { readonly version: string; readonly launcher: Launcher }[]>;
@@ -241,6 +241,7 @@ export class MemberProcesses extends LocalMembers {
       wasAsked: askedBy === "SIGTERM",
       wasKilled: askedBy === "SIGKILL",
       stopMs: this.setup.stopMs,
+      isSupervised: this.setup.isSupervised === true,
       isRemoved: (expected && askedBy === undefined) || this.membershipOf(name) === "nevermore",
       reportsBug: this.setup.hasFaultPoints === true && !mayBeDisk,
       hasFailpoints: this.#failpointAddresses.has(name),
@@ -339,7 +340,7 @@ export class MemberProcesses extends LocalMembers {
     const { output: setup } = this.setup;
     if (setup !== undefined && !this.#outputs.has(name)) {
       const paths = { dataDir: this.addressOf(name).dataDir, scratch: this.directory, logFile: this.logFileOf(name) };
-      this.#outputs.set(name, new NodeOutput({ ...setup, ...paths, pids: () => this.pidsOf(name) }));
+      this.#outputs.set(name, new NodeOutput({ ...setup, ...paths, name, pids: () => this.pidsOf(name) }));
     }
     return this.#outputs.get(name);
   }

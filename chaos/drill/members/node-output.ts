@@ -9,7 +9,7 @@ import { StringDecoder } from "node:string_decoder";
 import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { keepLine, LineStreams } from "../../../scenarios/drive/line-streams.ts";
 import { sanitizerPathsIn } from "../../../scenarios/drive/log-files.ts";
-import { sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
+import { sdkAssertionsIn, sdkVariablesOf } from "../../../scenarios/drive/sdk-output.ts";
 import { stackVariables, withStackOption } from "../../../scenarios/log/runtimes/table.ts";
 import { errorFilesOf } from "../../cluster/process/process-tree.ts";
 import type { CommandStart } from "../../cluster/process/running-command.ts";
@@ -22,9 +22,12 @@ export interface OutputSetup {
   readonly logs: readonly string[];
   /** Whether one of its programs contains the SDK for Go. */
   hasGoSdk(): boolean;
+  /** Gets each line of the SDKs, also those that are no assertions. */
+  onSdkLine?(node: string, line: string): void;
 }
 
 interface Place extends OutputSetup {
+  readonly name: string;
   readonly dataDir: string;
   /** No fault reaches this directory. */
   readonly scratch: string;
@@ -151,8 +154,9 @@ export class NodeOutput {
     appendFileSync(this.#place.logFile, `${lines.join("\n")}\n`);
   }
 
-  #note(assertions: readonly Assertion[]): void {
-    for (const assertion of assertions) {
+  #note(sdkLines: readonly string[]): void {
+    for (const line of sdkLines) this.#place.onSdkLine?.(this.#place.name, line);
+    for (const assertion of sdkLines.flatMap(sdkAssertionsIn)) {
       const key = JSON.stringify({ ...assertion, details: undefined });
       if (!this.#assertions.has(key)) this.#assertions.set(key, assertion);
     }

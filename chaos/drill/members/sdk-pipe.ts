@@ -6,9 +6,8 @@ import { execFileSync } from "node:child_process";
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
-import type { Assertion } from "../../../scenarios/drive/assertions.ts";
 import { LineStreams } from "../../../scenarios/drive/line-streams.ts";
-import { sdkAssertionsIn, sdkFileName } from "../../../scenarios/drive/sdk-output.ts";
+import { sdkFileName } from "../../../scenarios/drive/sdk-output.ts";
 
 /** The caller reads it often, because a writer waits while it is full, and closes it. */
 export class SdkPipe {
@@ -24,26 +23,31 @@ export class SdkPipe {
     this.#file = openSync(path, constants.O_RDONLY | constants.O_CREAT | constants.O_NONBLOCK);
   }
 
-  /** Returns the assertions since the last call. */
-  read(): Assertion[] {
+  /** Returns the lines since the last call. */
+  read(): string[] {
     const lines: string[] = [];
     for (let count = this.#fill(); count > 0; count = count < this.#buffer.length ? 0 : this.#fill())
       lines.push(...this.#lines.add(this.#file, this.#buffer.subarray(0, count)));
-    return lines.flatMap(sdkAssertionsIn);
+    return lines;
   }
 
-  /** Returns the assertions of an unfinished last line. */
-  close(): Assertion[] {
+  /** Returns an unfinished last line. */
+  close(): string[] {
     closeSync(this.#file);
-    return this.#lines.flush().flatMap(sdkAssertionsIn);
+    return this.#lines.flush();
   }
 
   #fill(): number {
-    try {
-      return readSync(this.#file, this.#buffer);
-    } catch (error) {
-      if (error instanceof Error && "code" in error && error.code === "EAGAIN") return 0;
-      throw error;
-    }
+    return readWaiting(this.#file, this.#buffer);
+  }
+}
+
+/** Reads from a pipe that does not block. Returns 0 if it is empty. */
+export function readWaiting(file: number, buffer: Uint8Array): number {
+  try {
+    return readSync(file, buffer);
+  } catch (error) {
+    if (error instanceof Error && "code" in error && error.code === "EAGAIN") return 0;
+    throw error;
   }
 }

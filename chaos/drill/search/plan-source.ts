@@ -1,6 +1,7 @@
 /*
  * The plans of a search on real processes.
  */
+
 import type { Shard } from "../../../reports/cli/shard.ts";
 import { UsageError } from "../../../reports/exit-code.ts";
 import { verifiedPlanOfFile } from "../../../reports/files/scenario-file/load.ts";
@@ -10,6 +11,7 @@ import { PlanSearch } from "../../../scenarios/search/plan-search.ts";
 import { fitPlan } from "../../../scenarios/server/fit-plan.ts";
 import { seededRandom } from "../../member/random.ts";
 import { type DrillOptions, generateDrill } from "../record/drill-plans.ts";
+import type { Planner } from "../targets/target.ts";
 import { type ChosenScenarios, profileOf } from "./choose-scenarios.ts";
 
 /** Where a search gets its plans. */
@@ -28,6 +30,7 @@ const unfitPlansMax = 100;
 export function planSourceOf(
   chosen: ChosenScenarios & {
     readonly searched: GuidedScenario;
+    readonly planner: Planner | undefined;
     readonly seed: number;
     readonly shard: Shard | undefined;
   },
@@ -48,6 +51,7 @@ export function planSourceOf(
     // Every shard takes all scenarios in turn. Its first seed decides with which one it starts.
     const scenario = scenarios[(run + firstSeed) % scenarios.length] ?? searched;
     const next = firstSeed + run++ * count;
+    if (chosen.planner !== undefined) return chosen.planner(next);
     const file = files.find((one) => one.scenario === scenario);
     if (file !== undefined) return verifiedPlanOfFile(file.compiled, next, generateDrill);
     return scenario === searched ? guided.next() : generateDrill(scenario, next);

@@ -13,12 +13,15 @@ import { simulatorScript } from "../../../reports/page/scripts.ts";
 import { focusedOn } from "../../../scenarios/findings/causes.ts";
 import { failureOf } from "../../../scenarios/findings/shrink/first-sign.ts";
 import { suspectedRounds, withOnly, withRoles } from "../../../scenarios/findings/shrink/round-cuts.ts";
-import { shrinkSlowPlan, sizeOf } from "../../../scenarios/findings/shrink/shrink-plan.ts";
+import { shrinkSlowPlan, sizeOf as sizeOfLoad } from "../../../scenarios/findings/shrink/shrink-plan.ts";
 import { SmallestPlan } from "../../../scenarios/findings/shrink/smallest-plan.ts";
+import { shrinkFolderPlan, sizeOfFolderPlan } from "../../../scenarios/folder/search/plans.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../../scenarios/plan/rounds.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
 import { type DrillOptions, drillOne, repeatCommandOf } from "../record/drill-plans.ts";
+
+const sizeOf = (plan: Plan): number => (plan.commands ? sizeOfFolderPlan(plan) : sizeOfLoad(plan));
 
 /** As in the simulator, the page of a shrunk failure shows the last run of its smallest plan. */
 export const drilledWorld = (options: DrillOptions): World<Plan> => ({
@@ -80,7 +83,7 @@ export async function reduce(
   likely: readonly Plan[] = [],
 ) {
   const smallest = new SmallestPlan(given);
-  for (const attempt of shrinkSlowPlan(smallest, likely)) {
+  for (const attempt of given.commands ? shrinkFolderPlan(smallest) : shrinkSlowPlan(smallest, likely)) {
     if (leftMs() <= (repeatsMax + 1) * (plannedMsOf(smallest.plan) + overheadMs)) break;
     attempt.fails = (await fails(attempt.plan)) === true;
   }
@@ -97,5 +100,7 @@ export async function reduce(
 const plannedMsOf = ({ phases: { safetyMs, faultsMs = safetyMs } }: Plan): number => Math.min(safetyMs, faultsMs);
 
 /** The size of a plan in words. */
-const sizeText = ({ phases, faults, clients, watches }: Plan): string =>
-  `${phases.safetyMs} ms, ${faults.length} faults, ${clients.flatMap(({ calls }) => calls).length} calls, ${watches.length} watchers`;
+const sizeText = ({ phases, faults, clients, watches, commands }: Plan): string =>
+  commands
+    ? `${faults.length + commands.pointFaults.length} faults, ${commands.starts.length} commands`
+    : `${phases.safetyMs} ms, ${faults.length} faults, ${clients.flatMap(({ calls }) => calls).length} calls, ${watches.length} watchers`;

@@ -2,6 +2,7 @@
  * Turns `--target` and the options of its members into a target: Faultline's own member, a stock etcd binary, another
  * server that a command starts, a store without etcd's API, an operator's nodes, or the endpoints of a running cluster.
  */
+import type { TestFolder } from "../../../scenarios/folder/folder.ts";
 import { fileSystemKinds } from "../../../scenarios/plan/hazards.ts";
 import { memberFlag } from "../../../scenarios/plan/plan-shape.ts";
 import { issueText } from "../../../scenarios/shape.ts";
@@ -10,6 +11,7 @@ import { addressOfEndpoint, endpointsOf } from "../../client/endpoints.ts";
 import { OptionError } from "../../cluster/cluster-error.ts";
 import { ownProgram } from "../../cluster/own-program.ts";
 import { etcdAt, findEtcd } from "../../cluster/stock-etcd.ts";
+import { folderTarget } from "./folder/folder-target.ts";
 import { nodesTarget } from "./nodes/nodes.ts";
 import { readNodesFile } from "./nodes/nodes-file.ts";
 import { storeNodesTarget } from "./nodes/store-nodes.ts";
@@ -29,6 +31,8 @@ export interface TargetOptions {
   readonly optionName?: string;
   /** For the target "etcd": this binary in place of the installed one. */
   readonly binary?: string | undefined;
+  /** The folder of test commands, if the text names one. */
+  readonly folder?: TestFolder | undefined;
   readonly tls?: boolean;
   readonly memberFlag?: readonly string[];
   readonly release?: readonly string[];
@@ -126,6 +130,10 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
     about(kind, () => checkTemplate(rest));
     return serverTarget({ template: rest, fileSystem });
   }
+  if (options.folder !== undefined) {
+    refuseIf(flags.length > 0, "--member-flag: write the flags into the commands of the folder");
+    return folderTarget(options.folder, fileSystem);
+  }
   if (namesStore(text)) {
     refuseIf(flags.length > 0, "--member-flag: write the flags into the file of the store");
     const buildGo = options.installed ? undefined : options.compiler?.packages;
@@ -143,7 +151,7 @@ function targetOf(text: string, options: TargetOptions): Target | Unloaded {
   const bad = endpoints.length === 0 ? text : endpoints.find((endpoint) => addressOfEndpoint(endpoint) !== endpoint);
   refuseIf(
     bad !== undefined,
-    `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, ${builtInStores.join(", ")}, FILE.ts, command:TEMPLATE, nodes:FILE or host:port,host:port,…`,
+    `--target ${text}: "${bad}" is not an endpoint; use faultline, etcd, ${builtInStores.join(", ")}, FILE.ts, ./FOLDER, command:TEMPLATE, nodes:FILE or host:port,host:port,…`,
   );
   return runningTarget(endpoints);
 }

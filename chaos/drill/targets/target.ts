@@ -9,8 +9,9 @@ import type { Work } from "../../../scenarios/drive/work.ts";
 import type { GuidedScenario } from "../../../scenarios/generate/recipe.ts";
 import type { Tested, Variables } from "../../../scenarios/history/tested.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
-import type { PlannedMember } from "../../../scenarios/plan/plan.ts";
-import type { Facility } from "../../../scenarios/plan/profile.ts";
+import type { Plan, PlannedMember } from "../../../scenarios/plan/plan.ts";
+import type { Facility, WorldProfile } from "../../../scenarios/plan/profile.ts";
+import type { RunResult } from "../../../scenarios/run.ts";
 import type { Fitting, Problem } from "../../../scenarios/server/fit-plan.ts";
 import type { FinalReads } from "../../../scenarios/session/final.ts";
 import type { Trial } from "../../../scenarios/store/trial.ts";
@@ -21,6 +22,9 @@ import type { ClusterOptions } from "../members/cluster-options.ts";
 import type { MemberProcesses } from "../members/member-processes.ts";
 
 export type { Problem };
+
+/** Returns the plan of a seed. */
+export type Planner = (seed: number) => Plan;
 
 export interface Target extends Fitting {
   /** The value of `--target`, and the name in histories and reports. */
@@ -58,6 +62,11 @@ export interface Target extends Fitting {
   examine?(
     options: Pick<ClusterOptions, "logFileOf" | "signal">,
   ): Promise<{ readonly target: Target; readonly api: object; readonly lines: readonly string[] }>;
+  /**
+   * For a target whose plans come from its first runs, and not from scenarios. Returns undefined if faults could show
+   * nothing; its last run then has the verdict.
+   */
+  survey?(drill: (plan: Plan) => Promise<RunResult>, world: WorldProfile): Promise<Planner | undefined>;
   /** The faults that it supports on this machine. For `netns` it must run inside the drill's namespaces. */
   abilities(network: NetworkKind): Promise<Capabilities>;
   /** @param clients one for each member that runs; none if the cluster did not start */

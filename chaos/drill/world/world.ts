@@ -13,6 +13,7 @@ import { killedBy, stayUpCheck } from "../../../scenarios/drive/process-ends.ts"
 import { Run, type RunWorld } from "../../../scenarios/drive/run.ts";
 import type { BesideLoad, Server } from "../../../scenarios/drive/server.ts";
 import { atOnce, ready, type Work } from "../../../scenarios/drive/work.ts";
+import { storyOf } from "../../../scenarios/folder/run/story.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Tested } from "../../../scenarios/history/tested.ts";
 import type { Fault } from "../../../scenarios/plan/faults.ts";
@@ -198,7 +199,8 @@ class DrillWorld {
     run.begin(origin, members);
     this.#recordSettings();
     const observed = { cluster, nowMs: this.#nowMs, record: run.record };
-    this.#roles = new RoleObserver(observed);
+    // The machines of a folder have no roles.
+    if (plan.commands === undefined) this.#roles = new RoleObserver(observed);
     // A member may have ended since it was ready.
     for (const name of members.filter((each) => processes?.stateOf(each) === "down")) {
       const end = processes?.lastEndOf(name);
@@ -283,7 +285,8 @@ class DrillWorld {
         return excused.checks;
       },
     });
-    return { ...result, ...(tooBusy !== undefined && { tooBusy }) };
+    const story = plan.commands && result.verdict === "violated" && storyOf(history, plan, []);
+    return { ...result, ...(story && { story }), ...(tooBusy !== undefined && { tooBusy }) };
   }
 
   #server(): Server {
@@ -296,7 +299,7 @@ class DrillWorld {
         target: { facilities },
       },
     ] = [this.#target, this.#options];
-    const server = target.cluster.serverOf(this.#broken);
+    const server = target.cluster.serverOf(this.#broken, { plan, nowMs: this.#nowMs });
     if (target.cluster.clients.length === 0) return server;
     const beside = {
       facilities,

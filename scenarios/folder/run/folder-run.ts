@@ -160,7 +160,7 @@ export class FolderRun implements OwnLoad {
     yield* points.end(victimsOf(this.#folder));
     // The cache hides what a failed sync has lost.
     for (const { by, node } of faults)
-      if (by === "failedSync" && world.points) yield* this.#whileDown(node, world.points.dropCache(node));
+      if (by === "failedSync" && world.points?.dropCache) yield* this.#whileDown(node, world.points.dropCache(node));
     this.#disturbance = undefined;
   }
 

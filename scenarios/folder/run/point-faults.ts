@@ -57,7 +57,7 @@ export class PointFaults {
 
   *#outage(planned: PointFault): Work {
     const fault = faultOf(planned);
-    this.#world.points?.prepare(planned);
+    this.#world.points?.prepare?.(planned);
     yield* this.#makeFault(fault);
     yield* sleep(this.#world.later, isCrash(planned) ? restartMs : outageMs);
     const repair = repairOf(fault);

@@ -43,10 +43,10 @@ export interface PointWorld {
   readonly isShortCut: boolean;
   /** Runs before the fault of that point, if it has one. */
   onPoint(point: Point): void;
-  /** Lets a power loss take what the fault says. */
-  prepare(fault: PointFault): void;
-  /** The pages that a failed sync has dropped leave the cache of that machine, which is down. */
-  dropCache(node: string): Work;
+  /** Lets a power loss take what the fault says. Absent: the world chooses the loss. */
+  prepare?(fault: PointFault): void;
+  /** The pages that a failed sync has dropped leave the cache of that machine, which is down. Absent: they stay. */
+  dropCache?(node: string): Work;
 }
 
 /** What a machine is about to do. */

@@ -1,0 +1,198 @@
+/*
+ * The machines of a folder during one drill. It is the world of the folder's `FolderRun`.
+ */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { assert } from "../../../../core/index.ts";
+import type { FileCall } from "../../../../scenarios/disk/call-faults.ts";
+import { isSuccess } from "../../../../scenarios/drive/exit.ts";
+import type { DrivenRun, Server } from "../../../../scenarios/drive/server.ts";
+import { ready, type Work } from "../../../../scenarios/drive/work.ts";
+import type { Untested } from "../../../../scenarios/findings/untested.ts";
+import { type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
+import { FolderRun } from "../../../../scenarios/folder/run/folder-run.ts";
+import type { CommandObserver, Point, RunningCommand } from "../../../../scenarios/folder/run/port.ts";
+import { unreported } from "../../../../scenarios/history/operations.ts";
+import type { PlannedFault } from "../../../../scenarios/plan/faults.ts";
+import { ClusterError, RecurringError } from "../../../cluster/cluster-error.ts";
+import type { Command } from "../../../cluster/link/links.ts";
+import { lastLogLines } from "../../../cluster/process/crash-reason.ts";
+import type { ProcessEnd } from "../../../cluster/process/supervisor.ts";
+import { unsupportedFileText } from "../../disk/unsupported-files.ts";
+import { promiseOf, workOf } from "../../load/promises.ts";
+import { Cluster, type RunContext } from "../../members/cluster.ts";
+import type { ClusterOptions } from "../../members/cluster-options.ts";
+import type { MemberProcesses } from "../../members/member-processes.ts";
+import { prepareBoot, shellLineOf } from "./boot.ts";
+import { CommandShell, readOrders } from "./command-shell.ts";
+import { destroyFiles } from "./destruction.ts";
+
+/** What the cluster gets of its target. */
+export interface FolderParts {
+  readonly folder: TestFolder;
+  readonly untested: readonly Untested[];
+  readonly onPoint: (point: Point) => void;
+}
+
+/** How a user does without the drill's file system. */
+export const withoutDiskFaults = "set except=powerLoss+failedWrite+failedSync+fullDisk";
+
+const pollMs = 10;
+const fileCalls = ["write", "resize", "sync", "directorySync", "create", "rename", "remove"] as const;
+
+/** Its target passes on each end of a machine, and each line of an SDK. */
+export class FolderCluster extends Cluster {
+  readonly #parts: FolderParts;
+  readonly #processes: MemberProcesses;
+  readonly #signal: AbortSignal;
+  /** That of the last start of each machine. */
+  readonly #readyFiles = new Map<string, string>();
+  #shell: CommandShell | undefined;
+  /** Undefined until the plan begins. */
+  #load: FolderRun | undefined;
+  #broken: ((error: unknown) => void) | undefined;
+  /** The last fault. A held call of the disk waits for it. */
+  #making: Promise<unknown> | undefined;
+
+  constructor(parts: FolderParts, processes: MemberProcesses, options: ClusterOptions) {
+    super(processes, { clients: [] }, options);
+    this.#parts = parts;
+    this.#processes = processes;
+    this.#signal = options.signal;
+  }
+
+  /** Returns the command for the next start of that machine. */
+  boot(name: string): Command {
+    const { folder } = this.#parts;
+    const service = folder.services.find((it) => it.name === name);
+    const main = service === undefined ? readOrders : shellLineOf(folder, service.line);
+    const { control, ...command } = prepareBoot(folder, this.#processes, { name, main });
+    this.#readyFiles.set(name, join(control, "ready"));
+    if (service === undefined) this.#shell = new CommandShell(folder, control);
+    return command;
+  }
+
+  noteEnd({ name, expected }: Pick<ProcessEnd, "name" | "expected">): void {
+    if (name === testMachine) this.#shell?.close();
+    if (expected) return;
+    if (name === testMachine || !this.#hasBooted(name)) this.#broken?.(this.#failureOf(name));
+    else this.#load?.noteServiceEnd(name, this.#processes.lastLog(name));
+  }
+
+  noteSdkLine(node: string, line: string): void {
+    this.#load?.noteSdkLine(node, line);
+  }
+
+  /** Waits only for the machines, because a service may end while it waits for another. */
+  override async untilReady(): Promise<undefined> {
+    for (const name of this.names) {
+      while (!this.#hasBooted(name)) {
+        if (this.#signal.aborted) throw new ClusterError("interrupted before the machines were ready");
+        if (this.stateOf(name) === "down") throw this.#failureOf(name);
+        await pause(pollMs);
+      }
+    }
+    return undefined;
+  }
+
+  override async emptyStoreRevision(): Promise<number> {
+    return unreported;
+  }
+
+  override serverOf(broken: (error: unknown) => void, { plan, nowMs }: RunContext): Server {
+    const { folder, untested, onPoint } = this.#parts;
+    this.#broken = broken;
+    const load: FolderRun = new FolderRun(folder, plan, {
+      nowMs,
+      later: this.later,
+      launch: (work) => this.#watch(promiseOf(work)),
+      start: (name, observer) => this.#start(name, observer),
+      setUp: (first) => this.#setUp(first),
+      destroyData: (how) =>
+        workOf(() => this.#processes.changeFiles(testMachine, { kills: false }, (path) => destroyFiles(path, how))),
+      ...(this.#seesPoints && { points: { isShortCut: false, onPoint } }),
+    });
+    return {
+      names: this.names,
+      untested,
+      clientsOf: () => [],
+      allServe: () => ready(true),
+      ownLoad: {
+        drive: (run, faults) => this.#drive(load, run, faults),
+        checks: () => load.checks(),
+        get untested() {
+          return load.untested;
+        },
+      },
+    };
+  }
+
+  get #seesPoints(): boolean {
+    return this.#parts.folder.services.length === 0 && this.#processes.hasServedDisks;
+  }
+
+  *#drive(load: FolderRun, { log, record, makeFault }: DrivenRun, faults: readonly PlannedFault[]): Work {
+    this.#load = load;
+    this.#watch(this.#poll());
+    for (const name of this.names) if (this.stateOf(name) === "down") this.noteEnd({ name, expected: false });
+    const tracked: DrivenRun["makeFault"] = (fault) => workOf(() => (this.#making = promiseOf(makeFault(fault))));
+    yield* load.drive({ log, record, makeFault: tracked }, faults);
+  }
+
+  async #poll(): Promise<void> {
+    for (; !this.closing.aborted; await pause(pollMs)) this.#shell?.poll();
+  }
+
+  *#setUp(first: Work): Work {
+    yield* first;
+    // After each access of the drill, all files count as synced.
+    for (const name of this.names) yield* workOf(() => this.#processes.disks.access(name, () => Promise.resolve()));
+    if (this.#seesPoints) yield* workOf(() => Promise.all(fileCalls.map((call) => this.#trap(call))));
+  }
+
+  /** Holds each such call until the fault of its point is made. A call of another thread may pass uncounted meanwhile. */
+  async #trap(call: FileCall["call"]): Promise<void> {
+    const pass = async (member: string): Promise<void> => {
+      if (this.closing.aborted) return;
+      this.#load?.reach(member, { call, subject: "a file" });
+      await this.#making;
+      await this.#trap(call);
+      await (await release)();
+    };
+    const trap = { calls: [call], file: "any", when: "before", count: 1 } as const;
+    const release = this.#processes.servedDisks.setTrap(trap, (member) => this.#watch(pass(member)));
+    await release;
+  }
+
+  /** A command that fails after the drill's file system has refused a file is not to blame. */
+  #start(name: string, { onOutput, onEnd }: CommandObserver): RunningCommand {
+    assert(this.#shell !== undefined, "the machine of the commands is up");
+    const refused = this.#processes.hasServedDisks ? this.#processes.servedDisks.unsupported : [];
+    const earlier = refused.length;
+    const judge: CommandObserver["onEnd"] = (status) => {
+      const file = refused.slice(earlier).findLast(({ member }) => member === testMachine);
+      if (file === undefined || status.type !== "code" || isSuccess(status)) return onEnd(status);
+      this.#broken?.(new RecurringError(unsupportedFileText({ ...file, member: name }, withoutDiskFaults)));
+    };
+    return this.#shell.start(name, { onOutput, onEnd: judge }, this.#processes.logFileOf(name));
+  }
+
+  /** An error of the work ends the run. The end of the run takes the disks away, which is no error. */
+  #watch(work: Promise<unknown>): void {
+    work.catch((error: unknown) => this.closing.aborted || this.#broken?.(error));
+  }
+
+  #hasBooted(name: string): boolean {
+    const file = this.#readyFiles.get(name);
+    return file !== undefined && existsSync(file);
+  }
+
+  #failureOf(name: string): ClusterError {
+    const what = this.#hasBooted(name)
+      ? "has ended; let no command kill processes that it has not started"
+      : "cannot be built on this computer; faultline sim needs no namespaces";
+    return new RecurringError(`the machine ${name} ${what}${lastLogLines(this.#processes.logFileOf(name))}`);
+  }
+}

@@ -1,0 +1,87 @@
+/*
+ * Runs a folder without faults and on destroyed data, and derives the plans of its drills from that.
+ */
+
+import { assert } from "../../../../core/index.ts";
+import { testedTooLittle } from "../../../../scenarios/findings/judgement.ts";
+import { isDriver, type TestFolder, testMachine } from "../../../../scenarios/folder/folder.ts";
+import { restartMs } from "../../../../scenarios/folder/run/point-faults.ts";
+import type { Point } from "../../../../scenarios/folder/run/port.ts";
+import { baselinesOf, withCommands } from "../../../../scenarios/folder/search/plans.ts";
+import { faultsAt } from "../../../../scenarios/folder/search/points.ts";
+import { roundsPlanOf } from "../../../../scenarios/folder/search/rounds.ts";
+import { destructions } from "../../../../scenarios/plan/folder-plan.ts";
+import type { Plan } from "../../../../scenarios/plan/plan.ts";
+import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
+import type { RunResult } from "../../../../scenarios/run.ts";
+import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
+import { seededRandom } from "../../../member/random.ts";
+import type { Planner } from "../target.ts";
+
+/** A run has no points if its disks are ordinary directories. */
+type Drill = (plan: Plan) => Promise<RunResult & { readonly points: readonly Point[] }>;
+
+/** The number of times, spread over the drivers, at which a machine without points is killed. */
+const killTimes = 20;
+
+/** See `Target.survey`. @throws ClusterError if no fault is possible */
+export async function surveyFolder(
+  folder: TestFolder,
+  drill: Drill,
+  world: WorldProfile,
+): Promise<Planner | undefined> {
+  const hasServices = folder.services.length > 0;
+  const plans: Plan[][] = [];
+  for (const baseline of baselinesOf(folder, 0)) {
+    const run = await drill(baseline);
+    if (!testedTooLittle(run)) return undefined;
+    if (hasServices) continue;
+    plans.push(run.points.length > 0 ? plansAtPoints(baseline, run.points, folder) : timedKills(run, folder));
+    if (!(await canFail(baseline, drill))) return undefined;
+  }
+  if (hasServices) return (seed) => roundsPlanOf(folder, { seed, random: seededRandom(String(seed)), world });
+  const random = seededRandom("order");
+  const order = plans
+    .flat()
+    .map((plan) => ({ plan, rank: random.nextUint32() }))
+    .sort((a, b) => a.rank - b.rank);
+  if (order.length === 0) throw new OptionError(`${folder.target}: except names each possible fault; remove one`);
+  const reason = `a run has only one of ${order.length} planned faults; --seeds ${order.length} makes all of them`;
+  return (seed) => {
+    const chosen = order[seed % order.length];
+    assert(chosen !== undefined, "a seed is a whole number", seed);
+    return { ...chosen.plan, seed, leftOut: [{ kind: "fault", name: "at other points", reason }] };
+  };
+}
+
+async function canFail(baseline: Plan, drill: Drill): Promise<boolean> {
+  for (const destruction of destructions)
+    if ((await drill(withCommands(baseline, { destruction }))).verdict === "violated") return true;
+  return false;
+}
+
+/** The seed chooses the kind of a power loss, so each point gets as many of them as there are kinds. */
+function plansAtPoints(baseline: Plan, all: readonly Point[], folder: TestFolder): Plan[] {
+  const points = all.filter(({ during }) => during === "drivers");
+  if (points.every(({ call }) => call === "end"))
+    throw new ClusterError(
+      `the drivers of ${folder.target} change no file in /data, so no fault can hit them; let your program keep its files there`,
+    );
+  return points
+    .flatMap((point) => faultsAt(point, folder))
+    .map(({ loss: _loss, ...fault }) => withCommands(baseline, { pointFaults: [fault] }));
+}
+
+function timedKills({ plan, history }: RunResult, { except }: TestFolder): Plan[] {
+  if (except.includes("kill")) return [];
+  const timesMs = history.flatMap((event) => (event.type === "program" && isDriver(event.caller) ? event.atMs : []));
+  const durationMs = timesMs.length === 0 ? 0 : Math.max(...timesMs) - Math.min(...timesMs);
+  return Array.from({ length: killTimes }, (_, position): Plan => {
+    const atMs = Math.ceil((durationMs * (position + 1)) / killTimes);
+    return {
+      ...plan,
+      faults: [{ atMs, fault: { fault: "kill", target: testMachine, powerLoss: false } }],
+      phases: { ...plan.phases, safetyMs: atMs + restartMs },
+    };
+  });
+}

@@ -1,0 +1,93 @@
+/*
+ * Folders of test commands on real processes.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeEach, describe, expect, test } from "vitest";
+import { readTestFolder } from "../../../reports/files/test-folder.ts";
+import { folderTemplate } from "../../../reports/init/templates.ts";
+import { baselinesOf, withCommands } from "../../../scenarios/folder/search/plans.ts";
+import type { PointFault } from "../../../scenarios/plan/folder-plan.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { folderWith } from "../../sim/folder/scripts.ts";
+import { whyNoFuse } from "./disk/why.ts";
+import { createFolders, directory, drill, nothingIsLeft, planFile, temporary } from "./drill-process.ts";
+import { whyNoNamespaces } from "./namespaces/why.ts";
+
+async function drilled(target: string, ...flags: readonly string[]) {
+  const { code, stdout, stderr } = await drill("--target", target, "--out", join(directory, "out"), ...flags);
+  nothingIsLeft();
+  return { code, text: stdout + stderr };
+}
+
+const drilledWith = (target: string, change: (baseline: Plan) => Plan) =>
+  drilled(target, "--plan", ...baselinesOf(readTestFolder(target), 1).map((plan) => planFile(change(plan))));
+
+const at = (point: number, by: PointFault["by"]) => (plan: Plan) =>
+  withCommands(plan, { pointFaults: [{ by, node: "test", during: "drivers", point }] });
+
+const ending = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
+
+const lack = whyNoNamespaces ?? whyNoFuse;
+describe.skipIf(lack)(`a drill of a folder${lack ? ` (${lack})` : ""}`, () => {
+  beforeEach(createFolders);
+
+  test.each(["", ":except=powerLoss+failedWrite+failedSync+fullDisk"])(
+    "holds for the first folder%s, and lists what it has not tested",
+    async (settings) => {
+      expect(await drilled(folderWith(folderTemplate) + settings, "--seed", "1")).toEqual(
+        ending(0, "only faultline sim makes it"),
+      );
+    },
+  );
+
+  test.each([
+    ["kill", "a kill"],
+    ["powerLoss", "a power loss"],
+    ["failedWrite", "a disk error"],
+  ] as const)("makes the fault %s exactly at its point", async (by, words) => {
+    const folder = folderWith({
+      singleton_driver_make: "set -e; for name in one two three; do mkdir $name; echo $name >/notes/last; done",
+      eventually_tell: 'echo "it ends at $(cat /notes/last)"; exit 1',
+    });
+    expect(await drilledWith(folder, at(3, by))).toEqual(ending(1, `it ends at two, after ${words}`));
+  });
+
+  test.each([
+    ["true", "so they cannot fail"],
+    ["echo wrong; exit 1", "without any fault"],
+  ])("does not hold with the check %s", async (check, reason) => {
+    expect(await drilled(folderWith({ ...folderTemplate, eventually_intact: check }))).toEqual(ending(1, reason));
+  });
+
+  test("keeps its files and daemons inside its machine", async () => {
+    const paths = ["/data", "/notes", "/opt", "/tmp"].map((place) => `${place}/faultline-test-${process.pid}`);
+    const folder = folderWith({
+      singleton_driver_write: `touch ${paths.join(" ")} && ! echo changed >"$TEST_DIR/mine"`,
+      eventually_daemon: `env -i setsid -f sh -c 'sleep 600; : ${temporary}' 3>&- && cat /opt/antithesis/test/v1/*/mine`,
+      mine: "unchanged",
+    });
+    expect(await drilledWith(folder, at(99, "kill"))).toEqual(ending(0, "holds"));
+    expect(paths.filter(existsSync)).toEqual([]);
+    expect(readFileSync(join(folder, "mine"), "utf8")).toBe("unchanged");
+  });
+
+  test("gives a service its name and its disk, and starts it again after its own end and after a kill", async () => {
+    const folder = folderWith({
+      Procfile: "db: mkdir began && exit 1; hostname >>/notes/starts; exec sleep 600\n",
+      first_wait: "until [ -s /notes/starts ]; do sleep 0.1; done",
+      singleton_driver_find: "getent hosts db && [ ! -e began ]",
+      eventually_restarted: 'until [ "$(grep -cx db /notes/starts)" = 2 ]; do sleep 0.1; done',
+    });
+    const withKill = (plan: Plan): Plan => ({
+      ...plan,
+      faults: [{ atMs: 0, fault: { fault: "kill", target: "db", powerLoss: false } }],
+      phases: { ...plan.phases, safetyMs: 100 },
+    });
+    expect(await drilledWith(`${folder}:startMs=1`, withKill)).toEqual(ending(0, "at single points"));
+  });
+
+  test("does not run without namespaces", async () => {
+    expect(await drilled(folderWith(folderTemplate), "--network", "proxy")).toEqual(ending(2, "needs namespaces"));
+  });
+});
