@@ -42,7 +42,7 @@ function init(name: string): number {
   });
   if (!isFree) throw new UsageError(`${name} exists already: give another name, or move it aside`);
   const files = isStore
-    ? [{ path, text: storeTemplate, mode: 0o666 }]
+    ? [{ path, text: storeTemplate(), mode: 0o666 }]
     : Object.entries(folderTemplate).map(([command, text]) => ({ path: join(path, command), text, mode: 0o777 }));
   createAll(files);
   const next = isStore
