@@ -53,9 +53,9 @@ const slowLinks: FaultClass = {
 
 /** A fault has a class of its own if arbitrary values would break an assumption of the checks. A text says why it has none. */
 const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = {
-  pause: { kind: "pause", weight: 2, outage: "pause" },
-  stall: { kind: "pause", weight: 2, faults: stalls },
-  isolate: { kind: "partition", weight: 4, outage: "isolate" },
+  pause: { kind: "pause", outage: "pause" },
+  stall: { kind: "pause", faults: stalls },
+  isolate: { kind: "partition", outage: "isolate" },
   partition: { kind: "partition", faults: swarm.partitions },
   cutOneWay: { kind: "partition", faults: swarm.oneWayCuts },
   linkLaw: { kind: "slowLinks", faults: swarm.badLinks },
@@ -103,15 +103,15 @@ const powerLoss = { kind: "powerLoss", needs: "powerLoss" } as const;
 
 /** The classes that hit several members, follow each other, or wait for a moment. */
 export const sequenceClasses: ClassRows = {
-  kills: { ...kill, faults: crashes("kill"), weight: 3, outage: "kill" },
-  repeatedKills: { ...kill, faults: repeatedCrashes("kill"), weight: 2 },
+  kills: { ...kill, faults: crashes("kill"), outage: "kill" },
+  repeatedKills: { ...kill, faults: repeatedCrashes("kill") },
   terminations: { ...kill, faults: crashes("terminate"), outage: "terminate" },
-  crashesAtCalls: { ...kill, needs: "goroutines", faults: crashesAtCalls, weight: 2 },
+  crashesAtCalls: { ...kill, needs: "goroutines", faults: crashesAtCalls },
   crashesAtFileSteps: { ...kill, needs: "fileCalls", faults: crashesAt(fileSteps) },
-  powerLosses: { ...powerLoss, faults: crashes("powerLoss"), weight: 5, outage: "powerLoss" },
-  repeatedPowerLosses: { ...powerLoss, faults: repeatedCrashes("powerLoss"), weight: 2 },
-  isolatedFollowers: { kind: "partition", needs: "cut", faults: isolatedFollowers, weight: 4 },
-  singleStalls: { kind: "pause", needs: "goroutines", faults: singleStalls, weight: 3 },
+  powerLosses: { ...powerLoss, faults: crashes("powerLoss"), outage: "powerLoss" },
+  repeatedPowerLosses: { ...powerLoss, faults: repeatedCrashes("powerLoss") },
+  isolatedFollowers: { kind: "partition", needs: "cut", faults: isolatedFollowers },
+  singleStalls: { kind: "pause", needs: "goroutines", faults: singleStalls },
   // The rounds of a store combine the outages that it survives.
   laggingMembers: { needs: "cut", faults: laggingMembers(["kill", "powerLoss", "pause", "isolate", "clogLinks"]) },
 };

@@ -47,7 +47,12 @@ export function dataGapsOf({ withoutDeletes, itemBytesMax }: StoreFacts): Untest
       : [gap("deletes", `in the trial, ${withoutDeletes}; if the file is right, this is a bug of the server`)]),
     ...(itemBytesMax === undefined
       ? []
-      : [gap("large-items", `in the trial, no read returned a large item whole, so items ${items}`)]),
+      : [
+          gap(
+            "large-items",
+            `in the trial, no read returned a large item whole, so items ${items}; if the file is right, this is a bug of the server`,
+          ),
+        ]),
   ];
 }
 

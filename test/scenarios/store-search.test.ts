@@ -9,14 +9,15 @@ import { allAbilitiesOf, withMadeFault } from "../../scenarios/plan/interrupt-fa
 import { auditNames, type Plan } from "../../scenarios/plan/plan.ts";
 import { checkPlan } from "../../scenarios/plan/plan-format.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
+import { roundsOf } from "../../scenarios/plan/rounds.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
-import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { partNames } from "../../scenarios/store/search/rounds.ts";
-import { roundsOf } from "../../scenarios/plan/rounds.ts";
+import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { Settings } from "../../scenarios/store/settings.ts";
 import { planOnStore } from "../../scenarios/store/store-plan.ts";
+import { sizeOfValue } from "../../scenarios/workload/large-values.ts";
 import { profileWith } from "../../sim/guest/world/profile.ts";
 import { SimRandom } from "../../sim/random.ts";
 
@@ -101,7 +102,7 @@ describe("the plans of a store", () => {
 
   test("have values above 1 KiB only if the file allows them", () => {
     const sizesOf = (plans: readonly Plan[]) =>
-      plans.flatMap(callsOf).map(({ operation }) => (operation.op === "put" ? operation.value.length : 0));
+      plans.flatMap(callsOf).map(({ operation }) => (operation.op === "put" ? sizeOfValue(operation.value) : 0));
     expect(
       [simulated, plansOf(20, { limits: { valueBytesMax: 500_000 } })].map((plans) => Math.max(...sizesOf(plans))),
     ).toEqual([1_024, 500_000]);

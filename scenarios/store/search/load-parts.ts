@@ -78,9 +78,9 @@ function burst(scene: Scene): Step[] {
 
 /** A few of the largest values give all later rounds a large state. */
 function largeValues(scene: Scene): Step[] {
-  const { random, beginMs, fromMs, untilMs, valueBytesMax } = scene;
+  const { random, beginMs, untilMs, valueBytesMax } = scene;
   const sources = [largeWrites(1, valueBytesMax)];
-  return [{ fromMs: oneOf(random, [beginMs, (fromMs + untilMs) >> 1]), calls: 3, sources, ...besideVictim(scene) }];
+  return [{ fromMs: beginMs, untilMs: oneOf(random, [beginMs, untilMs]), calls: 3, sources, ...besideVictim(scene) }];
 }
 
 /** The victim has a key when it goes, and the others delete it shortly before it returns. */

@@ -29,11 +29,11 @@ const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
 
 /** The classes that only stores get. */
 const ownRows: ClassRows = {
-  lagConnections: { kind: "slowLinks", needs: "oneWayDelay", weight: 2, faults: laggingConnections },
-  bridges: { kind: "partition", needs: "cut", weight: 2, faults: bridges },
+  lagConnections: { kind: "slowLinks", needs: "oneWayDelay", faults: laggingConnections },
+  bridges: { kind: "partition", needs: "cut", faults: bridges },
 };
 const ofPowerLosses: ClassRows = {
-  powerLossesAfterErrors: { kind: "failingDisk", needs: "failingSync", weight: 2, faults: powerLossesAfterErrors },
+  powerLossesAfterErrors: { kind: "failingDisk", needs: "failingSync", faults: powerLossesAfterErrors },
 };
 
 /** What the rounds of a run can choose from. Outages and classes stand as often as they are to be chosen. */
@@ -45,6 +45,18 @@ export interface Repertoire {
   readonly allows: (fault: Fault) => boolean;
 }
 
+/** Each outage stands as often as it is to be chosen. */
+const outageShares: readonly Outage[] = (
+  [
+    ["pause", 2],
+    ["isolate", 4],
+    ["clogLinks", 1],
+    ["kill", 3],
+    ["terminate", 1],
+    ["powerLoss", 5],
+  ] as const
+).flatMap(([by, length]) => Array.from({ length }, () => by));
+
 /** Whether the outage ends the process. */
 export const isCrash = (by: Outage): boolean => by === "kill" || by === "powerLoss" || by === "terminate";
 
@@ -54,10 +66,10 @@ export function repertoireOf(store: StoreFacts, profile: WorldProfile, damaged: 
   const all = { ...singleClasses, ...sequenceClasses, ...ownRows, ...(survives(store, "powerLoss") && ofPowerLosses) };
   const rows = [
     ...Object.values(all).filter(({ kind }) => kind !== undefined && canHave(store, kind)),
-    ...survivesDamage.map((how): ClassRow => ({ needs: "diskDamage", faults: damages(how, damaged), weight: 8 })),
+    ...survivesDamage.map((how): ClassRow => ({ needs: "diskDamage", faults: damages(how, damaged), weight: 5 })),
   ].filter(({ needs }) => profile.abilities.has(needs));
   return {
-    outages: rows.flatMap(({ outage, weight = 1 }) => Array.from({ length: weight }, () => outage ?? []).flat()),
+    outages: outageShares.filter((by) => rows.some(({ outage }) => outage === by)),
     classes: classesOf(rows, profile),
     operations: profile.abilities.has("operations") ? operations : [],
     allows: (fault) => isPromised(fault, store) && allAbilitiesOf(fault).every((need) => profile.abilities.has(need)),

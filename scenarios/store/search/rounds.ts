@@ -10,7 +10,7 @@ import { between, someOf, upTo, withProbability } from "../../random-values.ts";
 import { anyFault, faultParts } from "./fault-parts.ts";
 import { loadParts } from "./load-parts.ts";
 import { isCrash } from "./repertoire.ts";
-import { away, type Scene, type Stage, type Step } from "./scene.ts";
+import { away, type Scene, type Stage, type Step, several } from "./scene.ts";
 import type { Volley } from "./volleys.ts";
 
 const parts = { ...faultParts, ...loadParts };
@@ -53,18 +53,19 @@ export function anyChoice(stage: Stage): Choice {
 }
 
 /** The leader goes in each way, and for so long that the check `majority` demands a write without it. */
-export const failovers = ({ outages, unitMs }: Stage): Choice[] =>
-  (["isolate", "pause", "kill"] as const)
-    .filter((by) => outages.includes(by))
-    .map((by) => ({
-      by,
-      victim: "leader",
-      lengthMs: (7 * unitMs) >> 1,
-      parts: ["steadyLoad", "readsAtReturn", "readsAfterNews"],
-    }));
+export function failovers({ outages, unitMs }: Stage): Choice[] {
+  const ways = (["isolate", "pause", "kill"] as const).filter((by) => outages.includes(by));
+  const reads = ["steadyLoad", "readsAtReturn", "readsAfterNews"] as const;
+  return ways.map((by) => ({
+    by,
+    victim: "leader",
+    lengthMs: (7 * unitMs) >> 1,
+    parts: by === ways.at(-1) ? [...reads, "largeValues", "missedDelete"] : reads,
+  }));
+}
 
 /** About so many nodes start again in a run of `restarts`, which is most of its cost. */
-const restartsMax = 9;
+const restartsMax = 10;
 
 /**
  * All nodes crash again and again, while slow syncs keep writes in flight, and start under dense reads. A single power loss
@@ -72,12 +73,15 @@ const restartsMax = 9;
  */
 export function restarts({ outages, members }: Stage): Choice[] {
   const by = (["powerLoss", "kill"] as const).find((it) => outages.includes(it));
-  return Array.from({ length: by === undefined ? 0 : Math.ceil(restartsMax / members.length) }, (_, round) => ({
-    by,
-    victim: "all",
-    lengthMs: 1,
-    parts: ["slowDisks", "commits", "readsAfterNews", ...(round < 2 ? (["steadyLoad"] as const) : [])],
-  }));
+  if (by === undefined) return [];
+  const busy = ["slowDisks", "commits", "readsAfterNews"] as const;
+  const rounds: Choice["parts"][] = [
+    ...several(2, () => [...busy, "steadyLoad"] as const),
+    ...several(Math.ceil(restartsMax / members.length) - 3, () => busy),
+    // The sync of any later write would also save this delete.
+    ["missedDelete"],
+  ];
+  return rounds.map((chosen) => ({ by, victim: "all", lengthMs: 1, parts: chosen }));
 }
 
 /** Puts the rounds one after the other. The end of the run takes the place of the last checkpoint. */

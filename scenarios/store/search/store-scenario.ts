@@ -9,7 +9,9 @@ import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
 import type { Scenario, Variant, Workload } from "../../plan/scenario.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
+import { largeBytesMax } from "../../workload/large-values.ts";
 import { excepts } from "../contract.ts";
+import { valueBytesMaxOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
 import { contention } from "./contention.ts";
 import { isCrash, type Repertoire, repertoireOf } from "./repertoire.ts";
@@ -41,8 +43,6 @@ const kinds = {
 const electionTicks = 10;
 /** The time for the writes before the first round. A store that is slow to recover may acknowledge nothing else for long. */
 const openingMs = 100;
-/** Larger values would make plans and histories too large to handle. */
-const valueBytesCap = 4 * 2 ** 20;
 
 /** No node gets these settings. Fault classes take their times from the election timeout. */
 const configOf = (store: StoreFacts) => ({ tickMs: Math.ceil(failoverMsOf(store) / electionTicks), electionTicks });
@@ -95,7 +95,7 @@ function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, rep
     callsUntilMs: Number.POSITIVE_INFINITY,
     unitMs: failoverMsOf(store),
     sources: [...shape.sources, ...(withProbability(random, 50) ? [deletes(4)] : [])],
-    valueBytesMax: Math.min(valueBytesCap, store.limits?.valueBytesMax ?? 1_024),
+    valueBytesMax: Math.min(largeBytesMax, valueBytesMaxOf(store)),
   };
   const own = turn.choicesOf(stage);
   const choices = own.length > 0 ? own : anyChoices(stage);

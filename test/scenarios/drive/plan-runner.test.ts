@@ -5,6 +5,7 @@ import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
+import { at } from "../../../scenarios/plan/timeline.ts";
 import { Recorder } from "../../../scenarios/session/recorder.ts";
 import { SimRandom } from "../../../sim/random.ts";
 import { eventsOf, plannedWatch, replyOf } from "../../kit/watch-replies.ts";
@@ -22,7 +23,10 @@ const emptyStore: CallResult = {
 };
 
 /** One member that answers each call with an empty range, and sends one event a second up to `lastEvent`. */
-function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromMs = 0, isDamaged = false } = {}) {
+function worldOf(
+  parts: Partial<Plan>,
+  { lastEvent = 0, faultMs = 0, servesFromMs = 0, isDamaged = false, isHealthy = true } = {},
+) {
   const { nowMs, later, run } = virtualClock();
   const plan = {
     ...generatePlan(steady, { seed: 1, random: new SimRandom(1), world: "real" }),
@@ -57,6 +61,8 @@ function worldOf(parts: Partial<Plan>, { lastEvent = 0, faultMs = 0, servesFromM
       faults.push(`${nowMs()} ${fault}`);
       later(faultMs, done);
     },
+    checkpoint: (_, answer) => later(350, () => answer(isHealthy)),
+    dropFaults: (dropped) => faults.push(...dropped.map(({ fault }) => `dropped ${fault.fault}`)),
     faultsEnded: () => faultsEndedAtMs.push(nowMs()),
     skipFault: ({ fault }) => faults.push(`${nowMs()} skipped ${fault}`),
     ended: (outcome) => ends.push({ ...outcome, atMs: nowMs() }),
@@ -145,4 +151,34 @@ test("a run that is interrupted during its final reads ends once, as interrupted
   later(1_005, () => runner.interrupt());
   run();
   expect(ends).toEqual([{ missing: [], interrupted: true, atMs: 1_005 }]);
+});
+
+function twoRounds(isHealthy: boolean) {
+  const calls = [100, 300, 1_050].map((atMs, id) => ({ id, atMs, operation: { op: "range", key: "k" } as const }));
+  const { run, faults, recorder } = worldOf(
+    {
+      audits: ["checkpoints"],
+      phases: { ...phases, progressBoundMs: 400 },
+      faults: [at(100).pause("n1"), at(200).healAll(), at(300).kill("n1")],
+      clients: [{ client: 1, home: 0, timeoutMs: 100, failover: true, calls }],
+    },
+    { isHealthy },
+  );
+  run();
+  const callsMs = recorder.history.flatMap((it) => (it.type === "call" && it.id < calls.length ? it.atMs : []));
+  return { faults, callsMs };
+}
+
+test("faults and calls wait for a checkpoint, and keep their distances", () => {
+  expect(twoRounds(true)).toEqual({
+    faults: ["100 pause", "200 healAll", "700 kill", "1400 healAll"],
+    callsMs: [100, 700, 1_450],
+  });
+});
+
+test("after a failed checkpoint, only the healing and its calls follow", () => {
+  expect(twoRounds(false)).toEqual({
+    faults: ["100 pause", "200 healAll", "dropped kill", "600 healAll"],
+    callsMs: [100, 650],
+  });
 });
