@@ -1,8 +1,8 @@
 /*
- * The checkpoint at the end of a round: a write must succeed, and then each node must be ready and pass its reads.
+ * The checkpoint at the end of a round: a write must succeed, and then each node must pass its reads and be ready.
  *
- * It gives no verdict. If it fails, the run drops its other rounds, which could cure the harm, and its usual end judges the
- * cluster with the full time limits. So a checkpoint that gives up too early costs some rounds, but raises no false alarm.
+ * It has the time limits of the end of a run, and the same checks judge it: `majority` its write, and `final-reads` and
+ * `conditions` its reads. If it fails, the run drops its other rounds, because they could cure the harm.
  */
 import type { Later } from "../later.ts";
 import { askAgainMs } from "./checks/audited.ts";
@@ -29,19 +29,19 @@ export interface CheckpointWorld {
 export function* problemAtCheckpoint(world: CheckpointWorld): Work<string | undefined> {
   const problem = yield* whyNotServing(world);
   if (world.hasCrashes()) return "a node had crashed";
-  if (problem !== undefined) return problem;
-  if (!(yield* world.read())) return "a node did not answer, or had not caught up";
-  return (yield* world.audit()) ? undefined : "a majority took no write";
+  return problem ?? ((yield* world.audit()) ? undefined : "a majority took no write");
 }
 
 function* whyNotServing(world: CheckpointWorld): Work<string | undefined> {
   const { audited, names, calledNames = names } = world.server;
-  if (audited === undefined) return undefined;
-  const writes = calledNames.map((name) => () => audited.writeAt(names.indexOf(name)));
-  if (audited.whyNoWrite === undefined && !(yield* succeeds(writes, world))) return "no write succeeded";
+  if (audited !== undefined && audited.whyNoWrite === undefined) {
+    const writes = calledNames.map((name) => () => audited.writeAt(names.indexOf(name)));
+    if (!(yield* succeeds(writes, world))) return "no write succeeded";
+  }
+  if (!(yield* world.read())) return "a node did not answer, or had not caught up";
   for (const [node, name] of names.entries()) {
-    if (world.isAsked(node) && !(yield* succeeds([() => audited.whyNotReady(node)], world)))
-      return `${name} was not ready`;
+    if (audited === undefined || !world.isAsked(node)) continue;
+    if (!(yield* succeeds([() => audited.whyNotReady(node)], world))) return `${name} was not ready`;
   }
   return undefined;
 }

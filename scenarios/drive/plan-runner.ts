@@ -30,9 +30,7 @@ export interface PlanWorld extends FaultWorld, WriterWorld, Pick<LinkOptions, "c
   /** The fault phase is over, and its healing follows. A `healAll` among the faults of the plan does not end it. */
   readonly faultsEnded?: () => void;
   /** Runs after each round, and answers whether the next one may begin. Absent: it may. */
-  readonly checkpoint?:
-    | ((own: Pick<CheckpointWorld, "read" | "limitMs">, answer: (isHealthy: boolean) => void) => void)
-    | undefined;
+  readonly checkpoint?: ((read: CheckpointWorld["read"], answer: (isHealthy: boolean) => void) => void) | undefined;
   /** Receives the faults of the rounds that do not take place. */
   readonly dropFaults?: (faults: readonly PlannedFault[]) => void;
   /** Runs after the final reads, and answers with the nodes that it has restarted. If there are any, the reads are repeated. */
@@ -53,13 +51,6 @@ export interface PlanOutcome {
   readonly interrupted: boolean;
   /** The damaged members that gave no final reads. Absent: there are none. */
   readonly untested?: readonly Untested[];
-}
-
-interface ReadLimits {
-  /** A call may take this many times as long as usual. */
-  readonly timeFactor?: number;
-  /** The time limit of each step at a checkpoint. Absent: these are the final reads. */
-  readonly checkpointMs?: number;
 }
 
 interface EndOfReads {
@@ -85,6 +76,8 @@ export class PlanRunner {
   /** Faults, and the final reads after them. The first one is in progress. */
   readonly #jobs: ((done: () => void) => void)[] = [];
   #missing: readonly Violation[] = [];
+  /** It counts even if the node has recovered by the end of the run. */
+  #missingAtCheckpoint: readonly Violation[] = [];
   #untested: readonly Untested[] = [];
   #onFinalReads: ((end: EndOfReads) => void) | undefined;
   #isOpen = true;
@@ -216,8 +209,7 @@ export class PlanRunner {
 
   #checkpoint(done: () => void): void {
     const { plan, recorder, nowMs, checkpoint = (_, answer) => answer(true), dropFaults } = this.#world;
-    const { safetyMs, progressBoundMs } = plan.phases;
-    const limitMs = progressBoundMs >> 1;
+    const { safetyMs } = plan.phases;
     const end = (isHealthy: boolean): void => {
       const dropped = this.#schedule.endCheckpoint(nowMs(), isHealthy);
       if (!isHealthy) {
@@ -232,13 +224,17 @@ export class PlanRunner {
       this.#sessions.start();
       done();
     };
-    checkpoint({ limitMs, read: () => this.#readsSome(limitMs) }, (isHealthy) => this.#handle(() => end(isHealthy)));
+    checkpoint(
+      () => this.#readsSome(),
+      (isHealthy) => this.#handle(() => end(isHealthy)),
+    );
   }
 
-  *#readsSome(limitMs: number): Work<boolean> {
+  *#readsSome(): Work<boolean> {
     // The reads must know each write that they may see.
     while (this.#sessions.hasCallsInFlight) yield* sleep(this.#later, drainCheckMs);
-    const { isStale } = yield* this.#read(undefined, { checkpointMs: limitMs });
+    const { isStale } = yield* this.#read(undefined, { isCheckpoint: true });
+    this.#missingAtCheckpoint = this.#missing;
     return this.#missing.length === 0 && !isStale;
   }
 
@@ -288,7 +284,7 @@ export class PlanRunner {
   }
 
   /** Another store may need as long for each of its nodes as for its first write. */
-  #read(restarted: readonly string[] | undefined, { timeFactor = 1, checkpointMs }: ReadLimits = {}): Work<EndOfReads> {
+  #read(restarted: readonly string[] | undefined, { timeFactor = 1, isCheckpoint = false } = {}): Work<EndOfReads> {
     const world = this.#world;
     const mustAgree = world.plan.audits?.includes("agreement");
     // Any member may forward its calls to a node that serves no clients, so all are read after such a restart.
@@ -297,7 +293,7 @@ export class PlanRunner {
       ...world.finalReads,
       callMs: timeFactor * callMsOf(world.finalReads),
       ...(world.plan.audits?.includes("checkpoints") && {
-        ofRounds: checkpointMs === undefined ? "end" : "checkpoint",
+        ofRounds: isCheckpoint ? "checkpoint" : "end",
       }),
       // A plan without audits begins its reads at the first member, as when it was recorded.
       ...(world.plan.audits === undefined && { likelyLeader: undefined }),
@@ -305,7 +301,7 @@ export class PlanRunner {
     };
     return waitFor((done) => {
       this.#onFinalReads = done;
-      this.#sessions.beginFinal(how, how.keyByKey && (checkpointMs ?? world.plan.phases.progressBoundMs));
+      this.#sessions.beginFinal(how, how.keyByKey && world.plan.phases.progressBoundMs);
     });
   }
 
@@ -361,7 +357,8 @@ export class PlanRunner {
     this.#sessions.closeWatches();
     this.close();
     const untested = this.#untested;
-    this.#world.ended({ missing: this.#missing, interrupted, ...(untested.length > 0 && { untested }) });
+    const missing = this.#missing.length > 0 ? this.#missing : this.#missingAtCheckpoint;
+    this.#world.ended({ missing, interrupted, ...(untested.length > 0 && { untested }) });
   }
 
   #noteFinalReads(missing: readonly Violation[]): void {

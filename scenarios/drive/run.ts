@@ -282,7 +282,7 @@ export class Run {
         progressWrite: server.progressWrite,
         makeFault: (fault, done) => launch(this.#makeInTurn(fault), () => done()),
         afterFinalReads: isAudited ? (answer) => launch(this.#checks.afterFinalReads(), answer) : undefined,
-        checkpoint: isAudited ? (own, answer) => launch(this.#checkpoint(own), answer) : undefined,
+        checkpoint: isAudited ? (read, answer) => launch(this.#checkpoint(read), answer) : undefined,
         dropFaults: this.log.drop,
         missed: isAudited ? this.#world.missed : undefined,
         takesWrite: this.#writeAtAll(members),
@@ -300,10 +300,11 @@ export class Run {
     });
   }
 
-  *#checkpoint(own: Pick<CheckpointWorld, "read" | "limitMs">): Work<boolean> {
+  *#checkpoint(read: CheckpointWorld["read"]): Work<boolean> {
     const problem = yield* problemAtCheckpoint({
       ...this.#world,
-      ...own,
+      read,
+      limitMs: this.plan.phases.progressBoundMs,
       server: this.#server,
       isAsked: (node) => this.isAsked(node),
       hasCrashes: () => this.ends.hasCrashes,

@@ -79,7 +79,24 @@ function* whyNoDeletes(world: StudiedWorld): Work<string | undefined> {
     const problem = yield* problemAfterDelete(world, node, key);
     if (problem !== undefined) return problem;
   }
-  return remover === undefined ? "remove failed at each node" : yield* problemWithoutNodes(world, remover);
+  if (remover === undefined) return "remove failed at each node";
+  return (yield* problemWithoutPeers(world, remover)) ?? (yield* problemWithoutNodes(world, remover));
+}
+
+/** A function for cleaning up may ignore an answer that reports an error. A node without its peers gives such answers. */
+function* problemWithoutPeers(world: StudiedWorld, node: number): Work<string | undefined> {
+  const { machines, store, later } = world;
+  const key = `${probeKey}alone`;
+  if (store.nodes === 1 || !survives(store, "pause")) return undefined;
+  if (!(yield* succeeds(world, creationOf(key, "v1", store), isAny))) return undefined;
+  const paused = machines.names.filter((name, position) => position !== node && machines.pause(name));
+  yield* sleep(later, 2 * failoverMsOf(store));
+  const [written, removed] = yield* all([
+    attempt(world, node, creationOf(`${key}too`, "v1", store)),
+    attempt(world, node, removalOf(key)),
+  ]);
+  for (const name of paused) machines.resume(name);
+  return "error" in written && isTrue(removed) ? "remove succeeded at a node that could not write" : undefined;
 }
 
 function* problemAfterDelete(world: StudiedWorld, node: number, key: string): Work<string | undefined> {

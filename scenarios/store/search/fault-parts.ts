@@ -141,7 +141,8 @@ function sleepThroughOutage(scene: Scene): Step[] {
     ...sleepers(target, { fromMs: beginMs, untilMs }, random),
     { fromMs: beginMs + 1, untilMs: (beginMs + fromMs) >> 1, calls: 2, sources: [writes(1)] },
     ...atTarget(scene, target, { fromMs: untilMs - upTo(random, unitMs), calls: 1, sources: [newKeys(1)] }),
-    { waitsUntilMs: untilMs },
+    // The healing wakes no sleeper, so the last one must not use up the time limits after it.
+    { waitsUntilMs: Math.max(untilMs, untilMs + Math.ceil((untilMs - beginMs) / 3) - 2 * unitMs) },
   ];
 }
 

@@ -102,15 +102,23 @@ function observedOf(result: unknown): unknown {
   return jsonOf(result);
 }
 
-/** Compares the last answers of the nodes. The final reads report a node that gives none. */
+/** A checkpoint counts even if the nodes agree by the end. A run without final reads may have ended within one. */
 function checkConditions({ calls, finalAt }: Calls<ConditionRequest, ConditionAnswer>): Judgement {
+  const final = calls.filter(({ call }) => call >= finalAt);
+  const atEnd = compareAnswers(final);
+  if (final.length === 0 || atEnd.anomalies.length > 0) return atEnd;
+  return compareAnswers(calls.filter(({ call, request }) => call >= finalAt || request.series !== undefined));
+}
+
+/** Compares the last answers of the nodes in each series. The final reads report a node that gives none. */
+function compareAnswers(calls: Calls<ConditionRequest, ConditionAnswer>["calls"]): Judgement {
   const lastAnswers = new Map<
     string,
     Map<string, { readonly call: Call<ConditionRequest>; readonly value: unknown }>
   >();
   for (const call of calls) {
     const { request, answer, member } = call;
-    if (call.call < finalAt || answer === undefined) continue;
+    if (answer === undefined) continue;
     const series = `${request.series} ${request.condition}`;
     lastAnswers.set(series, (lastAnswers.get(series) ?? new Map()).set(member, { call, value: answer.value }));
   }

@@ -1,3 +1,4 @@
+import { launch } from "../../../scenarios/drive/work.ts";
 import { expect, test } from "vitest";
 import steady from "../../../scenarios/catalog/steady.ts";
 import type { CallResult, MemberClient } from "../../../scenarios/drive/clients/member-client.ts";
@@ -25,7 +26,7 @@ const emptyStore: CallResult = {
 /** One member that answers each call with an empty range, and sends one event a second up to `lastEvent`. */
 function worldOf(
   parts: Partial<Plan>,
-  { lastEvent = 0, faultMs = 0, servesFromMs = 0, isDamaged = false, isHealthy = true } = {},
+  { lastEvent = 0, faultMs = 0, servesFromMs = 0, isDamaged = false, isHealthy = true, readsFromMs = 0 } = {},
 ) {
   const { nowMs, later, run } = virtualClock();
   const plan = {
@@ -38,7 +39,7 @@ function worldOf(
   };
   const client: MemberClient = {
     call: (_request, _metadata, done) => {
-      if (!isDamaged) later(10, () => done(emptyStore));
+      if (!isDamaged && nowMs() >= readsFromMs) later(10, () => done(emptyStore));
       return () => undefined;
     },
     keepAlive: () => expect.fail("the plan has no leases"),
@@ -61,7 +62,7 @@ function worldOf(
       faults.push(`${nowMs()} ${fault}`);
       later(faultMs, done);
     },
-    checkpoint: (_, answer) => later(350, () => answer(isHealthy)),
+    checkpoint: (read, answer) => (readsFromMs > 0 ? launch(read(), answer) : later(350, () => answer(isHealthy))),
     dropFaults: (dropped) => faults.push(...dropped.map(({ fault }) => `dropped ${fault.fault}`)),
     faultsEnded: () => faultsEndedAtMs.push(nowMs()),
     skipFault: ({ fault }) => faults.push(`${nowMs()} skipped ${fault}`),
@@ -182,3 +183,15 @@ test("after a failed checkpoint, only the healing and its calls follow", () => {
     callsMs: [100, 650],
   });
 });
+
+test.for([
+  [10_000, []],
+  [18_000, ["final-reads"]],
+] as const)(
+  "a node that answers %i ms after a round breaks the rules %j, although it passes the final reads",
+  ([readsFromMs, rules]) => {
+    const { run, ends } = worldOf({ audits: ["checkpoints"], faults: [at(0).healAll()] }, { readsFromMs });
+    run();
+    expect(ends.map(({ missing }) => missing.map(({ rule }) => rule))).toEqual([rules]);
+  },
+);
