@@ -78,7 +78,12 @@ export interface RunResult<Kind = Plan> {
   /** The steps that explain a failure, if the history cannot tell them: those of a program or of a small scope. */
   readonly story?: readonly StoryStep[];
   /** For the run of a shrunk plan: its number of parts, and that of the original plan. */
-  readonly shrinking?: { readonly parts: number; readonly partsBefore: number };
+  readonly shrinking?: {
+    readonly parts: number;
+    readonly partsBefore: number;
+    /** Set if the shrunk run shows the bug with another cause, such as one with fewer faults. */
+    readonly cause?: { readonly before: string; readonly after: string };
+  };
   /** The event at which a member of a simulated cluster broke a rule. The history ends before it. */
   readonly lastStep?: StoryStep;
   /** Messages and states of the members, for the diagram of a simulated run. Only the run that a page draws has them. */

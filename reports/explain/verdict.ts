@@ -3,7 +3,7 @@
  */
 
 import type { CheckResult, VerdictWord } from "../../scenarios/check/verdict.ts";
-import { harmsOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
+import { harmsOf, shrunkCauseOf, toldCausesOf } from "../../scenarios/findings/causes.ts";
 import type { Judgement } from "../../scenarios/findings/judgement.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { isOwnTarget, ranOnNodes, testedByAll, testedOf, testedText } from "../../scenarios/history/tested.ts";
@@ -189,8 +189,10 @@ export function linesOfFinding(
   if (run.known !== undefined) lines.push(`  known    ${run.known}`);
   const { causes = [] } = run;
   for (const { cause, known } of toldCausesOf(causes)) {
+    const told = shrunkCauseOf(cause, run);
     lines.push(
-      `  ${known === undefined ? "new     " : "known   "} ${cause}`,
+      `  ${known === undefined ? "new     " : "known   "} ${told}`,
+      ...(told === cause ? [] : [`  was      ${cause} (before shrinking)`]),
       ...linesOfHarms(harmsOf(cause, [causes])),
     );
   }

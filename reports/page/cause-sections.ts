@@ -2,7 +2,7 @@
  * One run can show several bugs. The top of its page explains the first violation, and each other cause has a section.
  */
 import { createHash } from "node:crypto";
-import { type Finding, findingsOf } from "../../scenarios/findings/causes.ts";
+import { type Finding, findingsOf, shrunkCauseOf } from "../../scenarios/findings/causes.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { firstViolationOf } from "../explain/explanation.ts";
 import { escapeHtml } from "../html.ts";
@@ -24,8 +24,9 @@ export interface CauseParts {
   readonly sections: string;
 }
 
-/** @param hasShrunk the top of the page shows another run than this one */
-export function causePartsOf(run: PicturedRun, hasShrunk: boolean): CauseParts {
+/** @param shrunk the run that the top of the page shows in place of this one */
+export function causePartsOf(run: PicturedRun, shrunk: PicturedRun | undefined): CauseParts {
+  const hasShrunk = shrunk !== undefined;
   const plan = run.plan !== undefined && "watches" in run.plan ? run.plan : undefined;
   const findings = run.history.length === 0 ? [] : findingsOf({ ...run, plan });
   const top = findings.find(({ violation }) => violation === firstViolationOf(run));
@@ -35,7 +36,9 @@ export function causePartsOf(run: PicturedRun, hasShrunk: boolean): CauseParts {
   return {
     topAnchor: top && causeAnchor(top.cause),
     note: [
-      top?.circumstance || top?.violation.identity ? quietNote(`Cause: ${top.cause}`) : "",
+      top?.circumstance || top?.violation.identity
+        ? quietNote(`Cause: ${shrunkCauseOf(top.cause, shrunk ?? run)}`)
+        : "",
       known.length === 0 ? "" : `<p class="finding"><b>Known, and so excused:</b> ${known.join(" · ")}</p>`,
       links.length === 0
         ? ""

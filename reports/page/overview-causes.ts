@@ -1,3 +1,4 @@
+import { shrunkCauseOf } from "../../scenarios/findings/causes.ts";
 import { type PicturedRun, pictureOf, verdictHeading } from "../diagram/picture.ts";
 import { type Cause, runsText, seedsText } from "../explain/campaign/causes.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
@@ -45,7 +46,7 @@ function sectionOf(
     `<section class="cause" id="entry-${position + 1}">`,
     markupText(verdictHeading(shown, "h3")),
     ...(excuse === undefined
-      ? (summary.causes ?? []).map(({ cause }) => warning("New cause", cause))
+      ? (summary.causes ?? []).map(({ cause }) => warning("New cause", shrunkCauseOf(cause, summary)))
       : [warning("Excused", excuse)]),
     ...harms.map((harm) => `<p class="quiet">With it: ${escapeHtml(harm)}</p>`),
     position === 0 ? findingNote(summary) : "",

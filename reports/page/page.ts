@@ -66,7 +66,7 @@ export function pageOf(run: PicturedRun, extras: PageExtras = {}): string {
     extras.steps === undefined ? "" : eventSection(extras.steps),
   ].join("\n");
   const origin = extras.file?.origin ?? originOf(run, pictured);
-  const causes = causePartsOf({ ...run, shownHistory: history }, extras.shrunk !== undefined);
+  const causes = causePartsOf({ ...run, shownHistory: history }, extras.shrunk);
   const body = [
     `<div class="origin"${causes.topAnchor === undefined ? "" : ` id="${causes.topAnchor}"`}><span>${escapeHtml(origin)}</span>${navigationOf(sections)}</div>`,
     markupText(verdictHeading(pictured, "h1")),

@@ -1,11 +1,12 @@
 import { type CheckResult, findsHangs, type Violation, withoutValues } from "../check/verdict.ts";
 import { printable } from "../log/identity.ts";
-import type { RunCause } from "../run.ts";
+import type { RunCause, RunResult } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
 import { circumstancesIn } from "./fault-evidence.ts";
 import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
+import { harmsSameData } from "./same-harm.ts";
 import { type CheckedRun, type Evidence, type StoreFinding, storeFindingsOf } from "./store-findings.ts";
 
 export interface Finding extends Evidence, Partial<Pick<StoreFinding, "recordedAs">> {
@@ -40,7 +41,7 @@ export const causeTextOf = ({ check, violation, circumstance }: Evidence): strin
 export function recordableCausesOf(finding: Finding): string[] {
   const { cause, isVague, formerCircumstance: circumstance, violation } = finding;
   const former = circumstance === undefined || violation.isVague ? [] : [causeTextOf({ ...finding, circumstance })];
-  return isVague ? former : [cause, ...former];
+  return isVague ? former : [...new Set([cause, ...former])];
 }
 
 /** All causes of a run, with their circumstances. Those of the stored data come first. */
@@ -92,7 +93,7 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
  * Returns the cause with which a smaller plan shows the same bug. A cause can name faults and signs of a halt that the bug
  * does not need, so the other run may lack them. The error with which a halted node refuses calls often depends on their
  * number, so it may differ. Undefined if most signs of the other run are new, or if it names another fault and does not
- * lose the same write.
+ * harm the same data.
  */
 export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
   const wanted = findingsOf(run).find((it) => it.cause === cause);
@@ -103,14 +104,19 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
     if (wanted.haltSigns !== undefined)
       return check === wanted.check && haltSigns !== undefined && isSameHalt(wanted.haltSigns, haltSigns);
     const hasNoOther = faults?.every((fault) => wanted.faults?.includes(fault)) === true;
-    const losesSameWrite = violation.losses !== undefined && violation.calls[0] === wanted.violation.calls[0];
-    return wanted.faults !== undefined && (hasNoOther || losesSameWrite) && isSameSymptom;
+    return wanted.faults !== undefined && hasNoOther && isSameSymptom;
   };
-  return findingsOf(other).find(isAlike)?.cause;
+  const findings = findingsOf(other);
+  return (findings.find(isAlike) ?? findings.find((it) => harmsSameData({ ...wanted, run }, { ...it, run: other })))
+    ?.cause;
 }
 
 /** Equal for the causes that a campaign tells as one bug. */
 export const groupOfCause = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">): string => mechanism ?? cause;
+
+/** The words in which reports tell a cause of the run. They are true of its shrunk run, whose steps they stand beside. */
+export const shrunkCauseOf = (cause: string, { shrinking }: Pick<RunResult, "shrinking">): string =>
+  shrinking?.cause?.before === cause ? shrinking.cause.after : cause;
 
 type ToldCause = Pick<RunCause, "cause" | "follows" | "known">;
 
@@ -149,7 +155,7 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   return {
     ...ofFaults,
     ...(signs !== undefined && { signs, circumstance: `(${signs})`, faults: undefined }),
-    formerCircumstance: former && `(${former})`,
+    formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }
 

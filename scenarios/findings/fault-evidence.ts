@@ -35,20 +35,30 @@ const wordsOfSteps: { readonly [fault: string]: string } = {
   damageDisk: "after the damage of a disk",
 };
 
-/** The end of a cause, and the end that version 3 of the recorded causes had. */
+/** These faults only widen the moments that others must hit. Many rounds have them, so they would split most causes. */
+const slowdowns = ["slowDisk", "slowLinks"];
+
+/** The end of a cause, and the ends that its records can have, as in `Evidence`. */
 export interface Circumstances {
   readonly circumstance: string;
   readonly earlierCircumstance?: string;
+  readonly formerCircumstance?: string;
   /** The parts of `circumstance`. */
   readonly faults?: readonly string[];
 }
 
-/** Returns a function that answers a question about the faults of a history by the rules of both versions. */
+/** Returns a function that answers a question about the faults of a history by the rules of each version. */
 export function circumstancesIn(history: readonly HistoryEvent[]) {
-  const [present, earlier] = [new FaultEvidence(history), new FaultEvidence(history, 3)];
+  const present = new FaultEvidence(history);
+  const [former, earlier] = [new FaultEvidence(history, "former"), new FaultEvidence(history, "earlier")];
   return (question: (evidence: FaultEvidence) => readonly string[]): Circumstances => {
     const faults = question(present);
-    return { circumstance: faults.join(" and "), earlierCircumstance: question(earlier).join(" and "), faults };
+    return {
+      circumstance: faults.join(" and "),
+      formerCircumstance: question(former).join(" and "),
+      earlierCircumstance: question(earlier).join(" and "),
+      faults,
+    };
   };
 }
 
@@ -61,16 +71,21 @@ export class FaultEvidence {
   readonly #periods: readonly FaultPeriod[];
   readonly #steps: readonly { readonly atMs: number; readonly words: string }[];
 
-  /** @param version 3 also names a fault that lasts for the whole run, and only crashes after the last lost write */
-  constructor(history: readonly HistoryEvent[], version: 3 | 4 = 4) {
+  /**
+   * @param rules "former" also names slowdowns. "earlier", which version 3 had, even names a fault that lasts for the whole
+   * run, and only crashes after the last lost write
+   */
+  constructor(history: readonly HistoryEvent[], rules: "present" | "former" | "earlier" = "present") {
     for (const event of history) {
       if (event.type === "call") this.#calledMs.set(event.id, event.atMs);
       else if (event.type === "return") this.#returnedMs.set(event.id, event.atMs);
     }
     this.#crashes = crashesIn(history);
-    this.#wipingCrashes = version === 3 ? [] : wipingCrashesOf(history, this.#crashes);
-    const periods = faultPeriodsOf(history).filter(({ name }) => isFaultName(name));
-    this.#periods = version === 3 ? periods : withoutConditions(history, periods);
+    this.#wipingCrashes = rules === "earlier" ? [] : wipingCrashesOf(history, this.#crashes);
+    const periods = faultPeriodsOf(history).filter(
+      ({ name }) => isFaultName(name) && !(rules === "present" && slowdowns.includes(name)),
+    );
+    this.#periods = rules === "earlier" ? periods : withoutConditions(history, periods);
     this.#steps = history.flatMap((event) => {
       if (event.type !== "fault" || event.result !== "done") return [];
       const words = wordsOfSteps[event.fault];

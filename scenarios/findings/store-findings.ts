@@ -91,7 +91,7 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
   );
   const circumstances = stale.map((violation) => ({ violation, ...ofLastCalls(ask, violation) }));
   // If reads are stale without a fault, then no fault is evidence for a mechanism.
-  const needsFault = circumstances.every(({ circumstance }) => circumstance !== "");
+  const needsFault = circumstances.every(followsFault);
   const lost = episodesOf(run).map((violation) =>
     own(
       "durable",
@@ -113,12 +113,17 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
       .map((it) =>
         episodesOf(run).length === 0
           ? it
-          : { ...it, circumstance: `${it.circumstance} beside lost writes`.trim(), faults: undefined },
+          : {
+              ...it,
+              circumstance: besideLosses(it.circumstance),
+              formerCircumstance: besideLosses(it.formerCircumstance ?? it.circumstance),
+              faults: undefined,
+            },
       )
       // An earlier release may have recorded one of the stale reads under the same rule.
       .map((finding) => (stale.length === 0 ? finding : { ...finding, recordedAs: [] })),
     ...circumstances
-      .filter(({ circumstance }) => needsFault || circumstance === "")
+      .filter((it) => needsFault || !followsFault(it))
       .map((evidence) => ({ check: "linearizable", ...evidence, recordedAs: staleAs })),
   ];
   return [
@@ -134,23 +139,31 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
   ];
 }
 
+/** A slowdown counts here, so that its stale reads do not hide those after other faults. */
+const followsFault = ({ formerCircumstance }: Circumstances): boolean => formerCircumstance !== "";
+
+const besideLosses = (circumstance: string): string => `${circumstance} beside lost writes`.trim();
+
 /** Returns the loss that explains a wrong read. That read has the same key and answer as the final read of a lost write. */
 function lossShownBy(run: CheckedRun, { calls }: Violation, episodes: readonly StoreFinding[]) {
   if (episodes.length === 0) return undefined;
   const returnOf = (id: number | undefined): number =>
     run.history.findIndex((event) => event.type === "return" && event.id === id);
-  const textOf = (id: number | undefined): string =>
-    run.history
-      .flatMap((event) => {
-        if (event.type === "call" && event.id === id) return "key" in event.operation ? event.operation.key : [];
-        return event.type === "return" && event.id === id ? returnText(event) : [];
-      })
-      .join(" ");
-  const read = textOf(calls.at(-1));
-  const [write] = violationsOf(run, "durable").find((lost) => textOf(lost.calls.at(-1)) === read)?.calls ?? [];
+  const read = keyAndAnswerOf(run, calls.at(-1));
+  const [write] =
+    violationsOf(run, "durable").find((lost) => keyAndAnswerOf(run, lost.calls.at(-1)) === read)?.calls ?? [];
   if (write === undefined) return undefined;
   return episodes.findLast(({ violation }) => returnOf(violation.calls[0]) <= returnOf(write));
 }
+
+/** Equal for two reads that show the same value of one key, even in different runs. */
+export const keyAndAnswerOf = ({ history }: FailedRun, id: number | undefined): string =>
+  history
+    .flatMap((event) => {
+      if (event.type === "call" && event.id === id) return "key" in event.operation ? event.operation.key : [];
+      return event.type === "return" && event.id === id ? returnText(event) : [];
+    })
+    .join(" ");
 
 /**
  * A wrong item stays in its list and shows again after other faults, so only the first violation of a rule is evidence.
@@ -164,10 +177,14 @@ function findingsOfWorkload(run: CheckedRun, check: string, ask: Ask): StoreFind
   }
   return [...firsts.values()].map((violation) => {
     // Concurrency alone causes an anomaly that a weaker level allows, so a fault near it is no evidence.
-    const words = violation.levels?.meets.length ? { circumstance: "" } : ofLastCalls(ask, violation);
+    const words: Circumstances = violation.levels?.meets.length ? { circumstance: "" } : ofLastCalls(ask, violation);
     const finding = { check, violation, ...words, recordedAs: [] };
     if (check !== conditions.name) return finding;
-    return { ...finding, ...disagreementEvidenceOf(run.history, violation), formerCircumstance: words.circumstance };
+    return {
+      ...finding,
+      ...disagreementEvidenceOf(run.history, violation),
+      formerCircumstance: words.formerCircumstance ?? words.circumstance,
+    };
   });
 }
 
@@ -241,6 +258,6 @@ function showing(finding: StoreFinding, origin: StoreFinding, lasts: boolean): S
   const { rule, calls } = finding.violation;
   const follows = origin.damage !== undefined && (rule === "replica-hash" || origin.damage.meets(calls, lasts));
   const recordedAs = [...finding.recordedAs, ...origin.recordedAs];
-  const { earlierCircumstance } = origin;
-  return { ...finding, circumstance, earlierCircumstance, recordedAs, ...(follows && { origin }) };
+  const { earlierCircumstance, formerCircumstance } = origin;
+  return { ...finding, circumstance, earlierCircumstance, formerCircumstance, recordedAs, ...(follows && { origin }) };
 }

@@ -4,6 +4,7 @@
 
 import { effortOf } from "../../reports/campaign/budget.ts";
 import { interruptibleSeries } from "../../reports/interruptible.ts";
+import { findsHangs } from "../../scenarios/check/verdict.ts";
 import { causeOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { SmallestPlan } from "../../scenarios/findings/shrink/smallest-plan.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
@@ -55,10 +56,10 @@ export async function shrinkFailure(
   /** The last run that was not ended early, and the plans that have failed since. */
   let whole = { run: lastFailed, since: [] as AnyPlan[] };
   const first = showingCauseOf(failed, failed) ?? failed;
-  // A smaller plan may lose another write than the first one did. That write then identifies the bug too.
+  // A smaller plan may harm another write than the first one did. That write then identifies the bug too.
   const showing = (result: RunResult<AnyPlan>): RunResult<AnyPlan> | undefined =>
     showingCauseOf(failed, result) ??
-    (lastFailed?.checks[0]?.violations[0]?.losses && showingCauseOf(lastFailed, result));
+    (lastFailed && hasWrongData(lastFailed) ? showingCauseOf(lastFailed, result) : undefined);
   const smallest = new SmallestPlan(failed.plan);
   for (const attempt of scope.shrink(smallest, () => lastFailed ?? first)) {
     onProgress?.(smallest.plan);
@@ -84,6 +85,9 @@ export async function shrinkFailure(
   }
   return { plan: (whole.run ?? failed).plan, tries, run: whole.run };
 }
+
+const hasWrongData = ({ checks: [first] }: RunResult<AnyPlan>): boolean =>
+  first !== undefined && !findsHangs(first) && first.violations.some(({ calls }) => calls.length > 0);
 
 const isFirstLastOrPowerOfTwo = (_: unknown, position: number, all: readonly unknown[]): boolean =>
   position === all.length - 1 || (position & (position - 1)) === 0;

@@ -110,7 +110,9 @@ export async function shrunkRunOf(
         `shrinking ${failed.scenario} seed ${failed.seed}: ${scope.sizeOf(smaller)} of ${partsBefore} parts left`,
       ),
   });
-  const shrinking = { parts: scope.sizeOf(plan), partsBefore };
+  const [before, after] = [showingCauseOf(failed, failed), run].map((it) => it?.causes?.[0]?.cause);
+  const changed = before !== undefined && after !== undefined && before !== after && { cause: { before, after } };
+  const shrinking = { parts: scope.sizeOf(plan), partsBefore, ...changed };
   const explained = repeated(run ?? failed, await explanationRunOf(plan, how), how);
   progress.clear();
   return {

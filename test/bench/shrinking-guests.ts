@@ -3,7 +3,8 @@
  *
  *     node --import tsx test/bench/shrinking-guests.ts TARGET... [--seed 1] [--failures 1] [--attempts]
  *
- * It searches each target for so many failures, in at most 40 runs. `--attempts` prints each run of the shrinking.
+ * It searches each target for so many failures, in at most 40 runs for each. Several failures of one target go on shrinking
+ * below 20 parts, and their causes are counted. `--attempts` prints each run of the shrinking.
  */
 
 import { parseArgs } from "node:util";
@@ -35,6 +36,7 @@ const { values, positionals: targets } = parseArgs({
   },
 });
 if (targets.length === 0) throw new Error("give one or more targets, as for --target");
+const failureCount = Number(values.failures);
 
 const runOf = (plan: Plan, untilMs?: number) => guestScope.run(plan, { ...defaultMode, untilMs, isAttempt: true });
 
@@ -46,9 +48,9 @@ async function search(target: string) {
   const randomOf = (seed: number) => new SimRandom(seed);
   const plans = new PlanSearch({ scenario, profile, firstSeed: Number(values.seed), seedStep: 1, randomOf });
   const failures: RunResult[] = [];
-  const needsMore = (): boolean => failures.length < Number(values.failures);
+  const needsMore = (): boolean => failures.length < failureCount;
   let [runs, warmS] = [0, 0];
-  while (runs < (needsMore() ? searchRuns.max : searchRuns.min)) {
+  while (runs < (needsMore() ? failureCount * searchRuns.max : searchRuns.min)) {
     const run = await runOf(complete(plans.next()));
     if (run.verdict === "violated" && needsMore()) failures.push(run);
     if (++runs === 1) warmS = cpuS();
@@ -60,31 +62,39 @@ async function search(target: string) {
 const partsText = ({ faults, clients, watches, phases }: Plan): string =>
   `${faults.length} faults, ${clients.length} clients, ${callsOf(clients).length} calls, ${watches.length} watches, ${phases.safetyMs} ms`;
 
-/** Returns whether the failure has met the goal. */
-async function shrink(target: string, failed: RunResult, runS: number): Promise<boolean> {
+/** Returns whether the failure has met the goal, and its last cause. */
+async function shrink(target: string, failed: RunResult, runS: number) {
   const beganS = cpuS();
   const spentRuns = (): number => (cpuS() - beganS) / runS;
-  let parts = sizeOf(failed.plan);
+  let runsAtGoal: number | undefined;
   const onProgress = (plan: AnyPlan): void => {
-    parts = scopeOf(plan).sizeOf(plan);
+    if (scopeOf(plan).sizeOf(plan) <= goal.parts) runsAtGoal ??= spentRuns();
   };
   const runOnGuests = async (plan: Plan, { untilMs }: Pick<RunMode, "untilMs"> = {}) => {
     const run = await runOf(plan, untilMs);
     if (values.attempts) console.error(`  ${spentRuns().toFixed(1)}, ${run.verdict}: ${partsText(plan)}`);
     return run;
   };
-  const mayGoOn = (): boolean => parts > goal.parts && spentRuns() < goal.runs;
+  const mayGoOn = (): boolean => (runsAtGoal === undefined || failureCount > 1) && spentRuns() < goal.runs;
   const { plan, run = failed } = await shrinkFailure(failed, { mayGoOn, onProgress, pool: { runOnGuests } });
   const figures = `${sizeOf(failed.plan)} to ${sizeOf(plan)} parts in the time of ${spentRuns().toFixed(1)} runs`;
-  console.error(`${target}: ${figures}: ${showingCauseOf(run, run)?.causes?.[0]?.cause}`);
-  return sizeOf(plan) <= goal.parts && spentRuns() <= goal.runs;
+  const cause = showingCauseOf(run, run)?.causes?.[0]?.cause;
+  const reached = runsAtGoal === undefined ? "" : ` (${goal.parts} parts after ${runsAtGoal.toFixed(1)})`;
+  console.error(`${target}: ${figures}${reached}: ${cause}`);
+  return { cause, meetsGoal: sizeOf(plan) <= goal.parts && (runsAtGoal ?? spentRuns()) <= goal.runs };
 }
 
 setV8Flags(0, true);
 const results: boolean[] = [];
 for (const target of targets) {
   const { failures, runS } = await search(target);
-  for (const failed of failures) results.push(await shrink(target, failed, runS));
+  const causes = new Set<string | undefined>();
+  for (const failed of failures) {
+    const { cause, meetsGoal } = await shrink(target, failed, runS);
+    causes.add(cause);
+    results.push(meetsGoal);
+  }
+  if (failures.length > 1) console.error(`${target}: causes of ${failures.length} failures: ${causes.size}`);
 }
 if (results.length === 0) throw new Error("no run has failed; give other targets or another --seed");
 printFigure({

@@ -3,6 +3,7 @@
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { causesOf, linesOfCause } from "../../reports/explain/campaign/causes.ts";
 import { violationOf } from "../../reports/explain/explanation.ts";
 import { checkHistory } from "../../reports/files/history/check-history.ts";
 import { pageOfHistory } from "../../reports/files/history/history-page.ts";
@@ -10,7 +11,7 @@ import { historyOfText } from "../../reports/files/history/read-history.ts";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { compareAndSet, compareAndSetAnswer, foundAnswer } from "../../scenarios/check/formats/foreign.ts";
-import { findingsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
+import { findingsOf, recordableCausesOf, runCauseOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -158,6 +159,11 @@ test.each([
     store().slowDisk().keeps().loses().killAll(),
     ["after a power loss of all members"],
   ],
+  [
+    "in a power loss, on a disk that has become slow",
+    store().keeps().slowDisk().loses().killAll(),
+    ["after a power loss of all members"],
+  ],
   ["just before a cut", store().keeps().loses().cut().keeps().heal().killAll(), ["after a cut"]],
   ["far from any fault", store().killAll().keeps().loses().keeps().killAll(), [""]],
   [
@@ -185,6 +191,51 @@ test("a smaller plan shows the same bug if its cause names no other fault, or if
     undefined,
     "durable: lost-write",
   ]);
+});
+
+test("a record that names a slow disk still excuses its loss", () => {
+  expect(store().keeps().slowDisk().loses().killAll().end().findings.flatMap(recordableCausesOf)).toContain(
+    "durable: lost-write during a fault of a disk and after a power loss of all members",
+  );
+});
+
+test("a stale read after another fault is the same bug only if it concerns the same writes", () => {
+  const large = store().put("a").put("b").cut().pause().get("a").end();
+  const smaller = [store().put("a").put("b").cut().get("a"), store().keeps().keeps().put("c").put("d").cut().get("c")];
+  expect(smaller.map((it) => sameBugIn(it.end(), large, "linearizable: stale-read during a pause"))).toEqual([
+    "linearizable: stale-read during a cut",
+    undefined,
+  ]);
+});
+
+test("causes that shrink to the same one are one entry, which has the words of the shrunk run", () => {
+  const after = "durable: lost-write during a cut";
+  const runs = [store().keeps().cut().loses().killOne(), store().keeps().cut().loses().killAll()].map(
+    (history, seed) => {
+      const {
+        checks,
+        findings,
+        causes: [before = ""],
+      } = history.end();
+      const causes = findings.map((it) => runCauseOf({ checks }, it));
+      const origin = {
+        scenario: "s",
+        seed,
+        world: "sim",
+        target: "./s.ts",
+        wallMs: 1,
+        operations: 2,
+        verdict: "violated",
+      } as const;
+      const shrinking = { parts: 5, partsBefore: 9, cause: { before, after } };
+      return { summary: { ...origin, tool: "1", checks, causes, shrinking }, directory: undefined };
+    },
+  );
+  expect(causesOf(runs).map(({ key }) => key)).toEqual([after]);
+  expect(causesOf(runs).flatMap(linesOfCause)).toContain(`  new      ${after}`);
+  expect(causesOf(runs, undefined, { isSeparate: true }).map(({ key }) => key)).toEqual(
+    runs.map(({ summary }) => summary.shrinking.cause.before),
+  );
 });
 
 test("the report of lost writes counts them, names the first, and shows only the cut into which they fall", () => {

@@ -85,7 +85,7 @@ export function summaryOfSearch(
         const check = checks.find(({ verdict }) => verdict === "unknown");
         return { scenario, seed, reason: `${check?.name}: ${check?.detail}`, run: directory ?? null };
       }),
-    causes: causesOf(runs, judgement.excuses, ({ cause }) => cause)
+    causes: causesOf(runs, judgement.excuses, { isSeparate: true })
       .sort((a, b) => foundAfterMs(a.key) - foundAfterMs(b.key))
       .flatMap((cause) => reportOf(cause, foundAfterMs(cause.key), dirname(page))),
     page,

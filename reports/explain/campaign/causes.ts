@@ -5,6 +5,7 @@ import {
   causeOf,
   groupOfCause,
   harmsOf,
+  shrunkCauseOf,
   toldCausesOf,
   withViolationFirst,
 } from "../../../scenarios/findings/causes.ts";
@@ -53,13 +54,14 @@ export const groupOf = (run: Pick<RunSummary, "checks" | "scope">): string => `$
  * Violations come first, and excused causes last. Among them, those that need no fault come first, and then those with the
  * most runs.
  *
- * @param groupOfTold equal for the causes that are told together
+ * @param how.isSeparate each cause stands alone, and as its run had it before shrinking
  */
 export function causesOf(
   runs: readonly ListedRun[],
   excuses?: ReadonlyMap<RunSummary, string>,
-  groupOfTold = groupOfCause,
+  { isSeparate = false } = {},
 ): Cause[] {
+  const groupOfTold = groupsAfterShrinking(runs);
   const found = runs.flatMap((run): Found | Found[] => {
     const { summary } = run;
     if (summary.verdict === "holds") return [];
@@ -68,15 +70,30 @@ export function causesOf(
     if (causes === undefined) return { run, key, group: key, excuse: excuses?.get(summary), causes };
     return toldCausesOf(causes).map((cause) => {
       const excuse = cause.known && `known cause: ${cause.cause}`;
-      return { run: showing(run, cause), key: cause.cause, group: groupOfTold(cause), excuse, causes };
+      const group = isSeparate ? cause.cause : groupOfTold(cause);
+      return { run: showing(run, cause), key: cause.cause, group, excuse, causes };
     });
   });
-  const causes = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`).map(([, group]) => toldTogether(group));
+  const causes = groupBy(found, ({ group, excuse }) => `${group} ${excuse}`)
+    .map(([, group]) => toldTogether(group))
+    .map((it) => (isSeparate ? it : { ...it, key: shrunkCauseOf(it.key, it.example.summary) }));
   const rank = ({ example, excuse }: Cause): number =>
     (excuse ? 2 : 0) + (example.summary.verdict === "violated" ? 0 : 1);
   return causes.sort(
     (a, b) => rank(a) - rank(b) || Number(b.needsNoFault) - Number(a.needsNoFault) || b.runs.length - a.runs.length,
   );
+}
+
+/** Returns the group of each cause. A cause that has shrunk to another one joins its group. */
+function groupsAfterShrinking(runs: readonly ListedRun[]): (cause: RunCause) => string {
+  const joined = new Map<string, string>();
+  const rootOf = (group: string): string => {
+    const next = joined.get(group);
+    return next === undefined ? group : rootOf(next);
+  };
+  for (const { before, after } of runs.flatMap(({ summary }) => summary.shrinking?.cause ?? []))
+    if (rootOf(before) !== rootOf(after)) joined.set(rootOf(before), rootOf(after));
+  return (cause) => rootOf(groupOfCause(cause));
 }
 
 function toldTogether(group: readonly Found[]): Cause {

@@ -65,7 +65,7 @@ export function githubAnnotationsOf(campaign: JudgedCampaign): string[] {
  * @param path the file of the repository to which GitLab attaches the findings
  */
 export function codeQualityOf(campaign: JudgedCampaign, path: string): string {
-  const separate = causesOf(campaign.runs, campaign.judgement.excuses, ({ cause }) => cause);
+  const separate = causesOf(campaign.runs, campaign.judgement.excuses, { isSeparate: true });
   const failing = separate.filter(({ excuse }) => excuse === undefined);
   const findings = failing.map((cause) => {
     const { title, sentence, repeat } = noticeOf(cause);

@@ -4,7 +4,7 @@
  */
 
 import { checkRun, prefixBudget } from "../../check/check-run.ts";
-import { findsHangs } from "../../check/verdict.ts";
+import { findsHangs, type Violation } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import type { RunResult } from "../../run.ts";
 import { findingsOf } from "../causes.ts";
@@ -27,11 +27,17 @@ export function failureOf(run: RunResult): Failure {
   const wroteMs = acknowledgedWritesOf(history).findLast(({ atMs }) => atMs < (brokenMs ?? Infinity))?.atMs ?? 0;
   return {
     history,
-    violation,
+    violation: violation && withLastOrdered(violation),
     shownMs: shownMs ?? (isHalt || run.plan.store === undefined ? undefined : brokenMs),
     haltedMs: isHalt && wroteMs < run.plan.phases.safetyMs ? wroteMs : undefined,
     reachedMs: clock.reachedMs,
   };
+}
+
+/** An answer that no order explains contradicts the last call that has one. So that call is evidence too. */
+function withLastOrdered(violation: Violation): Violation {
+  const last = violation.rule === "no-order" ? violation.order?.last.at(-1)?.call : undefined;
+  return last === undefined ? violation : { ...violation, calls: [last, ...violation.calls] };
 }
 
 /** Bisects the history. Only the final reads of a store are a part of it, because they wait long for a lost write. */

@@ -68,7 +68,8 @@ function faultParts(plan: Plan, failure: Failure): Part[] {
   });
 }
 
-const keyOf = (operation: PlannedOperation): string | undefined => {
+/** The key or the list that the operation uses first. */
+export const keyOf = (operation: PlannedOperation): string | undefined => {
   if (operation.op === "txn") return operation.compares[0]?.key;
   return "key" in operation ? operation.key : "list" in operation ? operation.list : undefined;
 };

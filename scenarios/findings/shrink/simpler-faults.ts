@@ -5,7 +5,7 @@
 
 import type { HistoryEvent } from "../../history/history.ts";
 import { isRole } from "../../plan/fault-fields.ts";
-import type { PlannedFault } from "../../plan/faults.ts";
+import type { Fault, PlannedFault } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
@@ -56,4 +56,26 @@ export function withTimedInterrupts(plan: Plan, history: readonly HistoryEvent[]
   });
   const made = faults.filter(({ atMs }) => atMs < plan.phases.safetyMs);
   return readable({ ...plan, faults: made.sort((a, b) => a.atMs - b.atMs) });
+}
+
+/**
+ * Many bugs need only the absence of a node. These plans have cuts in place of pauses and crashes, or kills in place of
+ * power losses, so that the failures of such a bug end with the same cause.
+ *
+ * @param found the plan before shrinking. Only a cut in it proves that the store promises to survive one
+ */
+export function withMilderOutages(plan: Plan, found: Plan): Plan[] {
+  const asCut = (fault: Fault): Fault => {
+    if (fault.fault === "restart" || fault.fault === "resume") return { fault: "healNetwork" };
+    const isOutage = ["kill", "terminate", "pause", "clogLinks"].includes(fault.fault);
+    return isOutage && "target" in fault ? { fault: "isolate", target: fault.target } : fault;
+  };
+  const asKill = (fault: Fault): Fault =>
+    "powerLoss" in fault && fault.powerLoss ? { ...fault, powerLoss: false } : fault;
+  const changes = found.faults.some(({ fault }) => fault.fault === "isolate") ? [asCut, asKill] : [asKill];
+  return changes
+    .filter((change) => plan.faults.some(({ fault }) => change(fault) !== fault))
+    .flatMap(
+      (change) => readable({ ...plan, faults: plan.faults.map((it) => ({ ...it, fault: change(it.fault) })) }) ?? [],
+    );
 }

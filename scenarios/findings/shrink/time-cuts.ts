@@ -18,18 +18,23 @@ const delaysMs = [0, 37, 71, 13, 53, 89, 23, 61];
  */
 export function schedulesOf(plan: Plan | undefined, { first = 0, count }: { first?: number; count: number }): Plan[] {
   if (plan === undefined) return [];
-  return Array.from({ length: count }, (_, turn) => {
-    const byMs = delaysMs[(first + turn) % delaysMs.length] ?? 0;
-    const later = <Timed extends { readonly atMs: number }>(it: Timed): Timed => ({ ...it, atMs: it.atMs + byMs });
-    return {
-      ...plan,
-      ...(first + turn > 0 && { schedule: (plan.schedule ?? 0) + first + turn }),
-      faults: plan.faults.map(later),
-      watches: plan.watches.map(later),
-      clients: plan.clients.map((client) => ({ ...client, calls: client.calls.map(later) })),
-      phases: { ...plan.phases, safetyMs: plan.phases.safetyMs + byMs },
-    };
-  });
+  return Array.from({ length: count }, (_, turn) => ({
+    ...delayed(plan, delaysMs[(first + turn) % delaysMs.length] ?? 0),
+    ...(first + turn > 0 && { schedule: (plan.schedule ?? 0) + first + turn }),
+  }));
+}
+
+/** Delays the healing, and all that is planned for `fromMs` or later. */
+export function delayed(plan: Plan, byMs: number, fromMs = 0): Plan {
+  const later = <Timed extends { readonly atMs: number }>(it: Timed): Timed =>
+    it.atMs < fromMs ? it : { ...it, atMs: it.atMs + byMs };
+  return {
+    ...plan,
+    faults: plan.faults.map(later),
+    watches: plan.watches.map(later),
+    clients: plan.clients.map((client) => ({ ...client, calls: client.calls.map(later) })),
+    phases: { ...plan.phases, safetyMs: plan.phases.safetyMs + byMs },
+  };
 }
 
 /**

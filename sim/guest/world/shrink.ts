@@ -8,11 +8,17 @@
  *    rounds, so it tries their last seconds, a far smaller load, and simpler faults.
  * 4. It removes faults and calls in large groups. Reads go first, and the parts that are furthest from the violation in
  *    time and key. If a large removal loses the failure, it is tried again with other random numbers.
+ * 5. Between those cuts, a store gets an operation for its backlog, and milder outages.
  *
  * An attempt looks for leaks only if the failure is a leak. A whole run confirms the result.
  */
 
 import { isInspection } from "../../../scenarios/drive/checks/table.ts";
+import {
+  withEarlierWrites,
+  withOperationBeforeCrash,
+  withOperationForBacklog,
+} from "../../../scenarios/findings/shrink/backlog-cuts.ts";
 import {
   fewerExercises,
   keepingExercises,
@@ -43,7 +49,11 @@ import {
   withoutSpan,
   withSnapshotsAfter,
 } from "../../../scenarios/findings/shrink/shrink-plan.ts";
-import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/shrink/simpler-faults.ts";
+import {
+  withLaggingMember,
+  withMilderOutages,
+  withTimedInterrupts,
+} from "../../../scenarios/findings/shrink/simpler-faults.ts";
 import type { Attempts, SmallestPlan } from "../../../scenarios/findings/shrink/smallest-plan.ts";
 import {
   schedulesOf,
@@ -92,6 +102,8 @@ export function* shrinkOnGuests(smallest: SmallestPlan<Plan>, failedRun: () => R
 class GuestShrinking {
   readonly #smallest: SmallestPlan<Plan>;
   readonly #failedRun: () => RunResult;
+  /** The plan before shrinking. */
+  readonly #found: Plan;
   readonly #probes: ReadonlySet<ReturnType<typeof callIdOf>>;
   readonly #check: string | undefined;
   /** The failure shows only while the world inspects the nodes after the plan. */
@@ -106,6 +118,7 @@ class GuestShrinking {
   constructor(smallest: SmallestPlan<Plan>, failedRun: () => RunResult) {
     this.#smallest = smallest;
     this.#failedRun = failedRun;
+    this.#found = smallest.plan;
     this.#probes = new Set(probesOf(smallest.plan).map(callIdOf));
     this.#check = failedRun().checks.find(({ verdict }) => verdict === "violated")?.name;
     const { violation } = this.#failure();
@@ -130,11 +143,14 @@ class GuestShrinking {
     yield* this.#dropExercises();
     for (const gain of [gainMin.large, gainMin.medium]) {
       yield* this.#hastenSnapshots();
+      yield* this.#replaceBacklog();
       yield* this.#cut(gain);
       yield* this.#dropExercises();
       yield* this.#dropBeginning();
       yield* this.#mergeAlikeClients();
     }
+    yield* this.#replaceBacklog();
+    yield* this.#softenOutages();
     // The page of a short run needs each change of a role.
     const { asksSeldom, ...asking } = smallest.plan;
     if (asksSeldom) yield* smallest.offer(...schedulesOf(asking, { count: 2 }));
@@ -144,6 +160,7 @@ class GuestShrinking {
       () => this.#mergeAlikeClients(),
       () => narrowStalls(smallest, this.#failure),
       () => promptInterrupts(smallest, this.#failure),
+      () => this.#softenOutages(),
       lowerThresholds,
       fewerExercises,
       () => this.#beginAgain(),
@@ -184,12 +201,43 @@ class GuestShrinking {
     yield* this.#smallest.offer(...plans);
   }
 
-  /** A single round is cheap, and has another schedule anyway. So it gets several. */
+  /** A single round is cheap, and has another schedule anyway. So it gets several. Harm can show long after its round. */
   *#isolateRound(): Attempts<Plan> {
     const [{ plan }, failure] = [this.#smallest, this.#failure()];
     const made = asMade(plan, failure.history);
-    const plans = suspectedRounds(plan, failure).map((round) => withOnly(round, made, failure));
-    yield* this.#smallest.offer(...plans.flatMap((it, rank) => schedulesOf(it, { count: rank === 0 ? 4 : 2 })));
+    const suspected = suspectedRounds(plan, failure);
+    const [failing] = suspected;
+    if (failing === undefined) return;
+    const likely = suspected.flatMap((round) => [
+      withOnly(round, made, failure),
+      withEarlierWrites(round, made, failure),
+    ]);
+    const earlier = roundsOf(plan)
+      .filter(({ untilMs }) => untilMs <= failing.fromMs)
+      .reverse();
+    yield* this.#smallest.offer(
+      ...schedulesOf(likely[0], { count: 2 }),
+      ...likely,
+      ...earlier.map((round) => withOnly(round, made, failure)),
+      ...likely.flatMap((it, rank) => schedulesOf(it, { first: 2, count: rank < 2 ? 4 : 1 })),
+    );
+  }
+
+  *#replaceBacklog(): Attempts<Plan> {
+    if (this.#found.store === undefined || sizeOf(this.#smallest.plan) <= readableParts) return;
+    const names = new Set(this.#found.faults.flatMap(({ fault }) => (fault.fault === "operation" ? fault.name : [])));
+    const { plan } = this.#smallest;
+    const plans = [withOperationForBacklog, withOperationBeforeCrash]
+      .flatMap((cut) => cut(plan, this.#failure(), [...names]))
+      .filter((it) => sizeOf(it) < sizeOf(plan));
+    if (yield* this.#smallest.offer(...plans)) this.#cuts = new LikelyCuts(this.#smallest, this.#failure, this.#probes);
+  }
+
+  *#softenOutages(): Attempts<Plan> {
+    if (this.#found.store === undefined) return;
+    yield* this.#smallest.offer(
+      ...withMilderOutages(this.#smallest.plan, this.#found).flatMap((it) => schedulesOf(it, { count: 2 })),
+    );
   }
 
   /** Tries each round but the last, which shows the failure. */

@@ -6,9 +6,18 @@ import { expect, test } from "vitest";
 import { spending } from "../../../reports/campaign/budget.ts";
 import { violationOf } from "../../../reports/explain/explanation.ts";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import {
+  withEarlierWrites,
+  withOperationBeforeCrash,
+  withOperationForBacklog,
+} from "../../../scenarios/findings/shrink/backlog-cuts.ts";
 import { asMade, withRevisionsKept } from "../../../scenarios/findings/shrink/made-plan.ts";
 import { callsOf, sizeOf } from "../../../scenarios/findings/shrink/shrink-plan.ts";
-import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/shrink/simpler-faults.ts";
+import {
+  withLaggingMember,
+  withMilderOutages,
+  withTimedInterrupts,
+} from "../../../scenarios/findings/shrink/simpler-faults.ts";
 import { withoutBeginning, withPromptInterrupt } from "../../../scenarios/findings/shrink/time-cuts.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { hazardNames } from "../../../scenarios/plan/hazards.ts";
@@ -283,4 +292,56 @@ test("only the hazard that a failure needs stays, and only the steps of a simula
   expect(firstStepIn("sim")).toBe("in this run, a full disk stores the part of a write that fits");
   expect(firstStepIn("real")).not.toContain("full disk");
   expect(firstStepIn("sim", hazardNames)).not.toContain("full disk");
+});
+
+/** 40 writes succeed while n2 is down. */
+function backlog() {
+  const calls = Array.from({ length: 40 }, (_, id) => ({ id, atMs: 200 + id, operation: put }));
+  const plan = { ...putsPlan(builds, [at(150).kill("n2"), at(900).restart("n2")]), clients: [{ ...client, calls }] };
+  const answered = {
+    type: "return",
+    client: 1,
+    outcome: "ok",
+    revision: 1,
+    raftTerm: 2,
+    answer: { op: "put" },
+  } as const;
+  const history: HistoryEvent[] = [
+    { ...done, fault: "kill", atMs: 150 },
+    ...calls.flatMap(({ id, atMs }) => [
+      { ...called, id, atMs },
+      { ...answered, id, atMs },
+    ]),
+    { ...done, fault: "restart", atMs: 900, planned: 1 },
+  ];
+  return { plan, failure: { history, violation: undefined, shownMs: undefined } };
+}
+
+test("an operation replaces a backlog: at the leader before a node returns, or at the node before its crash", () => {
+  const { plan, failure } = backlog();
+  expect(withOperationForBacklog(plan, failure, ["save"])[0]).toMatchObject({
+    faults: [at(150).kill("n2"), at(1_199).operation("leader", "save"), at(1_500).restart("n2")],
+    clients: [{ calls: Array(10).fill({ atMs: 899 }) }],
+  });
+  expect(withOperationBeforeCrash(plan, failure, ["save"])).toMatchObject([
+    { faults: [at(149).operation("n2", "save"), at(450).kill("n2"), at(1_200).restart("n2")], clients: [] },
+  ]);
+});
+
+test("a round can keep the writes of the earlier rounds without their faults", () => {
+  const { plan, failure } = backlog();
+  expect(withEarlierWrites({ fromMs: 1_000, untilMs: 1_500 }, plan, failure)).toMatchObject({
+    faults: [],
+    clients: [{ calls: Array(40).fill({ atMs: 0 }) }],
+  });
+});
+
+test("a power loss becomes a kill, and a cut only if the found plan has one", () => {
+  const plan = putsPlan(builds, [at(1).powerLoss("n2"), at(9).restart("n2")]);
+  const [cut, kill] = [
+    [at(1).isolate("n2"), at(9).healNetwork()],
+    [at(1).kill("n2"), at(9).restart("n2")],
+  ];
+  expect(withMilderOutages(plan, putsPlan(builds, cut)).map(({ faults }) => faults)).toEqual([cut, kill]);
+  expect(withMilderOutages(plan, plan).map(({ faults }) => faults)).toEqual([kill]);
 });
