@@ -24,7 +24,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { isWithin, requireWritableDirectory } from "../../reports/files/output.ts";
+import { isWithin, requireWritableDirectory, syncPathTo } from "../../reports/files/output.ts";
 import { walDirectoryOf } from "../member/bootstrap/data-directory.ts";
 import { tryLock } from "../member/bootstrap/lock.ts";
 import { makeDirectory } from "../member/bootstrap/make-directory.ts";
@@ -148,7 +148,7 @@ class Staging implements StagedMember {
     if (log !== undefined && existsSync(log) && !this.#hasPlacedLog())
       throw new SnapshotError(`${log} exists already; move it aside, or give another directory for the log`);
     makeDirectory(this.path, 0o700);
-    syncDirectory(dirname(this.path));
+    syncPathTo(this.path);
     if (log === undefined) return;
     makeDirectory(dirname(log), 0o700);
     requireWritableDirectory("the directory for the log", dirname(log));
@@ -204,7 +204,7 @@ function copyFiles({ from, to }: Move): void {
 function putInPlace({ from, to }: Move, ownerOf: string | undefined): void {
   if (ownerOf !== undefined) copyOwner({ from: ownerOf, to: from });
   renameSync(from, to);
-  syncDirectory(dirname(to));
+  syncPathTo(to);
 }
 
 /** An operator runs a tool as root, and the service runs as the owner of the earlier files. */

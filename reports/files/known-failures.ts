@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { type AnyPlan, parseAnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { UsageError } from "../exit-code.ts";
-import { replaceTextFile, requireWritableDirectory, writingTo } from "./output.ts";
+import { replaceTextFile, requireWritableDirectory, syncPathTo, writingTo } from "./output.ts";
 import { readTextFile } from "./text-file.ts";
 
 export interface SettledFailure {
@@ -93,6 +93,7 @@ export class KnownFailures {
       const files = this.#filesOf(name).map(({ file }) => file);
       // `smallest` validates the plan, so a truncated file never replaces a complete one.
       writingTo(kept, () => renameSync(this.smallest(name), kept));
+      if (files.some((file) => file !== kept)) writingTo(kept, () => syncPathTo(kept));
       for (const file of files) if (file !== kept) rmSync(file, { force: true });
       return { directory, isNew: !files.includes(kept) };
     });

@@ -87,7 +87,7 @@ export class OutputFile {
       this.#close();
       if (this.#rename === undefined) return;
       moveOver(this.#rename);
-      if (this.#sync) syncDirectoryOf(this.#rename.to);
+      if (this.#sync) syncPathTo(this.#rename.to);
     });
   }
 
@@ -200,9 +200,9 @@ function targetOf(path: string): string {
   return isLink ? targetOf(resolve(realpathSync(dirname(path)), readlinkSync(path))) : path;
 }
 
-function isWritable(directory: string): boolean {
+function isWritable(directory: string, alsoMode = 0): boolean {
   try {
-    accessSync(directory, constants.W_OK);
+    accessSync(directory, constants.W_OK | alsoMode);
     return true;
   } catch {
     return false;
@@ -238,6 +238,18 @@ function moveOver({ from, to }: Rename): void {
     if ((error as NodeJS.ErrnoException).code !== "EBUSY") throw error;
     copyFileSync(from, to);
   }
+}
+
+/**
+ * Makes the name of a file durable, and those of the directories above it. This command or a killed one may have created
+ * them, and POSIX lets a new directory vanish with all its synced files.
+ */
+export function syncPathTo(path: string): void {
+  syncDirectoryOf(path);
+  const directory = realpathSync(dirname(path));
+  const parent = dirname(directory);
+  const isOnSameDisk = parent !== directory && statSync(parent).dev === statSync(directory).dev;
+  if (isOnSameDisk && isWritable(parent, constants.R_OK)) syncPathTo(directory);
 }
 
 function syncDirectoryOf(path: string): void {

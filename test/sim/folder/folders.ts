@@ -1,9 +1,11 @@
 /*
  * Searches folders of test commands in this thread.
  */
+
 import assert from "node:assert";
 import { findingsOf } from "../../../scenarios/findings/causes.ts";
 import { judge } from "../../../scenarios/findings/judgement.ts";
+import type { Plan } from "../../../scenarios/plan/plan.ts";
 import { guestOfTarget } from "../../../sim/campaign/guest-targets.ts";
 import { PointSearch, type PointSearchOptions } from "../../../sim/campaign/point-search.ts";
 import type { FinishedTask } from "../../../sim/campaign/pool.ts";
@@ -24,11 +26,19 @@ const pool: PointSearchOptions["pool"] = {
 };
 
 /** Tries all points of the target. */
-export async function searched(target: string, options: Partial<PointSearchOptions> = {}) {
+export async function searched(
+  target: string,
+  { fileSystem, ...options }: Partial<PointSearchOptions> & Pick<Plan, "fileSystem"> = {},
+) {
   const guest = await guestOfTarget(target);
   assert(guest !== undefined);
   const usual = { seeds: { from: 1, to: 1 }, shard: { index: 1, count: 1 }, hasBudget: false, takesShortCuts: true };
-  const search = new PointSearch({ guest, pool, ...usual, ...options });
+  const search = new PointSearch({
+    guest: { ...guest, ...(fileSystem && { fileSystem }) },
+    pool,
+    ...usual,
+    ...options,
+  });
   const finished: FinishedTask[] = [];
   for await (const each of search.runs()) finished.push(each);
   const runs = finished.map(({ result }) => result);
