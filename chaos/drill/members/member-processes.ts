@@ -53,6 +53,8 @@ export type Launcher = (
 /** What the members run. */
 export interface MemberSetup extends Pick<ProcessStart, "mayLeaveGroup">, Pick<EndedProcess, "isSupervised"> {
   readonly launcher: Launcher;
+  /** Each start waits for it. It is for a command that prepares the surroundings of the real program. */
+  readonly untilStarted?: (name: string) => Promise<void> | undefined;
   /** The binaries that members can change to. */
   readonly releases?: () => Promise<readonly { readonly version: string; readonly launcher: Launcher }[]>;
   /** The program makes disk faults at the drill's request, and reports a failed disk by its exit code. */
@@ -370,6 +372,7 @@ export class MemberProcesses extends LocalMembers {
     }).catch((error: unknown) => {
       throw new ClusterError(`${name} cannot be started: ${messageOf(error)}`);
     });
+    await this.setup.untilStarted?.(name);
   }
 
   override kill(name: string): Promise<void> {

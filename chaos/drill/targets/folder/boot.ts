@@ -88,6 +88,7 @@ export function prepareBoot(
   // The first process of a namespace ignores signals, and must reap orphans. A shell that waits does that.
   const init = `cd /data && : >${controlPath}/ready && ${main}; exit $?`;
   const script = [
+    "trap 'exit 143' TERM",
     ...showReadOnly(mirrorRoot(root), root),
     ...["/dev", "/sys"].map((path) => line("mount", "-n", "--rbind", path, root + path)),
     line("mount", "-n", "-t", "proc", "proc", `${root}/proc`),

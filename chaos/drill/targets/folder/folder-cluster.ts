@@ -85,15 +85,15 @@ export class FolderCluster extends Cluster {
     this.#load?.noteSdkLine(node, line);
   }
 
-  /** Waits only for the machines, because a service may end while it waits for another. */
+  /** Without this wait, the next fault could hit the mounts of a machine in place of its service. */
+  async untilBooted(name: string): Promise<void> {
+    while (!this.#hasBooted(name) && this.stateOf(name) === "running" && !this.#signal.aborted) await pause(pollMs);
+  }
+
+  /** Asks only for the machines, because a service may end while it waits for another. */
   override async untilReady(): Promise<undefined> {
-    for (const name of this.names) {
-      while (!this.#hasBooted(name)) {
-        if (this.#signal.aborted) throw new ClusterError("interrupted before the machines were ready");
-        if (this.stateOf(name) === "down") throw this.#failureOf(name);
-        await pause(pollMs);
-      }
-    }
+    if (this.#signal.aborted) throw new ClusterError("interrupted before the machines were ready");
+    for (const name of this.names) if (!this.#hasBooted(name)) throw this.#failureOf(name);
     return undefined;
   }
 

@@ -111,6 +111,7 @@ function open(parts: Omit<FolderParts, "untested">, options: ClusterOptions): Pr
         notes: [],
       };
     },
+    untilStarted: (name) => cluster?.untilBooted(name),
     withoutDiskFaults,
     hasUnknownLog: true,
     isSupervised: true,
