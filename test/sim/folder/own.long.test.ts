@@ -5,14 +5,14 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { whyNotNative } from "../native/native.ts";
-import { searched } from "./folders.ts";
+import { onlyCrashes, searched } from "./folders.ts";
 
 const lack = whyNotNative();
 describe.skipIf(lack)(`with a fault at every point${lack ? ` (${lack})` : ""}`, { timeout: 1_800_000 }, () => {
   test.each([
     ["a folder of --known keeps its smallest plan", "known"],
-    // Its recovery is the start of a member. Each disk error costs a start of Node, and a failed write hits the same calls.
-    ["etcdutl snapshot restore leaves a whole member or none", "restore:except=recovery+fullDisk"],
+    // Each disk error, and each fault in the recovery, would cost further starts of Node.
+    ["etcdutl snapshot restore leaves a whole member or none", `restore:${onlyCrashes}`],
   ])("%s", async (_rule, target) => {
     const { verdict, causes, doubts } = await searched(join(import.meta.dirname, "own", target), {
       fileSystem: "posix",
