@@ -1,8 +1,8 @@
-import { launch } from "../../../scenarios/drive/work.ts";
 import { expect, test } from "vitest";
 import steady from "../../../scenarios/catalog/steady.ts";
 import type { CallResult, MemberClient } from "../../../scenarios/drive/clients/member-client.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "../../../scenarios/drive/plan-runner.ts";
+import { launch } from "../../../scenarios/drive/work.ts";
 import { generatePlan } from "../../../scenarios/generate/generate-plan.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
