@@ -115,7 +115,7 @@ function problemOfScript(text: string, searchPath: readonly string[]): string | 
   return `needs the interpreter ${program}, which is not in PATH: ${remedy}`;
 }
 
-/** The command line has the last word. A comma belongs to a value unless another setting follows it. */
+/** The command line overrides the file .env. A comma belongs to a value unless another setting follows it. */
 function givenSettings(path: string, list: string | undefined): { [name: string]: string } {
   const file = join(path, ".env");
   const ofFile = statSync(file, { throwIfNoEntry: false })?.isFile()

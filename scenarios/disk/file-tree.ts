@@ -3,15 +3,16 @@
  * durable, so a power loss needs no help from the member.
  * README.md has the rules.
  */
+
 import { assert } from "../../core/index.ts";
-import type { FileSystemKind } from "../plan/hazards.ts";
+import type { FileSystemKind, LossKind } from "../plan/hazards.ts";
 import { type MachineVersion, newestMachine } from "../plan/machine-version.ts";
 import type { Allocation } from "./allocation.ts";
 import { allocate, isPossible } from "./allocation.ts";
 import type { Range } from "./extents.ts";
 import { FileContent } from "./file-content.ts";
 import { OrderedWriteBack } from "./ordered-write-back.ts";
-import { type FileLoss, type LossKind, type LossRandom, type PowerLoss, someCut, someLossKind } from "./power-loss.ts";
+import { type FileLoss, type LossRandom, type PowerLoss, someCut, someLossKind } from "./power-loss.ts";
 import { type SpaceRules, spaceByBlocks, spaceBySize } from "./space.ts";
 import { type EndSync, type Journal, PageWriteBack } from "./write-back.ts";
 
@@ -388,7 +389,7 @@ export class FileTree {
     for (const node of nodesBelow(this.root)) if (node.type === "file") node.content.beginSync()();
   }
 
-  /** Returns a tree on which a power loss has the same effect as on this one. It serves for nothing else but reading. */
+  /** Returns a tree on which a power loss has the same effect as on this one. After that loss, it may only be read. */
   copy(): FileTree {
     const { kind, version, nowMs } = this.#options;
     const copy = new FileTree({ kind, version, nowMs, nextInode: () => this.root.inode });

@@ -7,8 +7,6 @@ import { assert, type Random, unreachable } from "../../core/index.ts";
 import { type LossKind, lossKinds } from "../plan/hazards.ts";
 import { pageBytes, sectorBytes } from "./pages.ts";
 
-export { type LossKind, lossKinds };
-
 /** The random numbers of a power loss. */
 export type LossRandom = Pick<Random, "below">;
 

@@ -5,11 +5,12 @@
  * After a failed sync, Linux marks the pages as clean. They stay readable, but no later sync writes them.
  * Source: Rebello and others, "Can Applications Recover from fsync Failures?", USENIX ATC 2020.
  */
+
 import { assert } from "../../core/index.ts";
-import type { FileSystemKind } from "../plan/hazards.ts";
+import type { FileSystemKind, LossKind } from "../plan/hazards.ts";
 import { type Range, wholeFile } from "./extents.ts";
 import { emptyPage, type LayoutChange, Pages, pageBytes, pageStartOf, sectorBytes } from "./pages.ts";
-import { allSectors, type FileLoss, type LossKind, type LossRandom, someCut, someSectors } from "./power-loss.ts";
+import { allSectors, type FileLoss, type LossRandom, someCut, someSectors } from "./power-loss.ts";
 
 /** Beyond this, the oldest changes reach the disk without a sync. It bounds the memory of a file that is never synced. */
 export const unsyncedPagesMax = 16_384;

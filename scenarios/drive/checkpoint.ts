@@ -1,8 +1,8 @@
 /*
  * The checkpoint at the end of a round: a write must succeed, and then each node must pass its reads and be ready.
  *
- * It has the time limits of the end of a run, and the same checks judge it: `majority` its write, and `final-reads` and
- * `conditions` its reads. If it fails, the run drops its other rounds, because they could cure the harm.
+ * It has the time limits of the end of a run, and no verdict of its own. `majority` reports a failed write, and
+ * `final-reads` or `conditions` a failed read. The run then drops its other rounds, because they could cure the harm.
  */
 import type { Later } from "../later.ts";
 import { askAgainMs } from "./checks/audited.ts";

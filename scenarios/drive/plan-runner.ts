@@ -231,7 +231,7 @@ export class PlanRunner {
   }
 
   *#readsSome(): Work<boolean> {
-    // The reads must know each write that they may see.
+    // The expected answers come from the history so far, so a write in flight would look like a wrong answer.
     while (this.#sessions.hasCallsInFlight) yield* sleep(this.#later, drainCheckMs);
     const { isStale } = yield* this.#read(undefined, { isCheckpoint: true });
     this.#missingAtCheckpoint = this.#missing;

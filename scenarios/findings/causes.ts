@@ -114,7 +114,7 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
 /** Equal for the causes that a campaign tells as one bug. */
 export const groupOfCause = ({ cause, mechanism }: Pick<RunCause, "cause" | "mechanism">): string => mechanism ?? cause;
 
-/** The words in which reports tell a cause of the run. They are true of its shrunk run, whose steps they stand beside. */
+/** Returns the cause as the shrunk run has it, because reports show it beside the steps of that run. */
 export const shrunkCauseOf = (cause: string, { shrinking }: Pick<RunResult, "shrinking">): string =>
   shrinking?.cause?.before === cause ? shrinking.cause.after : cause;
 

@@ -185,7 +185,9 @@ export function linkOf(random: Random, { plansDelays }: Pace): LinkParameters {
     reorderPpm: withProbability(random, 30) ? oneOf(random, [1_000, 20_000]) : 0,
   };
 }
-const plainLink: LinkParameters = { minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };
+
+/** A link without delays and losses. */
+export const plainLink: LinkParameters = { minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 };
 
 function generateSync(random: Random): Plan["syncMs"] {
   return { min: oneOf(random, [0, 1]), max: oneOf(random, [1, 3, 10, 20]) };

@@ -9,7 +9,7 @@
  * 2. The client has Node's own `fetch`.
  * 3. Disks write pages back in any order, TCP has timeouts, a boot resets the monotonic clock, and the project has a
  *    fixed path. A guest also gets the variables of Antithesis' SDKs, and seeded values from the processor's generator.
- *    The random numbers of links, disks and schedulers begin anew in each window of time.
+ *    Links, disks and schedulers start a new random stream every 100 ms.
  */
 export type MachineVersion = 1 | 2 | 3;
 

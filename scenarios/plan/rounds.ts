@@ -11,6 +11,9 @@ export interface Round {
   readonly untilMs: number;
 }
 
+/** The first calls of a generated plan create its keys within this time, before any fault. */
+export const openingMs = 100;
+
 /** Whether that fault of the plan ends a round. */
 export const isCheckpoint = ({ fault }: Fault, { audits }: Pick<Plan, "audits">): boolean =>
   fault === "healAll" && audits?.includes("checkpoints") === true;

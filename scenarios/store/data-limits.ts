@@ -39,20 +39,14 @@ export const withPlainData = (store: StoreFacts): StoreFacts => ({
 
 /** Lists what the trial has switched off as not tested. */
 export function dataGapsOf({ withoutDeletes, itemBytesMax }: StoreFacts): Untested[] {
-  const gap = (name: string, reason: string): Untested => ({ kind: "check", name, reason, isLasting: true });
+  const gap = (name: string, seen: string): Untested[] => {
+    const reason = `in the trial, ${seen}; if the file is right, this is a bug of the server`;
+    return [{ kind: "check", name, reason, isLasting: true }];
+  };
   const items = itemBytesMax === 0 ? "stay short" : `have at most ${itemBytesMax} bytes`;
   return [
-    ...(withoutDeletes === undefined
-      ? []
-      : [gap("deletes", `in the trial, ${withoutDeletes}; if the file is right, this is a bug of the server`)]),
-    ...(itemBytesMax === undefined
-      ? []
-      : [
-          gap(
-            "large-items",
-            `in the trial, no read returned a large item whole, so items ${items}; if the file is right, this is a bug of the server`,
-          ),
-        ]),
+    ...(withoutDeletes === undefined ? [] : gap("deletes", withoutDeletes)),
+    ...(itemBytesMax === undefined ? [] : gap("large-items", `no read returned a large item whole, so items ${items}`)),
   ];
 }
 

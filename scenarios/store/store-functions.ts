@@ -61,7 +61,7 @@ const ofWorkloads = Object.fromEntries(
   }),
 ) as { readonly [Name in WorkloadMethod]: StoreFunction<readonly unknown[], unknown> };
 
-/** Gives a function data that its author may not have foreseen. */
+/** Calls a function of the file with unusual data. An error in its code fails only this call. */
 const tryOut: StoreFunction<[Invocation<WorkloadMethod>], unknown> = {
   needsClient: true,
   allowsMistakes: true,

@@ -86,9 +86,10 @@ export class MajorityAudit implements Observer {
   }
 
   *atCheckpoint(): Work {
-    // Its pauses end the period that the healing has begun.
+    // The following pauses count as a fault, so they end the period since the healing.
     this.#faults.begun += 1;
     yield* this.#needEachFollower();
+    // The end of the run repeats this step.
     this.#hasNeededFollowers = false;
   }
 

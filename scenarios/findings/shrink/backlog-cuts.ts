@@ -1,5 +1,5 @@
 /*
- * Cuts for failures that need a number of writes, and no certain ones. Most stores take a snapshot after so many writes.
+ * Cuts for failures that need many writes, no matter which. Most stores take a snapshot after a fixed number of writes.
  * The removal of any write then moves the snapshot, and loses the failure.
  */
 import type { PlannedFault } from "../../plan/faults.ts";

@@ -1,15 +1,13 @@
 /*
  * Removes whole rounds. Each round begins with a healthy cluster, so most failures need only the one in which they show.
  */
+
 import { isRepair } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { type Round, roundsOf } from "../../plan/rounds.ts";
+import { openingMs, type Round, roundsOf } from "../../plan/rounds.ts";
 import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
 import { readable, withoutSpan } from "./shrink-plan.ts";
 import { leaderAt, withSwapped } from "./time-cuts.ts";
-
-/** The first calls of a plan create its keys, so they stay. */
-const openingMs = 100;
 
 /** The rounds that may suffice, the most likely first: the failing one, that of the first evidence, and the last two. */
 export function suspectedRounds(plan: Plan, failure: Failure): Round[] {
@@ -31,7 +29,7 @@ export function withOnly({ fromMs, untilMs }: Round, plan: Plan, failure?: Failu
 }
 
 /**
- * Removes a round with the checkpoint at its end.
+ * Removes a round with the checkpoint at its end. The calls that create the keys stay.
  *
  * @param failure of a simulated run. The leader before the round then takes the place of the leader after it
  */

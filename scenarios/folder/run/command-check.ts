@@ -119,7 +119,7 @@ export class CommandCheck {
   #noteFailure({ name, lines }: EndedCommand, status: ExitStatus, disturbance: Disturbance): void {
     const kind = endingEntryIn(lines)?.exception?.kind;
     const isBug = isFault(status) || kind === "runtimeError" || kind === "sanitizer";
-    // A program may stop in any words when its disk fails. The checks then judge what it has left.
+    // A program may exit with any message when its disk fails. The checks then judge what it has left.
     if (disturbance === "disk" && !isBug) return;
     const common = {
       rule: "command-failed",

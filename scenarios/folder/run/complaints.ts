@@ -1,6 +1,6 @@
 /*
  * Finds in the output of a failed command what it complains about. The last line seldom says it if a test runner or a
- * runtime has the last word.
+ * runtime prints a summary after it.
  */
 
 import { entriesIn, type LogEntry } from "../../log/entries.ts";
@@ -17,7 +17,7 @@ export interface Complaint {
 
 type Reader = (lines: readonly string[]) => Complaint[];
 
-/** Returns one for each failed test, or else one. It is empty if the command has printed nothing. */
+/** Returns one complaint for each failed test, or one for the whole output. The list is empty if the command has printed nothing. */
 export function complaintsIn(lines: readonly string[]): Complaint[] {
   const readers = [ofPytest, ofPytestSummary, ofGoTest, ofTap, ofExceptions, ofLastLine];
   return readers.map((read) => read(lines)).find(({ length }) => length > 0) ?? [];

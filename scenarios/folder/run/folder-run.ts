@@ -21,13 +21,15 @@ import { CommandCheck, type Disturbance } from "./command-check.ts";
 import { PointFaults, restartMs } from "./point-faults.ts";
 import type { FolderWorld, Step } from "./port.ts";
 
-/** The text of the program that `$ANTITHESIS_STOP_FAULTS` names. Its line reaches `noteSdkLine`. */
+/** The value of `$ANTITHESIS_STOP_FAULTS`. */
+export const stopFaultsPath = "/opt/antithesis/stop-faults";
+/** The text of that program. Its line reaches `noteSdkLine`. */
 export const stopFaultsScript = `#!/bin/sh\necho "{\\"faultline_stop_faults\\": $1}" >>"$ANTITHESIS_SDK_LOCAL_OUTPUT"\n`;
 
 const parallelDriversMax = 4;
 /** Services may still work for a driver that has ended, so their points go on for this time. */
 const lingerMs = 2_000;
-/** A service may end so often while it waits for another. */
+/** A service may end this many times, because it may be waiting for another service. */
 const restartsMax = 20;
 const shownLinesMax = 6;
 const endings = {

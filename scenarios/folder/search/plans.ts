@@ -4,6 +4,7 @@
 
 import { assert } from "../../../core/index.ts";
 import type { Attempts, PlanList, SmallestPlan } from "../../findings/shrink/smallest-plan.ts";
+import { plainLink } from "../../generate/generate-plan.ts";
 import type { PlannedCommands } from "../../plan/folder-plan.ts";
 import { type Plan, planFormat, planVersion } from "../../plan/plan.ts";
 import { commandsOf, machinesOf, type TestFolder } from "../folder.ts";
@@ -25,7 +26,7 @@ export function baselinesOf(folder: TestFolder, seed: number): Plan[] {
       scenario: folderScenario,
       seed,
       members: machinesOf(folder).map((name) => ({ name, config: {}, clockOffsetMs: 0, clockDriftPpm: 0 })),
-      link: { minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 },
+      link: plainLink,
       syncMs: { min: 1, max: 3 },
       commands: {
         ...setUp,

@@ -13,9 +13,9 @@ import type { StoreFacts } from "../../store/facts.ts";
 import { storeScenario } from "../../store/search/store-scenario.ts";
 import { planOnStore } from "../../store/store-plan.ts";
 import { kindOf, machinesOf, type TestFolder, victimsOf } from "../folder.ts";
-import { baselinesOf, commandsIn, withCommands } from "./plans.ts";
+import { baselinesOf, commandsIn, folderScenario, withCommands } from "./plans.ts";
 
-/** A run with rounds starts its repeated commands so many times as often as a baseline does. */
+/** A run with rounds makes each start of a baseline this many times, except that of a singleton driver. */
 const repetitions = 4;
 
 /** The names under which a store file excludes the same faults. */
@@ -29,8 +29,8 @@ const namesInStores: { readonly [Kind in PointFaultKind]: readonly string[] } = 
   pause: ["pause", "stall"],
 };
 
-/** The scenario that generates the rounds. */
-export const roundsScenarioOf = (folder: TestFolder) => storeScenario(factsOf(folder));
+/** The scenario of the rounds, under the name that commands show. */
+export const roundsScenarioOf = (folder: TestFolder) => ({ ...storeScenario(factsOf(folder)), name: folderScenario });
 
 function factsOf(folder: TestFolder): StoreFacts {
   const excluded = Object.entries(namesInStores).flatMap(([kind, names]) =>
@@ -54,9 +54,8 @@ export function roundsPlanOf(
   options: { readonly seed: number; readonly random: Random; readonly world: WorldProfile },
 ): Plan {
   const random = options.random.fork("folder");
-  const rounds = planOnStore(generatePlan(roundsScenarioOf(folder), options), factsOf(folder), (name) =>
-    random.fork(name),
-  );
+  const facts = factsOf(folder);
+  const rounds = planOnStore(generatePlan(storeScenario(facts), options), facts, (name) => random.fork(name));
   const [baseline] = someOf(random, baselinesOf(folder, options.seed), 1);
   assert(baseline !== undefined && !("problem" in rounds), "each folder has a baseline and rounds");
   const { safetyMs } = rounds.phases;
@@ -74,7 +73,7 @@ export function roundsPlanOf(
   return { ...withCommands(baseline, { starts }), faults, phases: { ...baseline.phases, safetyMs } };
 }
 
-/** Replaces the nodes n1, n2 and so on. Only the links of a machine that is no victim can get a fault. */
+/** Replaces the nodes n1, n2 and so on. A machine that is not a victim gets only faults of its links. */
 function onServices(fault: Fault, folder: TestFolder): Fault[] {
   const victims = victimsOf(folder);
   const machines = [...new Set([...victims, ...machinesOf(folder)])];

@@ -141,7 +141,7 @@ function sleepThroughOutage(scene: Scene): Step[] {
     ...sleepers(target, { fromMs: beginMs, untilMs }, random),
     { fromMs: beginMs + 1, untilMs: (beginMs + fromMs) >> 1, calls: 2, sources: [writes(1)] },
     ...atTarget(scene, target, { fromMs: untilMs - upTo(random, unitMs), calls: 1, sources: [newKeys(1)] }),
-    // The healing wakes no sleeper, so the last one must not use up the time limits after it.
+    // The healing does not wake sleepers. The round waits for them, or they would use up the time limits of the checks.
     { waitsUntilMs: Math.max(untilMs, untilMs + Math.ceil((untilMs - beginMs) / 3) - 2 * unitMs) },
   ];
 }

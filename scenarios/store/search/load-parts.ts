@@ -21,7 +21,7 @@ export const loadParts = {
   steadyLoad: { percent: 1, stepsOf: steadyLoad },
 } as const satisfies { readonly [name: string]: Part };
 
-/** The victim gets a write as it goes, which it keeps if it leads. It misses further calls once the others have a leader. */
+/** The victim gets a write as its outage begins; a leader keeps it in its log. The others get calls after their election. */
 function eachSide(scene: Scene): Step[] {
   const { random, victim, fromMs, untilMs, sources } = scene;
   const lateMs = untilMs - upTo(random, (untilMs - fromMs) >> 1, 32);
@@ -64,7 +64,7 @@ function besideVictim({ random, members, victim }: Scene): { readonly home?: num
   return home === undefined ? {} : { home };
 }
 
-/** Calls at once fill windows, batches and queues. A deposed leader gets a longer log than its successor. */
+/** Simultaneous calls fill windows, batches and queues. A deposed leader gets a longer log than its successor. */
 function burst(scene: Scene): Step[] {
   const { random, victim, fromMs } = scene;
   const write = { fromMs: fromMs + oneOf(random, [1, 4, -upTo(random, 16)]), calls: 1, sources: [writes(1)] };
@@ -83,7 +83,7 @@ function largeValues(scene: Scene): Step[] {
   return [{ fromMs: beginMs, untilMs: oneOf(random, [beginMs, untilMs]), calls: 3, sources, ...besideVictim(scene) }];
 }
 
-/** The victim has a key when it goes, and the others delete it shortly before it returns. */
+/** Writes a key before the outage, and deletes it shortly before the victim returns. */
 function missedDelete(scene: Scene): Step[] {
   const { random, beginMs, fromMs, untilMs } = scene;
   const deleteMs = untilMs - upTo(random, (untilMs - fromMs) >> 1, 64);

@@ -36,7 +36,7 @@ const ofPowerLosses: ClassRows = {
   powerLossesAfterErrors: { kind: "failingDisk", needs: "failingSync", faults: powerLossesAfterErrors },
 };
 
-/** What the rounds of a run can choose from. Outages and classes stand as often as they are to be chosen. */
+/** What the rounds of a run can choose from. An outage or a class that is listed twice is twice as likely. */
 export interface Repertoire {
   readonly outages: readonly Outage[];
   readonly classes: readonly FaultClass[];
@@ -45,7 +45,7 @@ export interface Repertoire {
   readonly allows: (fault: Fault) => boolean;
 }
 
-/** Each outage stands as often as it is to be chosen. */
+/** Repeats each outage according to its weight. */
 const outageShares: readonly Outage[] = (
   [
     ["pause", 2],

@@ -35,7 +35,7 @@ export interface Rounds {
   readonly untilMs: number;
 }
 
-/** A round in which everything is left to chance. */
+/** Returns a round with a random outage and random parts. */
 export function anyChoice(stage: Stage): Choice {
   const { random, outages, unitMs, pace } = stage;
   const [by] = someOf(random, outages, withProbability(random, 80) ? 1 : 0);
@@ -52,7 +52,7 @@ export function anyChoice(stage: Stage): Choice {
   return { by, victim, lengthMs: (hitsAll ? briefMs : neededMs) + waitMs, parts: chosen };
 }
 
-/** The leader goes in each way, and for so long that the check `majority` demands a write without it. */
+/** Cuts off, pauses and kills the leader. Each outage is so long that the check `majority` demands a write during it. */
 export function failovers({ outages, unitMs }: Stage): Choice[] {
   const ways = (["isolate", "pause", "kill"] as const).filter((by) => outages.includes(by));
   const reads = ["steadyLoad", "readsAtReturn", "readsAfterNews"] as const;
@@ -64,7 +64,7 @@ export function failovers({ outages, unitMs }: Stage): Choice[] {
   }));
 }
 
-/** About so many nodes start again in a run of `restarts`, which is most of its cost. */
+/** A run of `restarts` starts about this many nodes again. These starts are most of its cost. */
 const restartsMax = 10;
 
 /**

@@ -7,6 +7,7 @@ import { linkOf, memberNames } from "../../generate/generate-plan.ts";
 import type { GuidedScenario } from "../../generate/recipe.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { WorldProfile } from "../../plan/profile.ts";
+import { openingMs } from "../../plan/rounds.ts";
 import type { Scenario, Variant, Workload } from "../../plan/scenario.ts";
 import { oneOf, withProbability } from "../../random-values.ts";
 import { largeBytesMax } from "../../workload/large-values.ts";
@@ -41,8 +42,6 @@ const kinds = {
 } as const;
 
 const electionTicks = 10;
-/** The time for the writes before the first round. A store that is slow to recover may acknowledge nothing else for long. */
-const openingMs = 100;
 
 /** No node gets these settings. Fault classes take their times from the election timeout. */
 const configOf = (store: StoreFacts) => ({ tickMs: Math.ceil(failoverMsOf(store) / electionTicks), electionTicks });
@@ -77,7 +76,7 @@ function outlineOf(variant: Random, { varied = {} }: StoreFacts) {
 function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, repertoire: Repertoire): Variant {
   const { turn, settings } = outlineOf(random, store);
   const shape = { ...oneOf(random, loadShapes), valueBytes: oneOf(random, [0, 0, 1_000]) };
-  // A restart cures what is wrong in a process, and costs time. So many runs have other outages only.
+  // A restart cures what is wrong in a process, and costs time. Therefore almost half of the runs have no crash as an outage.
   const gentle = repertoire.outages.filter((by) => !isCrash(by));
   const isGentle = turn === kinds.mixed && gentle.includes("isolate") && withProbability(random, 45);
   const stage: Stage = {
@@ -125,6 +124,7 @@ const workloadOf =
   (volleys: readonly Volley[], shape: LoadShape, store: StoreFacts): Workload =>
   (context) => {
     const { safetyMs } = context;
+    // A store that is slow to recover may acknowledge no other write until the healing.
     const opening = { fromMs: 0, calls: 5, sources: [writes(8), ...shape.sources] };
     const probes = { fromMs: safetyMs, untilMs: safetyMs + recoveryMsOf(store), calls: 40, sources: [newKeys(1)] };
     const clients = clientsOf([opening, ...volleys, probes, probes], [], shape, context);

@@ -102,7 +102,10 @@ function observedOf(result: unknown): unknown {
   return jsonOf(result);
 }
 
-/** A checkpoint counts even if the nodes agree by the end. A run without final reads may have ended within one. */
+/**
+ * A disagreement at a checkpoint is a violation even if the nodes agree in the end. A run without final reads is exempt,
+ * because it may have ended before the time limit of a checkpoint.
+ */
 function checkConditions({ calls, finalAt }: Calls<ConditionRequest, ConditionAnswer>): Judgement {
   const final = calls.filter(({ call }) => call >= finalAt);
   const atEnd = compareAnswers(final);

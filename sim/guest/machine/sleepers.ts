@@ -1,9 +1,9 @@
 /*
  * Chooses a few of the goroutines or threads that wait for work, and lets each sleep once. An event loop then finds
- * several of its events ready, and may take them in an order that a calm node never sees.
+ * several of its events ready, and may take them in an order that a node without faults never sees.
  *
  * A native thread shows by its system call that it waits. For goroutines, their stacks at the beginning name the functions
- * that wait. The choice is made as the loops come round, because most places of a large server never get any work.
+ * that wait. A place is chosen only when it gets work, because most places of a large server never get any work.
  */
 import type { Random } from "../../../core/index.ts";
 import type { Frame, Goroutine } from "../../../scenarios/log/go-stacks.ts";

@@ -1,6 +1,6 @@
 /*
  * Random numbers for delays and for switches between threads. With one sequence for a whole run, a call that shrinking
- * removes would shift all later numbers, and the rest of the run would differ. So the sequence begins anew at fixed times.
+ * removes would shift all later numbers, and the rest of the run would differ. So a new sequence starts at fixed times.
  */
 import type { Random } from "../../../core/index.ts";
 import { type MachineVersion, newestMachine } from "../../../scenarios/plan/machine-version.ts";

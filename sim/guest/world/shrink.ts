@@ -201,7 +201,7 @@ class GuestShrinking {
     yield* this.#smallest.offer(...plans);
   }
 
-  /** A single round is cheap, and has another schedule anyway. So it gets several. Harm can show long after its round. */
+  /** Tries single rounds, each with several schedules. Earlier rounds are included, because harm can show much later. */
   *#isolateRound(): Attempts<Plan> {
     const [{ plan }, failure] = [this.#smallest, this.#failure()];
     const made = asMade(plan, failure.history);
@@ -346,7 +346,7 @@ class GuestShrinking {
       withAlikeClientsMerged(plan, []),
       withAlikeClientsMerged(plan, this.#failure().history),
     );
-    // A round has a client for each few calls, so the clients of a store soon are a third of its parts.
+    // Each client of a round has only a few calls, so clients can be a third of the parts of a plan.
     if (plan.store !== undefined && this.#smallest.plan.clients.length <= fewClients)
       yield* mergeClients(this.#smallest);
   }

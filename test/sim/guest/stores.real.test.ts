@@ -108,7 +108,7 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     const replay = (...flags: string[]) => faultline(["replay", path, "--until-ms", "50", ...flags]);
     writeFileSync(path, JSON.stringify({ ...plan, faults: [] }));
     expect(await replay("--build", "recorded", "--files", files)).toMatchObject({ code: 0 });
-    expect(readFileSync(join(files, "n1/data/log"), "utf8")).toMatch(/^k0\d v\d/m);
+    expect(readFileSync(join(files, "n1/data/log"), "utf8")).toContain("k00 v2 ");
     expect((await replay("--files", files)).stderr).toContain("give a new one, or move it aside");
     const builds = plan.builds?.map((build) => ({ ...build, hash: "0123456789abcdef" }));
     writeFileSync(path, JSON.stringify({ ...plan, builds }));

@@ -5,10 +5,12 @@
  *
  *   node server.js KIND MEMBER…
  */
+
 import { read, writevSync } from "node:fs";
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
 import { DiskUses } from "../../../../scenarios/disk/disk-use.ts";
-import { describeLoss, type LossKind } from "../../../../scenarios/disk/power-loss.ts";
+import { describeLoss } from "../../../../scenarios/disk/power-loss.ts";
+import type { LossKind } from "../../../../scenarios/plan/hazards.ts";
 import { seededRandom } from "../../../member/random.ts";
 import { FileSystem } from "./file-system.ts";
 import { decodeRequest, requestBytesMax } from "./protocol.ts";

@@ -19,7 +19,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { shellWord } from "../../../../core/text.ts";
 import { sdkVariablesOf } from "../../../../scenarios/drive/sdk-output.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
-import { stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
+import { stopFaultsPath, stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
 import { stackVariables } from "../../../../scenarios/log/runtimes/table.ts";
 import type { Command } from "../../../cluster/link/links.ts";
 import type { MemberProcesses } from "../../members/member-processes.ts";
@@ -36,7 +36,6 @@ export const controlPath = "/.faultline";
 export const ownDirectories = ["/data", "/notes"];
 /** Each machine has its own. No fault reaches them. */
 const scratchDirectories = ["/tmp", "/var/tmp", "/run", "/dev/shm"];
-const stopFaultsPath = "/opt/antithesis/stop-faults";
 
 const line = (...words: readonly string[]): string => words.map(shellWord).join(" ");
 
@@ -119,7 +118,7 @@ function mirrorRoot(root: string): string[] {
   return paths.filter((path) => lstatSync(path).isDirectory());
 }
 
-/** The entries of the real /tmp and its like that contain the folder or its programs. */
+/** The entries of the real /tmp and the other scratch directories that contain the folder or its programs. */
 function hiddenProjectsOf(folder: TestFolder): string[] {
   const entries = [folder.path, ...searchPathOf(folder)]
     .filter(existsSync)

@@ -36,8 +36,10 @@ export interface FolderParts {
   readonly onPoint: (point: Point) => void;
 }
 
-/** How a user does without the drill's file system. */
-export const withoutDiskFaults = "set except=powerLoss+failedWrite+failedSync+fullDisk";
+/** The faults that need the drill's file system. */
+export const diskFaults = ["powerLoss", "failedWrite", "failedSync", "fullDisk"];
+/** The remedy that switches this file system off. */
+export const withoutDiskFaults = `set except=${diskFaults.join("+")}`;
 
 const pollMs = 10;
 const fileCalls = ["write", "resize", "sync", "directorySync", "create", "rename", "remove"] as const;

@@ -7,7 +7,7 @@ import { assert } from "../../../../core/index.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
 import type { Point } from "../../../../scenarios/folder/run/port.ts";
-import { commandsIn, folderScenario, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
+import { commandsIn, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
 import { roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import { OptionError } from "../../../cluster/cluster-error.ts";
@@ -23,10 +23,9 @@ import { type LocalSetup, openMembers } from "../local.ts";
 import { localAbilities } from "../local-abilities.ts";
 import type { OpenTarget, Problem, Target } from "../target.ts";
 import { isBelow, ownDirectories } from "./boot.ts";
-import { FolderCluster, type FolderParts, withoutDiskFaults } from "./folder-cluster.ts";
+import { diskFaults, FolderCluster, type FolderParts, withoutDiskFaults } from "./folder-cluster.ts";
 import { surveyFolder } from "./survey.ts";
 
-const diskFaults = ["powerLoss", "failedWrite", "failedSync", "fullDisk"];
 const diskAbilities: readonly Ability[] = ["powerLoss", "fullDisk", "failingSync", "fileCalls"];
 
 /** @throws OptionError */
@@ -44,7 +43,7 @@ export function folderTarget(folder: TestFolder, fileSystem: Plan["fileSystem"])
     startsMembers: true,
     facilities: [],
     prefersNamespaces: true,
-    searchScenario: { ...roundsScenarioOf(folder), name: folderScenario },
+    searchScenario: roundsScenarioOf(folder),
     possibleAbilities: possibleAbilitiesOf(folder),
     programFiles: () => folder.commands.map((command) => `${path}/${command}`),
     abilities: (network) => abilitiesOf(folder, network),

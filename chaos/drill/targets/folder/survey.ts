@@ -13,6 +13,7 @@ import { roundsPlanOf } from "../../../../scenarios/folder/search/rounds.ts";
 import { destructions } from "../../../../scenarios/plan/folder-plan.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
 import type { WorldProfile } from "../../../../scenarios/plan/profile.ts";
+import { shuffled } from "../../../../scenarios/random-values.ts";
 import type { RunResult } from "../../../../scenarios/run.ts";
 import { ClusterError, OptionError } from "../../../cluster/cluster-error.ts";
 import { seededRandom } from "../../../member/random.ts";
@@ -31,26 +32,22 @@ export async function surveyFolder(
   world: WorldProfile,
 ): Promise<Planner | undefined> {
   const hasServices = folder.services.length > 0;
-  const plans: Plan[][] = [];
+  const plans: Plan[] = [];
   for (const baseline of baselinesOf(folder, 0)) {
     const run = await drill(baseline);
     if (!testedTooLittle(run)) return undefined;
     if (hasServices) continue;
-    plans.push(run.points.length > 0 ? plansAtPoints(baseline, run.points, folder) : timedKills(run, folder));
+    plans.push(...(run.points.length > 0 ? plansAtPoints(baseline, run.points, folder) : timedKills(run, folder)));
     if (!(await canFail(baseline, drill))) return undefined;
   }
   if (hasServices) return (seed) => roundsPlanOf(folder, { seed, random: seededRandom(String(seed)), world });
-  const random = seededRandom("order");
-  const order = plans
-    .flat()
-    .map((plan) => ({ plan, rank: random.nextUint32() }))
-    .sort((a, b) => a.rank - b.rank);
+  const order = shuffled(seededRandom("order"), plans);
   if (order.length === 0) throw new OptionError(`${folder.target}: except names each possible fault; remove one`);
   const reason = `a run has only one of ${order.length} planned faults; --seeds ${order.length} makes all of them`;
   return (seed) => {
     const chosen = order[seed % order.length];
     assert(chosen !== undefined, "a seed is a whole number", seed);
-    return { ...chosen.plan, seed, leftOut: [{ kind: "fault", name: "at other points", reason }] };
+    return { ...chosen, seed, leftOut: [{ kind: "fault", name: "at other points", reason }] };
   };
 }
 

@@ -1,16 +1,14 @@
 /*
- * The surroundings in which the commands and the services of a folder start.
+ * The variables and the directory with which the commands and the services of a folder start.
  */
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
+import { stopFaultsPath } from "../../../../scenarios/folder/run/folder-run.ts";
 import type { NativeCommand } from "../../native/command.ts";
 import { Project } from "../../native/files/project.ts";
 import { homePath } from "../../native/kernel/system-files.ts";
-
-/** The value of `$ANTITHESIS_STOP_FAULTS`. */
-export const stopFaultsPath = "/opt/antithesis/stop-faults";
 
 /** A command without its words. */
 export type Shell = Omit<NativeCommand, "words">;

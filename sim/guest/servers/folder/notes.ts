@@ -3,13 +3,12 @@
  */
 
 import { CallFaults } from "../../../../scenarios/disk/call-faults.ts";
-import { stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
+import { stopFaultsPath, stopFaultsScript } from "../../../../scenarios/folder/run/folder-run.ts";
 import { Clock } from "../../machine/clock.ts";
 import { Disk } from "../../machine/disk.ts";
 import { DiskEntry, Volume } from "../../native/files/disk-files.ts";
 import type { FileSystem } from "../../native/files/file-system.ts";
 import type { Stage } from "../../world/stage.ts";
-import { stopFaultsPath } from "./commands.ts";
 
 const device = 9;
 

@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 
 import type { TestFolder } from "../../../../scenarios/folder/folder.ts";
-import { commandsIn, folderScenario, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
+import { commandsIn, misfitOf } from "../../../../scenarios/folder/search/plans.ts";
 import type { MachineState } from "../../../../scenarios/folder/search/points.ts";
 import { roundsPlanOf, roundsScenarioOf } from "../../../../scenarios/folder/search/rounds.ts";
 import { newestMachine } from "../../../../scenarios/plan/machine-version.ts";
@@ -52,7 +52,7 @@ export function keptFolder(planned: PlannedFolder): KeptFolder {
 export function folderSubject(planned: PlannedFolder, fileSystem: Plan["fileSystem"]): GuestSubject {
   const folder = keptFolder(planned);
   const profile = profileWith();
-  const searched = { ...roundsScenarioOf(folder), name: folderScenario };
+  const searched = roundsScenarioOf(folder);
   const adopt = (plan: Plan): Plan => {
     const misfit = misfitOf(plan, folder);
     if (misfit !== undefined)

@@ -23,7 +23,7 @@ import { keptScript } from "./store-script.ts";
 const usualProfile = profileWith("diskDamage", "operations");
 const randomOf = (name: string) => new SimRandom(hashName(name));
 
-/** A costly start must pay for more rounds. Overlapping calls lie mostly in the first round, so they need short runs. */
+/** A cluster whose start is costly gets more rounds. Overlapping calls lie mostly in the first round, so they need short runs. */
 function profileOf({ native }: PlannedStore, facts: StoreFacts): WorldProfile {
   const rounds = contendedOf(facts).length > 0 ? 2 : native?.isCostly ? 9 : usualProfile.pace.rounds;
   return { ...usualProfile, pace: { ...usualProfile.pace, rounds } };
