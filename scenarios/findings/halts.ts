@@ -108,20 +108,26 @@ function errorsSinceWrites(history: readonly HistoryEvent[], { logged = [] }: Vi
 
 /**
  * Leaves out the errors that have ended with an outage, a fault of the network or an operation. A correct server logs
- * those too. An error of a disk stays, because many servers give up after the first one.
+ * those too. An error of a disk stays, because many servers give up after the first one. So does an error of a node that
+ * has just restarted, because it may concern the files of that node.
  */
 function withoutReactions(errors: readonly LoggedError[], history: readonly HistoryEvent[]): LoggedError[] {
   const operations = history.filter((it) => it.type === "fault").filter(({ fault }) => fault === "operation");
-  const spans = [
-    ...faultPeriodsOf(history).filter(
-      ({ name, toMs }) => isFaultName(name) && faultTable[name].repair !== "mendDisk" && Number.isFinite(toMs),
-    ),
-    // The history records an operation at its end.
-    ...operations.map(({ atMs }) => ({ fromMs: atMs - reactionMs, toMs: atMs })),
-  ];
-  return errors.filter(
-    (it) => !spans.some(({ fromMs, toMs }) => fromMs <= timeOf(it) && timeOf(it) <= toMs + reactionMs),
+  const periods = faultPeriodsOf(history).flatMap(({ name, fromMs, toMs, members }) => {
+    if (!isFaultName(name) || !Number.isFinite(toMs)) return [];
+    const { repair } = faultTable[name];
+    return repair === "mendDisk" ? [] : { fromMs, toMs, restarted: repair === "restart" ? members : [] };
+  });
+  // The history records an operation at its end.
+  const spans = periods.concat(
+    operations.map(({ atMs }) => ({ fromMs: atMs - reactionMs, toMs: atMs, restarted: [] })),
   );
+  const isReaction = (error: LoggedError): boolean =>
+    spans.some(
+      ({ fromMs, toMs, restarted }) =>
+        !restarted.includes(error.member) && fromMs <= timeOf(error) && timeOf(error) <= toMs + reactionMs,
+    );
+  return errors.filter((error) => !isReaction(error));
 }
 
 /** An audit can fail although clients write after the healing. Their errors then say nothing about the halt. */
