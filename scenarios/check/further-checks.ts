@@ -35,6 +35,10 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     meaning: "With --verify, two runs of a plan agree in every event.",
     addedBy: ["simulator", "server simulator"],
   },
+  commands: {
+    meaning: "Each command of a folder ends with exit code 0, unless a fault excuses it.",
+    addedBy: ["server simulator", "drill"],
+  },
   faults: {
     meaning: "A planned fault had an observed effect, and none was ignored.",
     addedBy: ["simulator", "server simulator", "drill"],
