@@ -1,6 +1,7 @@
 /*
  * The stores of both tables in virtual time, through the same checks, causes, shards and verdicts as a drill.
  */
+
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { generateDrill } from "../../chaos/drill/record/drill-plans.ts";
@@ -17,6 +18,7 @@ import type { Plan } from "../../scenarios/plan/plan.ts";
 import { profiles } from "../../scenarios/plan/profile.ts";
 import { at } from "../../scenarios/plan/timeline.ts";
 import type { RunResult } from "../../scenarios/run.ts";
+import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { fitPlan } from "../../scenarios/server/fit-plan.ts";
 import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { storeFitting } from "../../scenarios/store/store-fitting.ts";
@@ -46,7 +48,9 @@ const alone = (subject: StoreSubject): Promise<RunResult> => drill(subject, gene
 function search(subject: StoreSubject): Promise<RunResult[]> {
   const profile = { ...profiles.real, abilities: new Set(["processes", "powerLoss"] as const) };
   const searched = storeScenario(factsOfSubject(subject));
-  return Promise.all([1, 2].map((seed) => drill(subject, generateDrill(searched, seed, profile))));
+  const randomOf = (seed: number) => seededRandom(String(seed));
+  const plans = new PlanSearch({ scenario: searched, profile, firstSeed: 1, seedStep: 1, randomOf });
+  return Promise.all([plans.next(), plans.next()].map((plan) => drill(subject, plan)));
 }
 
 const campaignOf = (runs: readonly RunResult[], more: Omit<CampaignRuns, "runs"> = {}) =>

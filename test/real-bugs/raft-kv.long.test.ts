@@ -61,8 +61,8 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     // A run that tested too little has a line before that of the command.
     const lastLine = stdout.slice(stdout.trimEnd().lastIndexOf("\n") + 1);
     const untested: readonly Untested[] = JSON.parse(lastLine).command.untested;
-    // Only later runs of a search have an idle period or the final restarts.
-    expect(untested.filter(({ kind, name }) => kind === "check" && !["idle", "restarts"].includes(name))).toEqual([]);
+    // Only later runs of a search have an idle period.
+    expect(untested.filter(({ kind, name }) => kind === "check" && name !== "idle")).toEqual([]);
   });
 
   test("it holds and takes writes while its leader is down, cut off or paused, and after all nodes lose power", async () => {

@@ -108,6 +108,11 @@ describe("the plans of a store", () => {
     ).toEqual([1_024, 500_000]);
   });
 
+  test("compare a value before their first fault if their reads may be stale", () => {
+    const compares = (plan: Plan) => callsOf(plan).some(({ atMs, operation }) => atMs === 0 && operation.op === "txn");
+    expect(simulated.filter((plan) => !compares(plan)).map(({ seed }) => seed)).toEqual([]);
+  });
+
   test("have faults in each run", () => {
     expect(simulated.filter((plan) => faultsOf([plan]).length === 0).map(({ seed }) => seed)).toEqual([]);
   });

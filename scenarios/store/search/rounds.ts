@@ -52,9 +52,9 @@ export function anyChoice(stage: Stage): Choice {
   return { by, victim, lengthMs: (hitsAll ? briefMs : neededMs) + waitMs, parts: chosen };
 }
 
-/** Cuts off, pauses and kills the leader. Each outage is so long that the check `majority` demands a write during it. */
+/** Cuts off, pauses, shuts down and kills the leader. Each outage is so long that `majority` demands a write during it. */
 export function failovers({ outages, unitMs }: Stage): Choice[] {
-  const ways = (["isolate", "pause", "kill"] as const).filter((by) => outages.includes(by));
+  const ways = (["isolate", "pause", "terminate", "kill"] as const).filter((by) => outages.includes(by));
   const reads = ["steadyLoad", "readsAtReturn", "readsAfterNews"] as const;
   return ways.map((by) => ({
     by,

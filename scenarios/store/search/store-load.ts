@@ -67,6 +67,20 @@ export const passingKeys = (weight: number): OperationSource => ({
   },
 });
 
+/** Writes a new key, and then replaces its value again and again. No other client can make these comparisons fail. */
+export const ownUpdates = (weight: number): OperationSource => ({
+  name: "ownUpdates",
+  weight,
+  begin() {
+    let key: string | undefined;
+    return (call) => {
+      if (key !== undefined) return compareAndSet(key, "last-seen", uniqueValue(call));
+      key = `w${call.callId}`;
+      return { op: "put", key, value: uniqueValue(call) };
+    };
+  },
+});
+
 /** Reads a key, and then replaces the value that it has read. */
 const updates = (weight: number): OperationSource => ({
   name: "updates",

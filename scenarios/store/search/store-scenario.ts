@@ -18,7 +18,16 @@ import { contention } from "./contention.ts";
 import { isCrash, type Repertoire, repertoireOf } from "./repertoire.ts";
 import { anyChoice, failovers, inRounds, restarts } from "./rounds.ts";
 import { type Stage, several } from "./scene.ts";
-import { callsPerSecond, deletes, type LoadShape, loadShapes, newKeys, storeLoad, writes } from "./store-load.ts";
+import {
+  callsPerSecond,
+  deletes,
+  type LoadShape,
+  loadShapes,
+  newKeys,
+  ownUpdates,
+  storeLoad,
+  writes,
+} from "./store-load.ts";
 import { clientsOf, type Volley } from "./volleys.ts";
 
 /** What lists and commands know of the scenario without a store file. */
@@ -105,17 +114,24 @@ function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, rep
     faults,
     workload: workloadOf(volleys, shape, store),
     features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(({ parts }) => parts.map((name) => `part/${name}`)))],
-    audits: auditsOf(random.fork("audits"), profile, store).filter((name) => !excepts(store, name)),
+    audits: auditsOf(random.fork("audits"), profile, store, turn === kinds.failovers).filter(
+      (name) => !excepts(store, name),
+    ),
     durationMs: { sim: untilMs, real: untilMs },
   };
 }
 
 /** Restarts and idle time cost as much as some rounds, so few runs have them. Only the simulator has "idle". */
-const auditsOf = (random: Random, { pace }: WorldProfile, store: StoreFacts): NonNullable<Plan["audits"]> => [
+const auditsOf = (
+  random: Random,
+  { pace }: WorldProfile,
+  store: StoreFacts,
+  hasRestarts: boolean,
+): NonNullable<Plan["audits"]> => [
   "checkpoints",
   "majority",
   ...(store.promises.includes("linearizable-writes") ? (["agreement"] as const) : []),
-  ...(withProbability(random, 10) ? (["restarts"] as const) : []),
+  ...(withProbability(random, 10) || hasRestarts ? (["restarts"] as const) : []),
   ...(withProbability(random, 25) && !pace.awaitsRestarts ? (["idle"] as const) : []),
 ];
 
@@ -127,6 +143,9 @@ const workloadOf =
     // A store that is slow to recover may acknowledge no other write until the healing.
     const opening = { fromMs: 0, calls: 5, sources: [writes(8), ...shape.sources] };
     const probes = { fromMs: safetyMs, untilMs: safetyMs + recoveryMsOf(store), calls: 40, sources: [newKeys(1)] };
-    const clients = clientsOf([opening, ...volleys, probes, probes], [], shape, context);
+    // If reads may be stale, only a comparison shows the order of writes, and few of those in a round succeed.
+    const needsOrder = store.has.includes("compareAndSet") && !store.promises.includes("linearizable-reads");
+    const ordered = needsOrder ? [{ fromMs: 0, calls: 4, sources: [ownUpdates(1)] }] : [];
+    const clients = clientsOf([opening, ...volleys, probes, probes, ...ordered], [], shape, context);
     return { clients: [...clients, ...contention(store)(clients, context, shape)], watches: [] };
   };
