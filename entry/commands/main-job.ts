@@ -48,7 +48,7 @@ export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline all")
     .description(
       "Simulates every scenario, then runs three drills on real processes: a killed leader, a leader that is " +
-        "cut off, and a member that starts from an old copy of its disk. Writes one report.",
+        "partitioned, and a member that starts from an old copy of its disk. Writes one report.",
     )
     .addOption(
       flag("--seeds", "they are simulated, spread over the scenarios").default(seedsDefault, rangeText(seedsDefault)),

@@ -40,7 +40,7 @@ Example:
 /** @param argv after the command @returns the exit code of the process */
 export function runMerge(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline merge")
-    .description("Merges the results of all shards of a campaign into one report and one exit code.")
+    .description("Merges the results of all shards of a command into one report and one exit code.")
     .argument("<PATH...>", "result files of faultline sim or drill with --shard, or directories that contain them")
     .addOption(flag("--out", "it gets overview.html and junit.xml").default("reports/out/merged"))
     .addOption(flag("--known", "give the directory that the shards used"))

@@ -54,8 +54,8 @@ const rows = {
     meaning: "search for failures in this many runs, starting at --seed; the runs are the same on every machine",
     parse: wholeNumber({ min: 1, max: 1_000_000_000 }),
   },
-  "--keep-going": { meaning: "go on after a failure, and explain one run for each failure signature" },
-  "--no-keep-going": { meaning: "end at the first failure that is not excused" },
+  "--keep-going": { meaning: "continue after a failure, and explain one run for each failure signature" },
+  "--no-keep-going": { meaning: "end at the first failure that is not accepted" },
   "--from": {
     value: "file",
     meaning: "run the scenario that this .ts or .js file exports; may be repeated",
@@ -74,7 +74,7 @@ const rows = {
   "--accepted": {
     value: "dir",
     meaning:
-      "like --excuse, but the directory is only read, so in CI a new failure signature fails every attempt until you accept it",
+      "directory of failure signatures that do not fail the command; it is only read, so a new signature fails every attempt until you accept it",
     conflicts: "excuse",
   },
   "--shrink-s": {
@@ -156,7 +156,7 @@ const targetForms = [
   {
     name: "binary",
     pattern: /^etcd$/,
-    help: "etcd (the binary in FAULTLINE_ETCD or PATH)",
+    help: "etcd (the binary in FAULTLINE_ETCD, else /usr/bin/etcd, else the one in PATH)",
     elsewhere: "An installed etcd runs in faultline sim and drill",
   },
   {

@@ -68,7 +68,7 @@ const definitions: { readonly [Name in CheckName]: CheckDefinition } = {
     run: checkLocks,
   },
   rights: {
-    meaning: "Members accept and refuse calls according to the rights of the user, and no token outlives its password.",
+    meaning: "Members accept and refuse calls according to the user's permissions, and no token outlives its password.",
     run: checkRights,
   },
   retention: {

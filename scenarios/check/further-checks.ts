@@ -50,7 +50,7 @@ export const furtherChecks: { readonly [name: string]: FurtherCheck } = {
     addedBy: ["simulator", "server simulator", "drill"],
   },
   evidence: {
-    meaning: "At least one check had something to judge, and no required check, test or file was left out.",
+    meaning: "The run could have broken at least one check, and no required check, test or file was left out.",
     addedBy: ["simulator", "server simulator", "drill", "program", "check"],
   },
   "run-complete": {

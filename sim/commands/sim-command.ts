@@ -44,7 +44,7 @@ export function run(argv: readonly string[]): Promise<number> {
     .addOption(
       new Option(
         "--scope <scope>",
-        `simulate only Raft, only the store, or only the calls of the API (server), ${smallSeedsDefault} seeds unless you give others; or only whole clusters (default without a scenario: all four)`,
+        `simulate one part of Faultline's core: Raft, the store without Raft, the server's API, or whole clusters; the first three run ${smallSeedsDefault} seeds by default (default without a scenario: all four)`,
       )
         .choices(scopeNames)
         .hideHelp(),

@@ -197,7 +197,7 @@ export function runCommand(): Command {
     .addOption(
       flag(
         "--jobs",
-        "(default: with --checks or --free-ports one for each core, unless runs would share a port or file)",
+        "(default: with --checks or --free-ports one for each core, up to 8, unless runs would share a port or file)",
       ),
     )
     .addOption(flag("--out").default(defaultOut))

@@ -72,7 +72,7 @@ export function run(argv: readonly string[], compileEtcd: CompileEtcd): Promise<
       60,
     )
     .addOption(new Option("--continue <dir>", "repeat the step, and continue").conflicts([...ofStart, "stop"]))
-    .option("--skip", "with --continue: pass over the step")
+    .option("--skip", "with --continue: skip the step")
     .addOption(new Option("--stop <dir>", "end the members and delete their files").conflicts(ofStart))
     .addOption(new Option("--background").hideHelp())
     .addHelpText("after", examples);

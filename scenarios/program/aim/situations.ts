@@ -32,7 +32,8 @@ const writeCalls = ["txn", "put", "deleteRange"] as const;
 /** In the order of their runs: rare targets come first, and variants last. */
 export const situations = {
   "waiter-cut-off": {
-    meaning: "an instance that waits for a lock or an election is cut off until its lease has expired",
+    meaning:
+      "an instance that waits for a lock or an election is partitioned from all members until its lease has expired",
     kinds: ["partitions"],
     lack: "no instance waits in the queue of a lock or an election",
     findOpening(scene) {
@@ -41,7 +42,7 @@ export const situations = {
     },
   },
   "holder-cut-off": {
-    meaning: "the holder of a lock or a leased key is cut off until its lease has expired",
+    meaning: "the holder of a lock or a leased key is partitioned from all members until its lease has expired",
     kinds: ["partitions"],
     lack: "no instance holds a leased key",
     findOpening(scene) {
@@ -86,7 +87,8 @@ export const situations = {
     },
   },
   "cut-off-with-member": {
-    meaning: "an instance and its member are cut off from the other members, until its lease has expired if it has one",
+    meaning:
+      "an instance and its member are partitioned from the other members, until its lease has expired if it has one",
     kinds: ["partitions"],
     lack: "the cluster has fewer than three members",
     isVariant: true,

@@ -19,12 +19,12 @@ import { generateMomentFaults, type MomentAction } from "./moment-faults.ts";
 export const basicFaultKinds = ["partitions", "crashes", "pauses", "lostReplies", "compactions"] as const;
 /** All kinds, the basic ones first. */
 export const faultKindMeanings = {
-  partitions: "Members are cut off from each other, or a client from all members.",
+  partitions: "Members are partitioned from each other, or a client from all members.",
   crashes: "One member or all crash or lose power, and restart.",
   pauses: "A member stops running for a while.",
   lostReplies: "Calls take effect, but their replies are lost.",
   compactions: "An operator compacts again and again.",
-  criticalMoments: "A client is disconnected or cut off just before or after a request, a reply or an event.",
+  criticalMoments: "A client is disconnected or partitioned just before or after a request, a reply or an event.",
   processCrashes: "A process of the program is killed and restarted.",
   processPauses: "A process of the program is paused for a while.",
   clockJumps:
