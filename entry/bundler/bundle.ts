@@ -6,7 +6,6 @@
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
-import { brotliCompressSync, constants } from "node:zlib";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import {
   bundledModules,
@@ -24,30 +23,13 @@ import { scriptFiles } from "../../reports/page/scripts.ts";
 import { bundleForBrowser, packScript } from "../../sim/browser-bundle.ts";
 import { recordingPlugin } from "../../sim/campaign/search/recording-plugin.ts";
 import { copyDeclarations } from "./bundle-types.ts";
+import { compressed, compressModule } from "./compression.ts";
+import { packedFile, packedPackages, writePackages } from "./packed-packages.ts";
 
 const dist = dirname(bundlesFolder);
 
 /** The packages inside the library's bundles. The fake timers must see the global object of the test, which Jest replaces. */
 const libraryPackages = /^(?:@bufbuild\/protobuf|@sinonjs\/fake-timers|seedrandom)(?:\/|$)/;
-
-/**
- * Packages that are large when installed, and of which little code runs. A bundle that does not contain one loads it from
- * a file of its own in `packages`, so none of them is a dependency of the package.
- */
-const packedPackages = [
-  "@grpc/grpc-js",
-  "@sinonjs/fake-timers",
-  "commander",
-  "jose",
-  "pino",
-  "prom-client",
-  "seedrandom",
-  "selfsigned",
-  "ws",
-  "yaml",
-  "zx/core",
-];
-const packedFile = (name: string): string => `./packages/${name.replace("@", "").replace("/", "-")}.cjs`;
 
 /** The modules that the library's users import. */
 const entryPoints = ["index", "sim", "check"];
@@ -81,7 +63,8 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
   setup({ onLoad, onResolve }) {
     onResolve({ filter: /^[^./]/ }, ({ path, importer, kind }) => {
       if (!isOurs(importer) || packages.test(path) || kind === "entry-point") return undefined;
-      return packedPackages.includes(path) ? { path, namespace: "packed" } : { external: true };
+      if (!packedPackages.includes(path)) return { external: true };
+      return kind === "require-call" ? { path: packedFile(path), external: true } : { path, namespace: "packed" };
     });
     // The names are listed, because a dynamic import of CommonJS code would have only a default export.
     onLoad({ filter: /^/, namespace: "packed" }, async ({ path }) => {
@@ -99,6 +82,7 @@ const projectRules = (packages: RegExp, folder: string): Plugin => ({
       const contents = readFileSync(path, "utf8")
         // esbuild finds the packages that are loaded on demand only in this form.
         .replaceAll('createRequire(import.meta.url)("', 'require("')
+        .replaceAll(/readFileSync\(createRequire\(import\.meta\.url\)\.resolve\(("[^"]+\.wasm")\)\)/g, "require($1)")
         .replaceAll("import.meta.url", `process.getBuiltinModule("node:url").pathToFileURL(${atRunTime(path)}).href`)
         .replaceAll("import.meta.dirname", atRunTime(dirname(path)));
       return { contents };
@@ -142,23 +126,6 @@ async function writeCommonJsLibrary(): Promise<void> {
   compressModule(outfile);
 }
 
-/** Higher qualities save little and make the build slow. */
-const compressed = (file: string): Buffer =>
-  brotliCompressSync(readFileSync(file), { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } });
-
-/** Jest's modules have no `_compile`. An indirect `eval` runs the code with the global object of the test. */
-const loaderOfCompressed = `const bytes = require("node:fs").readFileSync(__filename + ".br");
-const source = require("node:zlib").brotliDecompressSync(bytes, { chunkSize: 4 << 20 }).toString();
-if (module._compile) module._compile(source, __filename);
-else (0, eval)("(function (module, exports, require, __dirname, __filename) {" + source + "\\n})\\n//# sourceURL=" + encodeURI(__filename))(module, exports, require, __dirname, __filename);
-`;
-
-/** Replaces a CommonJS module by one that loads its compressed form, which needs a quarter of the disk. */
-function compressModule(file: string): void {
-  writeFileSync(`${file}.br`, compressed(file));
-  writeFileSync(file, loaderOfCompressed);
-}
-
 function writeForwarders(): void {
   mkdirSync(forwardersFolder);
   for (const name of entryPoints) {
@@ -180,19 +147,7 @@ async function writeBundle(name: string, module: string): Promise<readonly strin
     ],
   });
   writeBytecode(name);
-  writeFileSync(compressedPath(name), compressed(bundlePath(name)));
-  return Object.keys(metafile.inputs);
-}
-
-/** @returns the files in the bundle */
-async function writePackage(name: string): Promise<readonly string[]> {
-  const { metafile } = await build({
-    ...commonOptions,
-    stdin: { contents: `module.exports = require(${JSON.stringify(name)});`, resolveDir: dist },
-    outfile: join(bundlesFolder, packedFile(name)),
-    external: bundleForm.external,
-  });
-  compressModule(join(bundlesFolder, packedFile(name)));
+  writeFileSync(compressedPath(name), compressed(readFileSync(bundlePath(name))));
   return Object.keys(metafile.inputs);
 }
 
@@ -214,7 +169,7 @@ async function writePageScripts(): Promise<void> {
     const { script, files } = await bundleForBrowser(join(dist, module));
     return `/*\n${licencesOf(files)}\n*/\n${script}`;
   };
-  writeFileSync(join(bundlesFolder, scriptFiles.page), await scriptOf("reports/page/browser/main.js"));
+  writeFileSync(join(bundlesFolder, scriptFiles.page), compressed(await scriptOf("reports/page/browser/main.js")));
   writeFileSync(join(bundlesFolder, scriptFiles.simulator), packScript(await scriptOf("sim/browser-worker.js")));
 }
 
@@ -226,7 +181,7 @@ if (!Object.keys(bundledModules).every(isCurrent)) {
   await writeCommonJsLibrary();
   writeForwarders();
   const files = await Promise.all(Object.entries(bundledModules).map(([name, module]) => writeBundle(name, module)));
-  const packages = await Promise.all(packedPackages.map(writePackage));
+  const packages = await writePackages(commonOptions);
   copyDeclarations(entryPoints, { from: dist, to: join(bundlesFolder, "types") });
-  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat(), ...packages.flat()]));
+  writeFileSync(join(bundlesFolder, "LICENSES.txt"), licencesOf([...library, ...files.flat(), ...packages]));
 }

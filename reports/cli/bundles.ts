@@ -16,7 +16,6 @@ export const bundledModules = {
   etcdutl: "chaos/ctl/etcdutl.js",
   real: "entry/commands/real-commands.js",
   sim: "sim/commands/index.js",
-  simWorker: "sim/campaign/worker.js",
   reports: "reports/commands.js",
 } as const;
 export type BundleName = keyof typeof bundledModules;

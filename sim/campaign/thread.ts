@@ -3,6 +3,8 @@
  */
 import { loadBundled } from "../../reports/cli/bundles.ts";
 
-export const { runBatch, runTrace } = await loadBundled("simWorker", () => import("./worker.ts"));
+const { loadWorker } = await loadBundled("sim", async () => ({ loadWorker: () => import("./worker.ts") }));
+
+export const { runBatch, runTrace } = await loadWorker();
 
 export default runBatch;

@@ -12,6 +12,9 @@ export const shrink = async (argv: readonly string[]): Promise<number> =>
   (await import("./shrink-command.ts")).run(argv);
 export const list = async (argv: readonly string[]): Promise<number> => (await import("./list-command.ts")).run(argv);
 
+/** The threads of a campaign take their code from this bundle too. */
+export const loadWorker = () => import("../campaign/worker.ts");
+
 export async function bugs(argv: readonly string[]): Promise<number> {
   const command = plantedModule<{ run: typeof sim }>("bugs-command");
   if (command !== undefined) return command.run(argv);

@@ -2,14 +2,25 @@
  * The package ships bundles instead of its modules. These tests copy the files that it ships beside its dependencies
  * alone, and run them there. install.long.test.ts does the same with a real install.
  */
-import { execFile } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { execFile, execFileSync } from "node:child_process";
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
 import { bundledModules } from "../../reports/cli/bundles.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
+import { whyNotNative } from "../sim/native/native.ts";
 import { root } from "../tidy/sources.ts";
 
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
@@ -64,6 +75,18 @@ test("the library starts a cluster with TLS and proxies, and a member in its own
     console.log("started");`;
   writeFileSync(join(project, "start.mjs"), script);
   expect((await node("start.mjs")).stdout).toBe("started\n");
+});
+
+test("the simulator decodes machine code and demangles symbols without the packages for that", async ({ skip }) => {
+  const reason = whyNotNative();
+  skip(reason !== undefined, reason);
+  const folder = temporaryFolder({ eventually_nothing: "#!/bin/sh\n" });
+  chmodSync(join(folder, "eventually_nothing"), 0o755);
+  execFileSync("gcc", ["-o", join(folder, "singleton_driver_put"), join(import.meta.dirname, "crash.c")]);
+  await expect(program("faultline", "sim", "--target", folder, "--jobs", "1", "--drills", "0")).rejects.toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining("SIGSEGV at Store::put(unsigned int)"),
+  });
 });
 
 test("the shipped types import only dependencies", () => {

@@ -1,0 +1,11 @@
+// Needs the decoder of instructions for rdrand, and then crashes in a function that has a symbol of C++.
+unsigned *nowhere;
+
+void put(unsigned value) __asm__("_ZN5Store3putEj");
+void put(unsigned value) { *nowhere = value; }
+
+int main(void) {
+  unsigned value;
+  __asm__ volatile("rdrand %0" : "=r"(value));
+  put(value);
+}
