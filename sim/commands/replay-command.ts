@@ -156,7 +156,8 @@ async function replay(path: string, flags: Flags): Promise<number> {
 
 function requireGoroutines(plan: AnyPlan, member: string, untilMs: number | undefined): void {
   const names = isGuestPlan(plan) ? plan.members.map(({ name }) => name) : [];
-  if (names.length === 0) throw new UsageError("--goroutines needs a Go server: add --target etcd@RELEASE");
+  if (names.length === 0)
+    throw new UsageError("--goroutines needs a Go server: add --target with etcd@RELEASE or the file of a Go store");
   if (!names.includes(member)) throw new UsageError(`--goroutines ${member}: give one of ${names.join(", ")}`);
   if (untilMs === undefined) throw new UsageError("--goroutines needs a time: add --until-ms");
 }

@@ -5,7 +5,7 @@
 import { writeFileSync } from "node:fs";
 import { store } from "faultline";
 import type { Redis } from "ioredis";
-import redis from "./redis.ts";
+import redis, { appendfsync } from "./redis.ts";
 
 export default store<"redis" | "sentinel", Redis>({
   ...redis,
@@ -24,7 +24,7 @@ export default store<"redis" | "sentinel", Redis>({
         [`bind ${host}`, `port ${port}`, "protected-mode no", `dir "${directory}"`, ...lines, ""].join("\n"),
       );
     write("redis.conf", ports.redis, [
-      ...['save ""', "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0"],
+      ...['save ""', "appendonly yes", `appendfsync ${appendfsync}`, "repl-diskless-sync-delay 0"],
       ...[`replica-announce-ip ${host}`, id === 1 ? "" : `replicaof ${master}`],
     ]);
     write("sentinel.conf", ports.sentinel, [

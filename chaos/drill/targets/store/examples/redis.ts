@@ -4,7 +4,7 @@
 import { setting, store } from "faultline";
 import { Redis } from "ioredis";
 
-const appendfsync = setting("appendfsync", ["always", "everysec", "no"]);
+export const appendfsync = setting("appendfsync", ["always", "everysec", "no"]);
 
 /** Redis runs a script atomically. A missing key is `false` there. */
 const compareAndSet = `
