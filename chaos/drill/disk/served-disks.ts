@@ -10,7 +10,6 @@ import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
-import type {} from "../../../scenarios/disk/power-loss.ts";
 import type { FileSystemKind, LossKind } from "../../../scenarios/plan/hazards.ts";
 import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";

@@ -6,6 +6,7 @@
 import { quoteBytes } from "../texts.ts";
 import type { Anomaly, Call, Calls, FinalWrites } from "../workload.ts";
 import type { RegisterAnswer, RegisterRequest } from "./calls.ts";
+import { refusedWriterOf } from "./refusals.ts";
 
 export type RegisterCall = Call<RegisterRequest, RegisterAnswer>;
 export type RegisterHistory = Calls<RegisterRequest, RegisterAnswer>;
@@ -21,7 +22,6 @@ interface Write {
 export class RegisterWrites {
   /** The writes that may have taken effect. */
   readonly #byKey = new Map<string, Write[]>();
-  readonly #refused: { readonly key: string; readonly value: string | undefined }[] = [];
   readonly finalAt: number;
 
   constructor(history: RegisterHistory) {
@@ -33,9 +33,8 @@ export class RegisterWrites {
       const writes = this.#byKey.get(put.key) ?? [];
       this.#byKey.set(put.key, writes);
       const value = put.op === "put" ? put.value : undefined;
-      if (op.outcome === "failed" || (op.answer?.op === "txn" && !op.answer.succeeded))
-        this.#refused.push({ key: put.key, value });
-      else writes.push({ op, value, expected: request.op === "txn" ? request.compares[0]?.operand : undefined });
+      if (op.outcome === "failed" || (op.answer?.op === "txn" && !op.answer.succeeded)) continue;
+      writes.push({ op, value, expected: request.op === "txn" ? request.compares[0]?.operand : undefined });
     }
   }
 
@@ -47,12 +46,6 @@ export class RegisterWrites {
   /** The call that may have stored this value, or the last delete for the absent key. Undefined if there is none. */
   writerOf(key: string, value: string | undefined): RegisterCall | undefined {
     return this.#byKey.get(key)?.findLast((write) => write.value === value)?.op;
-  }
-
-  /** Whether only refused calls have tried to store this value. The absence of a key never proves that. */
-  isRefused(key: string, value: string | undefined): boolean {
-    if (value === undefined || this.writerOf(key, value) !== undefined) return false;
-    return this.#refused.some((it) => it.key === key && it.value === value);
   }
 
   /**
@@ -129,7 +122,9 @@ export function finalValuesOf(history: RegisterHistory): FinalWrites {
       return [];
     }
     // The store may have kept the acknowledged write until a refused one replaced it.
-    const refused = reads.find(({ value }) => writes.isRefused(key, value));
+    const refused = reads.find(
+      ({ value }) => value !== undefined && refusedWriterOf(history.calls, { key, value }) !== undefined,
+    );
     if (refused !== undefined) {
       const text = `the final ${refused.op.text()} shows ${valueText(writes, key, refused.value)}`;
       wrong.push({ rule: "unwritten-value", text, calls: [refused.op.id] });
