@@ -11,7 +11,7 @@ import { assertionsCheck } from "../../scenarios/drive/assertions.ts";
 import { failedFunctionOf } from "../../scenarios/drive/logs/crash-log.ts";
 import { causeTextOf, type Finding, recordableCausesOf } from "../../scenarios/findings/causes.ts";
 import { compactedRead, deniedWrite, type StoreOnset } from "../../scenarios/findings/circumstances.ts";
-import { type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";
+import { asRecorded, type Crash, crashTextOf } from "../../scenarios/findings/crashes.ts";
 import { type Evidence, storeChecks } from "../../scenarios/findings/store-findings.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import { fileNameOf } from "./run-directory.ts";
@@ -92,7 +92,7 @@ function recordedEvidenceOf(check: string, onset: StoreOnset): Evidence[] {
   const { violation, crashes, splitWrite } = onset;
   if (splitWrite !== undefined && crashes.length > 0) return [];
   const crash = crashTextOf(
-    crashes.map((it) => (it.extent === "all members" ? { ...it, extent: "one of several members" } : it)),
+    asRecorded(crashes).map((it) => (it.extent === "all members" ? { ...it, extent: "one of several members" } : it)),
   );
   return [{ check, violation, circumstance: onset.circumstanceWith(splitWrite ?? crash) }];
 }

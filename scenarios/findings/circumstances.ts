@@ -9,7 +9,7 @@ import type { CallEvent, HistoryEvent, Operation, ReturnEvent } from "../history
 import type { Plan } from "../plan/plan.ts";
 import type { StepPlan } from "../plan/step-plan.ts";
 import type { RunResult } from "../run.ts";
-import { asSeparate, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
+import { asRecorded, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 
 export type FailedRun = Pick<RunResult, "history" | "situations"> & {
   /** Absent: no watcher is known to be slow. */
@@ -83,7 +83,7 @@ export class StoreOnset {
 
   /** The mechanism in the records of earlier releases. */
   get formerMechanism(): string | undefined {
-    return this.#mechanismWith(asSeparate(this.crashes));
+    return this.#mechanismWith(asRecorded(this.crashes));
   }
 
   #mechanismWith(crashes: readonly Crash[]): string | undefined {

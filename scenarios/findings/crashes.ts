@@ -2,6 +2,7 @@
  * The crashes of a history, and the words with which a cause names them.
  */
 import type { FaultEvent, HistoryEvent, IncarnationEvent } from "../history/history.ts";
+import { simulatesOwnCore } from "../history/tested.ts";
 
 export interface Crash {
   readonly position: number;
@@ -11,6 +12,8 @@ export interface Crash {
   /** Only together with the other faults of its moment has it hit all members. */
   readonly isJoint?: true;
   readonly powerLoss?: true | undefined;
+  /** The simulator of Faultline's core has made it. */
+  readonly isOfCore?: boolean;
   readonly followsDefragment?: boolean;
   readonly interruptsCompaction?: boolean;
 }
@@ -38,7 +41,8 @@ const isDefragmentEndedBy = (crash: FaultEvent | undefined, { fault, result, atM
   crash !== undefined && fault === "defragment" && result === "done" && atMs - crash.atMs < sameMomentMs;
 
 export function crashesIn(history: readonly HistoryEvent[]): Crash[] {
-  const size = history.find((event) => event.type === "meta")?.members?.length;
+  const meta = history.find((event) => event.type === "meta");
+  const [size, isOfCore] = [meta?.members?.length, meta !== undefined && simulatesOwnCore(meta)];
   const extentOf = (isAll: boolean): Crash["extent"] =>
     size === 1 ? "the only member" : isAll ? "all members" : "one of several members";
   const crashes: Crash[] = [];
@@ -56,7 +60,7 @@ export function crashesIn(history: readonly HistoryEvent[]): Crash[] {
       const { powerLoss, fault, members = [] } = event;
       const extent = extentOf(fault === "killAll" || members.length === size);
       const interruptsCompaction = compaction !== undefined;
-      crashes.push({ position, event, extent, powerLoss, followsDefragment, interruptsCompaction });
+      crashes.push({ position, event, extent, powerLoss, isOfCore, followsDefragment, interruptsCompaction });
       compaction = undefined;
     }
     const last = crashes.at(-1);
@@ -86,6 +90,10 @@ function downTogetherWith(crash: Crash, crashes: readonly Crash[], history: read
   return new Set(crashes.filter(isTogether).flatMap(({ event }) => (event.type === "fault" ? event.members : [])));
 }
 
-/** The crashes as the records of earlier releases name them. Those looked at each fault alone. */
-export const asSeparate = (crashes: readonly Crash[]): Crash[] =>
-  crashes.map((crash) => (crash.isJoint ? { ...crash, extent: "one of several members" } : crash));
+/** The crashes as the records of earlier releases name them. Those take each fault alone, and know no power loss of the core. */
+export const asRecorded = (crashes: readonly Crash[]): Crash[] =>
+  crashes.map((crash) => ({
+    ...crash,
+    ...(crash.isJoint && { extent: "one of several members" }),
+    ...(crash.isOfCore && { powerLoss: undefined }),
+  }));

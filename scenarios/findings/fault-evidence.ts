@@ -8,7 +8,7 @@ import type { HistoryEvent, Operation } from "../history/history.ts";
 import { answerWrote, compareText } from "../history/operations.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
 import { operationsIn } from "./circumstances.ts";
-import { asSeparate, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
+import { asRecorded, type Crash, crashesIn, crashTextOf } from "./crashes.ts";
 import { type FaultPeriod, faultPeriodsOf } from "./fault-periods.ts";
 import { sightingsOf } from "./sightings.ts";
 
@@ -88,7 +88,7 @@ export class FaultEvidence {
     }
     this.isOfRecords = rules !== "present";
     this.#history = history;
-    this.#crashes = this.isOfRecords ? asSeparate(crashesIn(history)) : crashesIn(history);
+    this.#crashes = this.isOfRecords ? asRecorded(crashesIn(history)) : crashesIn(history);
     this.#wipingCrashes = rules === "earlier" ? [] : wipingCrashesOf(history, this.#crashes);
     const periods = faultPeriodsOf(history).filter(
       ({ name }) => isFaultName(name) && !(rules === "present" && slowdowns.includes(name)),

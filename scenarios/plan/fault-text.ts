@@ -14,6 +14,5 @@ export function faultText(event: Omit<FaultEvent, "type" | "atMs" | "result">, p
   const members = names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
   if (!isFaultName(fault)) return `${fault} ${members}`.trim() + (detail && `: ${detail}`);
   const made: RecordedFault = { names, members, are: names.length > 1 ? "are" : "is", detail };
-  // The event knows what was made; a drill makes a power loss as a kill if it cannot lose data.
   return faultTable[fault].phrase({ ...planned, ...event, ...made });
 }

@@ -8,6 +8,7 @@ import { unreachable } from "../../core/index.ts";
 import { type FaultResult, faultEventOf, skipped } from "../../scenarios/drive/fault-effect.ts";
 import { leaderAmong, memberOfTarget, withoutMember } from "../../scenarios/drive/fault-targets.ts";
 import { Interrupts } from "../../scenarios/drive/interrupts.ts";
+import { losesPower } from "../../scenarios/drive/observed-effect.ts";
 import type { Fault, FaultName, FaultTarget } from "../../scenarios/plan/faults.ts";
 import { criticalMoments } from "../../scenarios/plan/moments.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -45,6 +46,9 @@ const made = (hosts: readonly MemberHost[], detail = ""): FaultResult => ({
   members: hosts.map(({ name }) => name),
   detail,
 });
+
+const withPowerLoss = (result: FaultResult, fault: Fault): FaultResult =>
+  losesPower(fault) && result.skipped !== true ? { ...result, powerLoss: true } : result;
 
 /** The faults that this simulator always skips, with the reason. */
 export const unsimulatedFaults = {
@@ -88,7 +92,7 @@ export class Faults {
     const makeAtOnce = (fault: Fault): boolean => {
       if (fault.fault !== "kill") return false;
       host.killWithinStep({ afterOutputs: due.afterOutputs, powerLoss: fault.powerLoss });
-      this.#record("kill", made([host]));
+      this.#record("kill", withPowerLoss(made([host]), fault));
       return true;
     };
     this.#interrupts.begin(due.interrupt, { member: host.name, makeAtOnce });
@@ -98,7 +102,7 @@ export class Faults {
   make(fault: Fault, salt = this.#salt + 1): void {
     this.#salt = salt;
     for (const host of this.#world.hosts) host.settleCrash();
-    this.#record(fault.fault, this.#make(fault));
+    this.#record(fault.fault, withPowerLoss(this.#make(fault), fault));
   }
 
   #record(fault: FaultName, result: FaultResult): void {
@@ -143,8 +147,9 @@ export class Faults {
         });
       case "resume":
         if (fault.target === "all") {
-          for (const host of hosts) this.#resume(host);
-          return made(hosts);
+          const paused = hosts.filter((host) => host.paused);
+          for (const host of paused) this.#resume(host);
+          return made(paused);
         }
         return this.#each(fault.target, (host) => {
           if (!host.paused) return "it is not paused";

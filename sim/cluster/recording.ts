@@ -11,25 +11,8 @@ import type { Recording, RunMode } from "../scope.ts";
 import { kinds } from "./event-kinds.ts";
 import type { MemberHost } from "./machine/member-host.ts";
 import { resultOf } from "./runner.ts";
-import { lastStepOf, memberOf, untimedLine } from "./trace.ts";
+import { eventLabels, lastStepOf, memberOf, untimedLine } from "./trace.ts";
 import { type MessageObserver, World, type WorldOptions } from "./world.ts";
-
-/** What a diagram says for an event that is no message between members. */
-const eventLabels: { readonly [kind: number]: string } = {
-  [kinds.phases]: "the plan continues",
-  [kinds.crashDeadline]: "a planned crash is due",
-  [kinds.logSynced]: "its log is synced",
-  [kinds.backendSynced]: "its backend is synced",
-  [kinds.writeDone]: "learns that its log is synced",
-  [kinds.backendDone]: "learns that its backend is synced",
-  [kinds.passwordDone]: "has checked a password",
-  [kinds.gathered]: "handles its gathered inputs",
-  [kinds.arrival]: "handles a client's request",
-  [kinds.sessionInput]: "a client receives a reply",
-  [kinds.sessionWake]: "a client wakes up",
-  [kinds.tick]: "ticks",
-  [kinds.continued]: "continues a long read",
-};
 
 export function recordCluster(plan: Plan, { verify, invariants }: RunMode): Recording<Plan> {
   const options: WorldOptions = verify ? { recodeEvery: 1, invariants } : { invariants };

@@ -12,6 +12,23 @@ import { kindNames, kinds } from "./event-kinds.ts";
 import type { ScheduledEvent } from "./schedule.ts";
 import type { World } from "./world.ts";
 
+/** The words of diagrams and steps for an event that is no message between members. */
+export const eventLabels: { readonly [kind: number]: string } = {
+  [kinds.phases]: "the plan continues",
+  [kinds.crashDeadline]: "a planned crash is due",
+  [kinds.logSynced]: "its log is synced",
+  [kinds.backendSynced]: "its backend is synced",
+  [kinds.writeDone]: "learns that its log is synced",
+  [kinds.backendDone]: "learns that its backend is synced",
+  [kinds.passwordDone]: "has checked a password",
+  [kinds.gathered]: "handles its gathered inputs",
+  [kinds.arrival]: "handles a client's request",
+  [kinds.sessionInput]: "a client receives a reply",
+  [kinds.sessionWake]: "a client wakes up",
+  [kinds.tick]: "ticks",
+  [kinds.continued]: "continues a long read",
+};
+
 /** Runs the world, and describes its events and then the state of each member. */
 export function traceOf(world: World, { untilMs = Infinity, eventsMax = Infinity }: TraceOptions): Trace {
   const events: ScheduledEvent[] = [];
@@ -49,12 +66,12 @@ export function stateLines(world: World): readonly string[] {
 /** The event at which a run has ended, and the state of the members after it. */
 export function lastStepOf(world: World): StoryStep {
   const event = world.lastEvent;
-  const what = event && `${ownerOf(world, event)} handles ${eventText(event)}`;
+  const actor = event && memberOf(world, event);
+  const what = event && (actor === undefined ? eventLabels[event.kind] : `${actor} handles ${eventText(event)}`);
   const beliefs = beliefsText(
     world.hosts.map(({ name, member }) => [name, member === undefined ? "down" : raftBeliefOf(member.raft)]),
   );
   const atMs = Math.floor(world.timeUs / 1_000);
-  const actor = event && memberOf(world, event);
   return {
     atMs,
     kind: "member",
