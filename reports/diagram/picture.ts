@@ -118,10 +118,10 @@ function withoutFinalReads(history: readonly ShownEvent[]): ShownEvent[] {
   return history.filter((event) => !("id" in event && own.has(event.id)));
 }
 
-/** The positions of the steps of a history that the list shows unfolded. A rule inside a member has its own mark. */
-function requiredSteps({ story, lastStep }: PicturedRun, steps: readonly StoryStep[]): number[] {
+/** The positions of the steps of a history that the list shows unfolded. */
+function requiredSteps({ story }: PicturedRun, steps: readonly StoryStep[]): number[] {
   const folded = foldedSteps(steps);
-  return story === undefined && lastStep === undefined ? [...steps.keys()].filter((at) => !folded.has(at)) : [];
+  return story === undefined ? [...steps.keys()].filter((at) => !folded.has(at)) : [];
 }
 
 /** Neither the history nor the trace has an event for some steps, such as the expiry of a lease or a broken assertion. */

@@ -116,7 +116,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
       history.length > 0 &&
       plan !== undefined &&
       "builds" in plan &&
-      noFaultText(violation, history, plan),
+      noFaultText(violation, history, { ...plan, faults: dueFaultsOf(plan, history) }),
     answeringText(violation, history),
   ]
     .filter(Boolean)

@@ -8,16 +8,17 @@ import { operationsIn } from "../../scenarios/findings/circumstances.ts";
 import { widestOf } from "../../scenarios/findings/crashes.ts";
 import type { LossEvidence } from "../../scenarios/findings/fault-evidence.ts";
 import { refusedWriteOf } from "../../scenarios/findings/refused-writes.ts";
-import type { HistoryEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
+import type { HistoryEvent, IncarnationEvent, RoleEvent, WatchReplyEvent } from "../../scenarios/history/history.ts";
 import { listText, operationText, quoteBytes, returnText, watchText } from "../../scenarios/history/operation-text.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import type { TraceEvent } from "../../scenarios/history/trace.ts";
 import { placeText } from "../../scenarios/log/places.ts";
 import type { PlannedFault } from "../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../scenarios/run.ts";
+import { putsValue } from "../../scenarios/workload/registers/refusals.ts";
 import { durationText, secondsText } from "../html.ts";
 import { changeText, type Divergence } from "./divergence.ts";
-import { faultSteps, restartsAfter, type TimedStep } from "./history/fault-steps.ts";
+import { faultSteps, restartsAfter, type Span, type TimedStep } from "./history/fault-steps.ts";
 import { logSteps } from "./history/log-steps.ts";
 import { type TitleOf, titlesIn } from "./history/node-titles.ts";
 import { type OperationPair, pairOperations } from "./history/pairs.ts";
@@ -84,7 +85,10 @@ export function storyOfHistory(
   const { member } = violation;
   const members =
     member === undefined ? evidence.map(({ call, returned }) => returned?.answeredBy ?? call.member) : [member];
-  const faults = faultSteps(history, { planned, isShrunk, member, namedMs: loss ? faultTimesOf(loss) : [], ...span });
+  // With revisions, the cause can name any crash before the evidence, because damaged data shows only when it is read.
+  const harms = hasRevisions(history) ? { fromMs: 0, toMs: Math.max(endMs, span.toMs) } : span;
+  const namedMs = loss ? faultTimesOf(loss) : [];
+  const faults = faultSteps(history, { planned, isShrunk, member, namedMs, harms, ...span });
   const elections = electionSteps(history, { toMs: span.toMs, members, trace });
   const lastMs = history.findLast((event) => event.type !== "meta")?.atMs ?? 0;
   const logs =
@@ -93,6 +97,7 @@ export function storyOfHistory(
       : logSteps(violation, { trace, members, titleOf, fromMs: faults[0]?.atMs ?? 0, toMs: Math.min(endMs, lastMs) });
   const steps: TimedStep[] = [
     ...faults,
+    ...earlierEndSteps(history, violation, harms),
     ...elections,
     ...logs.filter((log) => !elections.some(({ atMs, actor }) => atMs === log.atMs && actor === log.actor)),
     ...[...new Set([...context, ...writers])].map(stepOf),
@@ -118,9 +123,8 @@ function writersOf(reads: readonly OperationPair[], pairs: readonly OperationPai
     if (returned?.outcome !== "ok" || returned.answer.op !== "range") return [];
     const [found, other] = returned.answer.kvs;
     if (found === undefined || other !== undefined) return [];
-    const writes = ({ call }: OperationPair): boolean =>
-      call.atMs <= returned.atMs &&
-      operationsIn(call.operation).some((it) => it.op === "put" && it.key === found.key && it.value === found.value);
+    const writes = ({ call: { atMs, operation } }: OperationPair): boolean =>
+      atMs <= returned.atMs && (operation.op === "put" || operation.op === "txn") && putsValue(operation, found);
     return pairs.findLast(writes) ?? [];
   });
 }
@@ -131,17 +135,14 @@ const faultTimesOf = ({ during, crashes, next }: LossEvidence): number[] =>
 const keysOf = ({ call }: OperationPair): string[] =>
   operationsIn(call.operation).flatMap((it) => ("key" in it ? it.key : "list" in it ? it.list : []));
 
+const hasRevisions = (history: readonly HistoryEvent[]): boolean =>
+  history.find((event) => event.type === "meta")?.startRevision !== unreported;
+
 /** Shrinking keeps some writes after the healing, to prove progress. Without revisions, they explain no other key. */
 function unrelatedProbes(history: readonly HistoryEvent[], evidence: readonly OperationPair[]) {
-  const isOfStore = history.find((event) => event.type === "meta")?.startRevision === unreported;
   const keys = evidence.flatMap(keysOf);
-  const fromMs = isOfStore && keys.length > 0 ? phaseMsOf(history, "liveness") : Infinity;
+  const fromMs = !hasRevisions(history) && keys.length > 0 ? phaseMsOf(history, "liveness") : Infinity;
   return (pair: OperationPair): boolean => pair.call.atMs >= fromMs && !keysOf(pair).some((key) => keys.includes(key));
-}
-
-interface Span {
-  readonly fromMs: number;
-  readonly toMs: number;
 }
 
 /** The time of an episode with its faults. The faults between it and the final read would only mislead. */
@@ -157,20 +158,38 @@ function spanOf({ firstMs, lastMs, during, crashes, next }: LossEvidence, histor
   };
 }
 
-/** The step has the time of the event that shows the member as down, so that the diagram finds it. */
+/** The step has the time of the event that records the end. A drill notes the role and the violation a little later. */
 function crashSteps(
   history: readonly HistoryEvent[],
-  { member, message, logged, endedAtMs, isOfChild, signature }: Violation,
+  { rule, member, message, logged, endedAtMs, isOfChild, signature }: Violation,
 ): TimedStep[] {
   if (member === undefined || endedAtMs === undefined) return [];
-  const downs = history.flatMap((event) =>
-    event.type === "role" && event.member === member && event.role === "down" ? event.atMs : [],
-  );
-  const atMs = downs.findLast((ms) => ms <= endedAtMs && ms > endedAtMs - slowMs) ?? endedAtMs;
+  const isEnd = (event: HistoryEvent): event is IncarnationEvent | RoleEvent =>
+    (event.type === "life" && event.event === "ended") || (event.type === "role" && event.role === "down");
+  const ends = history
+    .filter(isEnd)
+    .filter((it) => it.member === member && it.atMs <= endedAtMs && it.atMs > endedAtMs - slowMs);
+  const atMs = (ends.findLast(({ type }) => type === "life") ?? ends.at(-1))?.atMs ?? endedAtMs;
+  const how = rule === "shutdown-error" ? "fails after SIGTERM" : "ends by itself";
   const words = logged === undefined ? message : logged.map(({ text }) => text).join("; ") || "its log names no reason";
   const who = `${isOfChild ? "a child process of " : ""}${titlesIn(history)(member)}`;
   const where = signature?.place.length ? ` in ${placeText(signature.place)}` : "";
-  return [{ atMs, kind: "member", actor: member, text: `${who} ends by itself${where}: ${words}`, isEvidence: true }];
+  return [{ atMs, kind: "member", actor: member, text: `${who} ${how}${where}: ${words}`, isEvidence: true }];
+}
+
+/** The last end of a node without a kill, such as its stop after a disk error. A cause calls that a crash too. */
+function earlierEndSteps(history: readonly HistoryEvent[], violation: Violation, { fromMs, toMs }: Span): TimedStep[] {
+  if (violation.endedAtMs !== undefined) return [];
+  return history
+    .filter((event) => event.type === "life")
+    .filter(({ byItself, atMs }) => byItself && fromMs <= atMs && atMs <= toMs)
+    .slice(-1)
+    .map(({ atMs, member }) => ({
+      atMs,
+      kind: "member",
+      actor: member,
+      text: `${titlesIn(history)(member)} ends by itself`,
+    }));
 }
 
 /** A broken assertion or a recovered panic. */

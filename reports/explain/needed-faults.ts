@@ -10,14 +10,19 @@ import type { StoryStep } from "../../scenarios/run.ts";
 import { amountText } from "../html.ts";
 
 /**
- * Undefined unless the violation came before the first fault. It needs the plan, because a history alone may lack faults.
- * The checks after the healing and the exercises make faults of their own.
+ * Undefined unless the violation came before the first fault. The history alone cannot show that. It has an operation only
+ * at its end, and lacks the faults of exercises and the pauses that the check `majority` makes after a healing.
+ *
+ * @param plan its faults have the times of the history
  */
 export function noFaultText(violation: Violation, history: readonly HistoryEvent[], plan: Plan): string | undefined {
   const endMs = endMsOf(violation, history);
   const hasEnded = history.some((it) => it.type === "life" && it.event === "ended" && !it.byItself && it.atMs < endMs);
-  const hasUnrecorded = plan.exercises !== undefined || violation.rule === "majority-stuck";
-  if (hasEnded || hasUnrecorded || faultTimesOf(history).some((atMs) => atMs <= endMs)) return undefined;
+  const due = plan.faults.flatMap(({ atMs, fault }) => (atMs <= endMs ? fault.fault : []));
+  const hasHealed = history.some((it) => it.type === "fault" && it.fault === "healAll" && it.atMs <= endMs);
+  const hasUnrecorded = plan.exercises !== undefined || (hasHealed && plan.audits?.includes("majority") === true);
+  if (hasEnded || hasUnrecorded || !due.every(isRepairName)) return undefined;
+  if (faultTimesOf(history).some((atMs) => atMs <= endMs)) return undefined;
   if (plan.link.lossPpm > 0) return "No fault was injected before the violation, but the links lose some packets.";
   return "No fault is needed: none was injected before the violation.";
 }

@@ -17,6 +17,7 @@ import { judge } from "../../scenarios/findings/judgement.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
 import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
+import { at } from "../../scenarios/plan/timeline.ts";
 import { kv, Recorder } from "../check/history-kit.ts";
 import { causeMistakesOf } from "../harness/true-lines.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -49,6 +50,7 @@ class Store {
   loses = (count = 1): this => (count === 0 ? this : this.#write(false).loses(count - 1));
   cut = (): this => this.#fault("isolate", ["n1"]);
   heal = (): this => this.#fault("healNetwork", []);
+  healAll = (): this => this.#fault("healAll", members);
   pause = (): this => this.#fault("pause", ["n3"]);
   killOne = (): this => this.#fault("kill", ["n1"], { powerLoss: true }).#fault("restart", ["n1"]);
   killAll = (): this => this.#fault("killAll", members, { powerLoss: true }).#fault("restart", members);
@@ -254,6 +256,26 @@ test.each([
   const quiet = quietPlan([]);
   const plan = { ...quiet, builds: [], link: { ...quiet.link, lossPpm: 0 } };
   expect(violationOf({ ...history.end(), plan })?.origin).toBe(origin);
+});
+
+test.each([
+  ["an operation that has not ended", store(), { faults: [at(1_000).operation("n1", "snapshot")] }],
+  ["the pauses of a checkpoint", store().healAll(), { audits: ["majority"] }],
+] as const)("a violation may need %s, which the history lacks", (_case, history, planned) => {
+  const quiet = quietPlan([]);
+  const plan = { ...quiet, builds: [], link: { ...quiet.link, lossPpm: 0 }, ...planned };
+  const told = violationOf({ ...history.put("a").put("b").get("a").end(), plan });
+  expect([told?.name, told?.origin]).toEqual(["stale read", undefined]);
+});
+
+test("a power loss of Faultline's simulated core is named so, and its earlier record as a crash still matches", () => {
+  const { history, checks } = store().keeps().loses().killAll().end();
+  const ofCore = history.map((it) =>
+    it.type === "meta" ? ({ ...it, world: "sim", target: "faultline" } as const) : it,
+  );
+  expect(findingsOf({ history: ofCore, checks }).flatMap(recordableCausesOf)).toEqual(
+    ["power loss", "crash"].map((it) => `durable: lost-write after a ${it} of all members`),
+  );
 });
 
 test("a record that names a slow disk still excuses its loss", () => {

@@ -50,8 +50,14 @@ const other: RunResult = {
   ],
 };
 
+type Changes = Partial<CampaignOrder>;
+
 /** Runs a search that yields these runs. */
-async function search(runs: readonly RunResult[], more: Partial<CampaignOrder> = {}, wait = () => {}) {
+async function search(
+  runs: readonly RunResult[],
+  more: Changes | ((stage: Stage<Plan>) => Changes) = {},
+  wait = () => {},
+) {
   const out = temporaryFolder();
   const [kept, shrunk]: [number[], number[]] = [[], []];
   const world: World<Plan> = {
@@ -77,8 +83,9 @@ async function search(runs: readonly RunResult[], more: Partial<CampaignOrder> =
   const stage: Stage<Plan> = { world, extent: { budget, keepsGoing: true }, run: addAll };
   const { signal } = new AbortController();
   const shrinking = { cause: budget, totalMs: Infinity };
+  const changes = typeof more === "function" ? more(stage) : more;
   const printed = await printedBy(() =>
-    runCampaign({ stages: [stage], shrinking, out, json: false, text: "stdout", signal, ...more }),
+    runCampaign({ stages: [stage], shrinking, out, json: false, text: "stdout", signal, ...changes }),
   );
   return { ...printed, kept, shrunk, overview: readFileSync(join(out, "overview.html"), "utf8") };
 }
@@ -159,6 +166,14 @@ test("a stage shows its progress every 30 s, and never promises 0 s", async () =
     ...Array(3).fill("1 run, 0 failed, about T left"),
     "1 run, 0 failed, after T",
   ]);
+});
+
+test("the progress of a later stage counts an earlier run in both figures", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const wait = async (): Promise<void> => void vi.advanceTimersByTime(31_000);
+  const { stderr } = await search([other], (first) => ({ stages: [first, { ...first, extent: 1, run: wait }] }));
+  expect(stderr).toMatch(/^1 of 2 runs, 1 failed, /m);
 });
 
 test("a slow trial names the usual reasons after 15 s, and shows its time every 30 s", async () => {

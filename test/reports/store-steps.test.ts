@@ -119,7 +119,7 @@ test("a failed operation, the files of a power loss and the effect of an unanswe
     ...get(40, "n2", "k", "new"),
   ];
   expect(explain(events, { calls: [40] }).texts.slice(0, 3)).toEqual([
-    "an operator runs an operation at n1: snapshot has failed: EOF",
+    "an operator tries an operation at n1: snapshot has failed: EOF",
     expect.stringMatching(/put "k" = "new" → unknown.*, but it took effect: call 40 saw its value$/),
     "n1 loses power (9 unsynced bytes of /data/log are lost)",
   ]);
@@ -283,4 +283,27 @@ test("among many calls, the write of a value of the evidence is a step", () => {
 test("a log file has the time of the run before each line, also during the start", () => {
   const lines = [{ ...log(0, "n1", "00:00:02 loading"), sinceStartMs: 2_500 }, log(4, "n1", "until 00:05:00")];
   expect(lines.map(timedLineOf)).toEqual(["start+2.500 s\t00:00:02 loading", "0.004 s\tuntil 00:05:00"]);
+});
+
+test("a crash that is a step has its own restart, and not one of the same millisecond before it", () => {
+  const cuts = Array.from({ length: 12 }, (_, at) => fault(30 + at, at % 2 ? "healNetwork" : "isolate", "n2"));
+  const kills = [
+    fault(5, "kill", "n1"),
+    fault(10, "restart", "n1"),
+    fault(10, "kill", "n1"),
+    fault(20, "restart", "n1"),
+  ];
+  const { steps } = explain([...kills, ...cuts, ...get(90, "n1", "k", "old")], { calls: [90] });
+  expect(steps.filter(({ text }) => text === "n1 is started again").map(({ atMs }) => atMs)).toContain(20);
+});
+
+test("the end of a node without a kill is a step, because a cause calls it a crash", () => {
+  const ended: HistoryEvent = { type: "life", atMs: 5, member: "n2", event: "ended", byItself: true, detail: "" };
+  expect(explain([ended, ...get(10, "n1", "k", "old")], { calls: [10] }).texts[0]).toBe("n2 ends by itself");
+});
+
+test("a cycle without faults has only its own calls as steps", () => {
+  const events = [...put(10, "other"), ...get(20, "n1", "k", "old")];
+  const { steps } = explain(events, { calls: [20], cycle: [] }, [log(12, "n1", "ERROR: could not serialize access")]);
+  expect(steps.map(({ call }) => call)).toEqual([20]);
 });

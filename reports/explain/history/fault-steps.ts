@@ -9,7 +9,13 @@ import { faultPeriodsOf } from "../../../scenarios/findings/fault-periods.ts";
 import { isSleepOf } from "../../../scenarios/findings/shrink/made-plan.ts";
 import type { FaultEvent, HistoryEvent } from "../../../scenarios/history/history.ts";
 import { faultText } from "../../../scenarios/plan/fault-text.ts";
-import { type Fault, isFaultName, isRepairName, type PlannedFault } from "../../../scenarios/plan/faults.ts";
+import {
+  type Fault,
+  faultTable,
+  isFaultName,
+  isRepairName,
+  type PlannedFault,
+} from "../../../scenarios/plan/faults.ts";
 import type { StoryStep } from "../../../scenarios/run.ts";
 import { groupBy } from "../groups.ts";
 import { idleFaultsOf } from "./idle-faults.ts";
@@ -18,13 +24,18 @@ import { titlesIn } from "./node-titles.ts";
 /** A history has a time for each step. */
 export type TimedStep = StoryStep & { readonly atMs: number };
 
-export interface FaultChoice {
+export interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Its span is the time that concerns the violation. */
+export interface FaultChoice extends Span {
   /** The faults of the plan, whose values the history does not record. */
   readonly planned: readonly PlannedFault[];
   readonly isShrunk: boolean;
-  /** The time that concerns the violation. */
-  readonly fromMs: number;
-  readonly toMs: number;
+  /** The time in which a cause can name a harm, if that is longer. */
+  readonly harms?: Span;
   /** The member that failed, if the violation is about one. */
   readonly member: string | undefined;
   /** The times of the faults to which the explanation refers. */
@@ -38,17 +49,18 @@ const fewFaultsMax = 10;
 const stallsMax = 3;
 
 export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice): TimedStep[] {
-  const { planned, isShrunk, fromMs, toMs, member, namedMs = [] } = choice;
+  const { planned, isShrunk, member, namedMs = [], harms = choice } = choice;
   const idle = idleFaultsOf(history);
   const sources = sourcesOf(history, planned);
   const events = [...sources.keys()].filter((event) => !idle.has(event) && tellsOfPlan(event));
-  const inSpan = events.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
+  const within = ({ fromMs, toMs }: Span) => events.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
+  const inSpan = within(choice);
   const told = new Set(
     isShrunk
       ? [...events.filter(({ site }) => site === undefined), ...lastStallsOf(events, sources)]
       : [
           ...chosenOf(inSpan, member),
-          ...lastOfEachHarm(inSpan, history),
+          ...lastOfEachHarm(within(harms), history),
           ...events.filter(({ atMs, result }) => result === "done" && namedMs.includes(atMs)),
           ...lastStallsOf(
             inSpan.filter((it) => hits(it, member)),
@@ -57,7 +69,8 @@ export function faultSteps(history: readonly HistoryEvent[], choice: FaultChoice
         ],
   );
   // Without its restart, a node would seem to answer while it is down.
-  for (const restart of [...told].flatMap((event) => restartsAfter(event, inSpan))) told.add(restart);
+  const restarts = [...told].flatMap((event) => restartsAfter(event, events));
+  for (const restart of restarts.filter(({ atMs }) => atMs <= harms.toMs)) told.add(restart);
   const titleOf = titlesIn(history);
   const titled = ({ members = [], started, ...event }: FaultEvent): FaultEvent => ({
     ...event,
@@ -106,13 +119,18 @@ function lastOfEachHarm(events: readonly FaultEvent[], history: readonly History
   ];
 }
 
-/** The events that start the nodes of a kill again. Empty for any other fault. */
-export function restartsAfter(kill: FaultEvent, events: readonly FaultEvent[]): FaultEvent[] {
-  if (kill.fault !== "kill" && kill.fault !== "killAll") return [];
-  const later = events.filter(({ atMs, result }) => atMs >= kill.atMs && result === "done");
-  return kill.members.flatMap(
-    (member) => later.find((it) => it.fault === "healAll" || (it.fault === "restart" && hits(it, member))) ?? [],
-  );
+/**
+ * The events that start the nodes of a fault again. Empty if the fault ends no node.
+ *
+ * @param events they include that fault. Only their order tells an earlier restart in the same millisecond from a later one
+ */
+export function restartsAfter(outage: FaultEvent, events: readonly FaultEvent[]): FaultEvent[] {
+  const { fault, result, members = [] } = outage;
+  if (result !== "done" || !isFaultName(fault) || faultTable[fault].repair !== "restart") return [];
+  const starts = events
+    .slice(events.indexOf(outage) + 1)
+    .filter((it) => it.result === "done" && ["restart", "healCore", "healAll"].includes(it.fault));
+  return members.flatMap((member) => starts.find((it) => it.fault === "healAll" || hits(it, member)) ?? []);
 }
 
 /** The last one at each of the last places, and at least one for each stall of the plan among `sources`. */
@@ -132,8 +150,11 @@ function textOf(event: FaultEvent, planned: Fault | undefined): string {
   const loss = powerLoss && lossText(event);
   if (result === "done") return `${faultText(event, planned)}${loss ? ` (${loss})` : ""}`;
   const place = members.length === 0 ? "" : ` at ${members.join(", ")}`;
-  if (fault === "operation" && members.length > 0) return `${faultText(event, planned)}: ${detail}`;
-  return `${planned?.fault === "operation" ? `the operation ${planned.name}` : fault}${place} is skipped: ${detail}`;
+  const name = planned?.fault === "operation" ? planned.name : undefined;
+  // The operation has failed, or its node was down.
+  if (fault === "operation" && members.length > 0)
+    return `an operator tries ${name ?? "an operation"}${place}: ${detail}`;
+  return `${name === undefined ? fault : `the operation ${name}`}${place} is skipped: ${detail}`;
 }
 
 /** The detail of a power loss, without the words that the phrase of the fault has too. */
