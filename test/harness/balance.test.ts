@@ -43,6 +43,11 @@ describe("the balance of a run", () => {
     await expect(running).rejects.toThrow(`the fault ${dropped} at`);
   });
 
+  test("names the kinds of the calls that a store does not get", () => {
+    const { leftOut } = fitted({ workload: workload({ operations: { put: 1, get: 1, compact: 1 } }) });
+    expect(leftOut?.find(({ name }) => name === "workload")?.reason).toMatch(/calls of these kinds: .*compact/);
+  });
+
   test("lists a fault after the fault phase, and parts that the world lacks", async () => {
     const plan = fitted({});
     const contenders = { service: "lock", clients: 2 } as const;

@@ -205,7 +205,7 @@ export const brokenRows: readonly BrokenRow[] = [
     name: "stops too late after a disk error",
     server: "drains",
     scenario: failedSync,
-    shows: /raise stopMs/,
+    shows: /raise limits\.stopMs/,
   },
   {
     kind: "program",

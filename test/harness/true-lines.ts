@@ -1,5 +1,5 @@
 /*
- * Three properties of a report. Each function compares it with the run, and returns the mistakes. They use no code that
+ * The properties of a report. Each function compares it with the run, and returns the mistakes. They use no code that
  * writes reports, so that a wrong sentence cannot pass by being made twice.
  */
 import { decideLinearizable } from "../../scenarios/check/order/linearizable.ts";
@@ -11,19 +11,41 @@ import type { StoryStep } from "../../scenarios/run.ts";
 
 export const nodesIn = (text: string): readonly string[] => [...new Set(text.match(/\bn\d+\b/g))];
 
-/** A quoted line is what its node wrote at that time. An ellipsis stands for any text. A message has only words of its line. */
-export function quotationMistakesOf(steps: readonly StoryStep[], trace: readonly TraceEvent[]): string[] {
+/** A drill does not know when a line was written. */
+export type LogLine = Pick<TraceEvent, "lane" | "text" | "atMs">;
+
+/**
+ * A quoted line is what its node wrote, at the time of the step. An ellipsis stands for any text. A message has only words
+ * of its line, and the reason for an end only words of its node's log.
+ */
+export function quotationMistakesOf(steps: readonly StoryStep[], lines: readonly LogLine[]): string[] {
+  const hasWords = (line: string, quoted: string): boolean => quoted.split(/\W+/).every((word) => line.includes(word));
   return steps.flatMap(({ kind, atMs, text }) => {
-    const [, isMessage, quoted] = /\blogs( the message)?: (.*)/.exec(text) ?? [];
+    const own = lines.filter(({ lane }) => lane === nodesIn(text)[0]);
+    // The readers of runtimes add words of their own, such as "assertion failed: " for the report of C.
+    const [, reason] =
+      /^[^:]* (?:ends by itself|fails after SIGTERM).*: (?!its log names no reason$)(.*?)(?: in the JVM)?$/.exec(
+        text,
+      ) ?? [];
+    if (reason !== undefined)
+      return hasWords(own.map((it) => it.text).join("\n"), reason) ? [] : `is not in the log: ${text}`;
+    const [, isUntimed, isMessage, quoted] = /\blogs(, at an unknown time,)?( the message)?: (.*)/.exec(text) ?? [];
     if (quoted === undefined) return kind === "log" ? `quotes nothing: ${text}` : [];
     const parts = quoted.split(/ ?… ?/).map((part) => part.replace(/[^\w ]/g, "\\$&"));
-    const isQuoted = (line: string): boolean =>
-      isMessage
-        ? quoted.split(/\W+/).every((word) => line.includes(word))
-        : new RegExp(`^${parts.join(".*")}$`).test(line.replaceAll("\t", " "));
-    const written = trace.filter((it) => it.isLog && it.atMs === atMs && it.lane === nodesIn(text)[0]);
-    return written.some((it) => isQuoted(it.text)) ? [] : `was not written at ${atMs} ms: ${text}`;
+    const isQuoted = ({ text: line }: LogLine): boolean =>
+      isMessage ? hasWords(line, quoted) : new RegExp(`^${parts.join(".*")}$`).test(line.replaceAll("\t", " "));
+    const written = own.filter((it) => it.atMs === (isUntimed ? undefined : atMs));
+    return written.some(isQuoted) ? [] : `was not written at ${atMs} ms: ${text}`;
   });
+}
+
+/** A rule inside a member ends a run of the core at once, so the last step is the last event of the trace. */
+export function lastStepMistakesOf({ atMs, text }: StoryStep, trace: readonly TraceEvent[]): string[] {
+  const last = trace.filter(({ position }) => position === trace.at(-1)?.position);
+  const node = /^n\d+(?= handles )/.exec(text)?.[0];
+  const isOfNode = ({ kind, lane, to }: TraceEvent): boolean => (kind === "receive" ? to : lane) === node;
+  const isTrue = Math.floor(last[0]?.atMs ?? 0) === atMs && (node === undefined || last.some(isOfNode));
+  return isTrue ? [] : [`was not the last event, at ${atMs} ms: ${text}`];
 }
 
 /** Each step about a call, a watch or an act of a node has the node and the time of its event. */
@@ -42,11 +64,17 @@ export function eventMistakesOf(
         now.some((it) => it.type === "call" && it.id === call && it.member === node) && second === returned?.answeredBy
       );
     }
-    if (kind === "watch") return now.some((it) => "watch" in it && it.watch === watch);
+    if (kind === "watch") {
+      const opened = events.filter((it) => it.type === "watchOpen").find((it) => it.watch === watch);
+      const isAtNode = !/^watch \d+ at /.test(text) || node === opened?.member;
+      return isAtNode && now.some((it) => "watch" in it && it.watch === watch);
+    }
     // The other properties cover faults and quotations.
     if (kind !== "member" || logLine !== undefined) return true;
-    if (text.includes(" ends by itself")) {
-      const hasEnded = now.some((it) => it.type === "life" && it.event === "ended" && it.member === node);
+    const [, how] = /^[^:]* (ends by itself|fails after SIGTERM)/.exec(text) ?? [];
+    if (how !== undefined) {
+      const end = now.filter((it) => it.type === "life").find((it) => it.event === "ended" && it.member === node);
+      const hasEnded = end !== undefined && (end.byItself === true) === (how === "ends by itself");
       return violation.isOfChild ? node === violation.member && atMs === violation.endedAtMs : hasEnded;
     }
     if (/(?:becomes|that it is) the leader/.test(text))
@@ -60,9 +88,14 @@ const stepsOfCauses = {
   "a cut": /cut off|partitioned|messages from/,
   "a pause": /paused/,
   "an operation": /an operator runs/,
+  "a crash": /killed|loses? power|ends by itself/,
+  "a crash that followed a defragmentation": /defragment/,
   "an outage": /killed|loses? power|shut down/,
   "a fault of a disk": /disk|sync|write|read/,
 };
+
+/** A drill makes the kills of one moment in turn, within this time. */
+const jointMs = 100;
 
 /** The steps have each fault that the cause names, and a crash hits as many nodes as the cause says. */
 export function causeMistakesOf(cause: string, steps: readonly StoryStep[], nodeCount: number): string[] {
@@ -75,13 +108,11 @@ export function causeMistakesOf(cause: string, steps: readonly StoryStep[], node
     .map(([words]) => words);
   const [crash, kind, extent] = /after a (crash|power loss) of (all|one of several|the only)/.exec(cause) ?? [];
   const crashes = acts.filter(({ text }) => (kind === "crash" ? /killed|ends by itself/ : /loses? power/).test(text));
-  const extentAt = ({ atMs }: StoryStep): string => {
-    const words = crashes.flatMap((it) => (it.atMs === atMs ? it.text : [])).join();
-    return nodeCount === 1
-      ? "the only"
-      : /\ball members/.test(words) || nodesIn(words).length === nodeCount
-        ? "all"
-        : "one of several";
+  const extentAt = ({ atMs = 0 }: StoryStep): string => {
+    if (nodeCount === 1) return "the only";
+    const joint = crashes.filter((it) => it.kind === "fault" && Math.abs((it.atMs ?? 0) - atMs) <= jointMs);
+    const words = joint.map(({ text }) => text).join();
+    return /\ball members/.test(words) || nodesIn(words).length === nodeCount ? "all" : "one of several";
   };
   if (crash !== undefined && !crashes.some((it) => extentAt(it) === extent)) missing.push(crash);
   return missing.map((words) => `no step shows "${words}"`);
@@ -102,4 +133,17 @@ export function blameMistakesOf({ suspects }: Pick<Violation, "suspects">, histo
   if (holdsWith(suspects)) return [`the reads ${suspects} can be right`];
   const isAmbiguous = suspects.length > 1 && holdsWith([]);
   return suspects.flatMap((read) => (isAmbiguous && !holdsWith([read]) ? `the read ${read} is wrong by itself` : []));
+}
+
+/** With revisions, a read is stale by itself if a client had seen a newer revision before its call. */
+export function stalenessMistakesOf({ calls }: Pick<Violation, "calls">, history: readonly HistoryEvent[]): string[] {
+  const position = history.findLastIndex((event) => event.type === "call" && calls.includes(event.id));
+  const read = history[position];
+  if (read?.type !== "call" || read.operation.op !== "range") return [`the last of the calls ${calls} is no read`];
+  const returned = history.filter((event) => event.type === "return").find(({ id }) => id === read.id);
+  const isNewer = (event: HistoryEvent): boolean =>
+    (event.type === "watchReply" || (event.type === "return" && event.outcome === "ok")) &&
+    returned?.outcome === "ok" &&
+    event.revision > returned.revision;
+  return history.slice(0, position).some(isNewer) ? [] : [`the read ${read.id} is not behind an earlier answer`];
 }

@@ -2,22 +2,72 @@
  * The property that the steps of a failed run are true and complete, and equal in all reports.
  */
 
+import { readdirSync, readFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { expect } from "vitest";
 import { runEventsOf } from "../../reports/diagram/events.ts";
 import { selectEvents } from "../../reports/diagram/select.ts";
 import { explanationOf, firstViolationOf, linesOfExplanation } from "../../reports/explain/explanation.ts";
 import { shownHistoryOf } from "../../reports/explain/history/shown-history.ts";
+import { readRun } from "../../reports/files/read-run.ts";
 import { escapeHtml } from "../../reports/html.ts";
 import { pageOf } from "../../reports/page/page.ts";
 import { type Finding, findingsOf, runCauseOf, withViolationFirst } from "../../scenarios/findings/causes.ts";
 import type { FaultEvent, HistoryEvent } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
+import { isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { type FaultName, isFaultName, isRepairName } from "../../scenarios/plan/faults.ts";
 import type { RunResult, StoryStep } from "../../scenarios/run.ts";
-import { blameMistakesOf, causeMistakesOf, eventMistakesOf, nodesIn, quotationMistakesOf } from "./true-lines.ts";
+import {
+  blameMistakesOf,
+  causeMistakesOf,
+  eventMistakesOf,
+  type LogLine,
+  lastStepMistakesOf,
+  nodesIn,
+  quotationMistakesOf,
+  stalenessMistakesOf,
+} from "./true-lines.ts";
 
-/** Checks the report of each cause of the run. A run without a violation must have no explanation. */
-export function expectTrueSteps(run: RunResult, name: string): void {
+/**
+ * Checks each run that a command has written into this folder.
+ *
+ * @returns their number
+ */
+export function expectTrueReportsIn(out: string): number {
+  const directories = readdirSync(out, { recursive: true, encoding: "utf8" })
+    .filter((path) => basename(path) === "verdict.json")
+    .map((path) => join(out, dirname(path)));
+  for (const directory of directories) {
+    const { run, shrunk, missing } = readRun(directory);
+    expect(missing, directory).toEqual([]);
+    const { plan, ...told } = shrunk ?? run;
+    if (plan === undefined || isStepPlan(plan)) expect.unreachable(`${directory} has no plan of a cluster`);
+    expectTrueSteps({ ...told, plan }, directory, told.world === "real" ? logLinesIn(directory) : undefined);
+  }
+  return directories.length;
+}
+
+function logLinesIn(directory: string): LogLine[] {
+  return readdirSync(join(directory, "members"))
+    .filter((file) => file.endsWith(".log"))
+    .flatMap((file) =>
+      readFileSync(join(directory, "members", file), "utf8")
+        .split("\n")
+        .map((text) => ({ lane: basename(file, ".log"), text })),
+    );
+}
+
+/**
+ * Checks the report of each cause of the run. A run without a violation must have no explanation.
+ *
+ * @param lines all that the nodes have logged
+ */
+export function expectTrueSteps(
+  run: RunResult,
+  name: string,
+  lines: readonly LogLine[] = run.trace?.filter(({ isLog }) => isLog) ?? [],
+): void {
   const isViolated = run.verdict === "violated" || run.checks.some(({ verdict }) => verdict === "violated");
   const findings = findingsOf(run);
   expect(
@@ -26,20 +76,25 @@ export function expectTrueSteps(run: RunResult, name: string): void {
   ).toEqual([isViolated, isViolated]);
   for (const finding of findings) {
     const checks = withViolationFirst(run.checks, finding.check, runCauseOf(run, finding).position);
-    expect.soft(mistakesOf({ ...run, checks }, finding), `${name}: ${finding.cause}`).toEqual([]);
+    expect.soft(mistakesOf({ ...run, checks }, finding, lines), `${name}: ${finding.cause}`).toEqual([]);
   }
   if (isViolated) expectCompleteSteps(run, name);
 }
 
-function mistakesOf(run: RunResult, { cause, violation }: Finding): string[] {
-  const { history, trace = [], plan } = run;
-  const { steps } = explanationOf(run) ?? expect.unreachable();
+function mistakesOf(run: RunResult, { cause, violation }: Finding, lines: readonly LogLine[]): string[] {
+  const { history, trace = [], plan, lastStep } = run;
+  const { name, steps } = explanationOf(run) ?? expect.unreachable();
+  const last = lastStep && steps.at(-1);
+  const ofHistory = steps.filter((step) => step !== last);
+  const hasRevisions = history.some((event) => event.type === "meta" && event.startRevision !== unreported);
   return [
-    ...quotationMistakesOf(steps, trace),
-    ...eventMistakesOf(steps, history, violation),
+    ...quotationMistakesOf(steps, lines),
+    ...eventMistakesOf(ofHistory, history, violation),
+    ...(last === undefined ? [] : lastStepMistakesOf(last, trace)),
     ...faultMistakesOf(steps, history, { isComplete: false }),
     ...causeMistakesOf(cause, steps, plan.members.length),
     ...blameMistakesOf(violation, history),
+    ...(hasRevisions && name === "stale read" ? stalenessMistakesOf(violation, history) : []),
   ];
 }
 
@@ -99,10 +154,17 @@ export function faultMistakesOf(
     const event = [...untold].find((it) => it.atMs === atMs && describes(text, it));
     if (event === undefined) mistakes.push(`did not happen at ${atMs} ms: ${text}`);
     else untold.delete(event);
+    if (event?.fault === "resume" && !event.members.every((node) => hasPauseBefore(event, node, history)))
+      mistakes.push(`names a node that was not paused: ${text}`);
   }
   const missing = isComplete ? [...untold].filter(needsStep) : [];
   return [...mistakes, ...missing.map(({ atMs, fault, members }) => `has no step at ${atMs} ms: ${fault} ${members}`)];
 }
+
+const hasPauseBefore = (resume: FaultEvent, node: string, history: readonly HistoryEvent[]): boolean =>
+  history
+    .slice(0, history.indexOf(resume))
+    .some((it) => it.type === "fault" && it.fault === "pause" && it.members.includes(node));
 
 const needsStep = ({ fault, result, members, site }: FaultEvent): boolean =>
   (result === "done" || fault === "operation") && !isRepairName(fault) && members.length > 0 && site === undefined;

@@ -1,5 +1,5 @@
 /*
- * Each subject that both worlds can run gets the same verdict in both, for the same reason.
+ * Each subject that both worlds can run gets the same verdict in both, for the same reason, and true reports.
  */
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
@@ -7,6 +7,7 @@ import { temporaryFolder } from "../kit/temporary-folder.ts";
 import { buildMsMax } from "../sim/guest/go.ts";
 import { withCommands } from "./commands.ts";
 import { type BrokenRow, brokenRows, correctRows, type Row } from "./subjects.ts";
+import { expectTrueReportsIn } from "./true-steps.ts";
 
 const rows: readonly (Row & Partial<BrokenRow>)[] = [...brokenRows, ...correctRows];
 
@@ -18,9 +19,12 @@ test.each(rows.filter(runsInBoth))("$kind that $name", { timeout: buildMsMax }, 
   const folder = temporaryFolder();
   const [sim, drill] = await withCommands(row, folder, async ({ alone: [program = "", _world, ...options] }) =>
     [["sim", "--drills", "0"], ["drill"]].map((world) => {
-      const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...world, ...options], {
+      const out = temporaryFolder();
+      const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...world, ...options, "--out", out], {
         cwd: folder,
       });
+      // A store file that is refused has no run.
+      expect(expectTrueReportsIn(out) > 0 || status === 2, `${stdout}${stderr}`).toBe(true);
       return { status, output: `${stdout}${stderr}` };
     }),
   );

@@ -30,6 +30,7 @@ export const costlyFiles: readonly string[] = [
   "test/planted/legal.test.ts",
   "test/planted/member.test.ts",
   "test/planted/reproductions.test.ts",
+  "test/planted/true-reports.test.ts",
   "test/reports/flags.real.test.ts",
   "test/reports/output-streams.real.test.ts",
   "test/scenarios/plan-search.test.ts",

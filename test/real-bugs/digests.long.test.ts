@@ -8,6 +8,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { buildsOfTarget } from "../../sim/campaign/etcd-builds.ts";
 import { isGuestPlan } from "../../sim/guest/world/target.ts";
+import { expectTrueReportsIn } from "../harness/true-steps.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -27,8 +28,9 @@ const files = readdirSync(folder).filter((file) => {
 describe.skipIf(noGo !== undefined)(`on etcd ${release}${noGo === undefined ? "" : `: ${noGo}`}`, () => {
   beforeAll(async () => void (await buildsOfTarget(`etcd@${release}`)), buildMsMax);
 
-  test.each(files)("%s replays with its recorded digest", async (file) => {
-    const words = ["replay", join(folder, file), "--json", "--no-shrink", "--out", temporaryFolder()];
+  test.each(files)("%s replays with its recorded digest, and has a true report", async (file) => {
+    const out = temporaryFolder();
+    const words = ["replay", join(folder, file), "--json", "--no-shrink", "--out", out];
     const { stdout, stderr } = await printedBy(() => run(words));
     const { digest }: { digest: string } = JSON.parse(stdout);
     if (process.env["FAULTLINE_REWRITE"] === "1") {
@@ -36,6 +38,7 @@ describe.skipIf(noGo !== undefined)(`on etcd ${release}${noGo === undefined ? ""
       writeFileSync(digestsFile, `${JSON.stringify(recorded, undefined, 2)}\n`);
     }
     expect(digest, stderr).toBe(recorded[file]);
+    expect(expectTrueReportsIn(out), stderr).toBe(1);
   });
 });
 

@@ -9,6 +9,7 @@ import { findingsOf } from "../../scenarios/findings/causes.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
 import { withPresentBuilds } from "../../sim/campaign/guest-targets.ts";
 import { guestScope } from "../../sim/guest/scope.ts";
+import { expectTrueSteps } from "../harness/true-steps.ts";
 import { printedBy } from "../kit/printed.ts";
 import { run } from "../kit/run-command.ts";
 import { temporaryFolder } from "../kit/temporary-folder.ts";
@@ -23,7 +24,13 @@ const variations = 5;
 
 const planOn = async (file: string, target?: string) =>
   (await withPresentBuilds(readPlanFile(join(folder, file)).plan, target)) as Plan;
-const causesOf = async (plan: Plan) => findingsOf(await guestScope.run(plan)).map(({ cause }) => cause);
+
+/** Also checks the report of the run. */
+async function causesOf(file: string): Promise<string[]> {
+  const result = await guestScope.explain(await planOn(file));
+  expectTrueSteps(result, file);
+  return findingsOf(result).map(({ cause }) => cause);
+}
 
 describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `: ${noGo}`}`, () => {
   const files = readdirSync(folder);
@@ -40,14 +47,14 @@ describe.skipIf(noGo !== undefined)(`the kept plans${noGo === undefined ? "" : `
     ["false-corruption.json", /^progress: no-progress/],
     ["negative-lease.json", /^linearizable: revision-claimed-twice /],
   ])("%s shows its bug", async (file, cause) => {
-    expect(await causesOf(await planOn(file))).toContainEqual(expect.stringMatching(cause));
+    expect(await causesOf(file)).toContainEqual(expect.stringMatching(cause));
   });
 
   describe.each(files.filter((file) => /^\d/.test(file)))("%s", (file) => {
     const bugs = realBugs.filter(({ issue }) => issue === Number.parseInt(file, 10));
 
     test("shows its bug", async () => {
-      const causes = await causesOf(await planOn(file));
+      const causes = await causesOf(file);
       expect(
         causes.filter((cause) => bugs.some((bug) => bug.cause.test(cause))),
         causes.join("\n"),

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parsePlan } from "../../scenarios/plan/plan-format.ts";
 import { runPlan } from "../../sim/cluster/runner.ts";
+import { expectTrueSteps } from "../harness/true-steps.ts";
 import { root } from "../tidy/sources.ts";
 
 const folder = join(root, "scenarios", "regression");
@@ -75,6 +76,8 @@ test.each(Object.entries(rules))("%s: %s", (name) => {
 test.each(readdirSync(join(folder, "limits")))("the documented limit %s leaves a voter without a quorum", (file) => {
   const reading = parsePlan(readFileSync(join(folder, "limits", file), "utf8"));
   if (!reading.ok) throw new Error(reading.error);
-  const violated = runPlan(reading.plan).checks.filter(({ verdict }) => verdict === "violated");
+  const run = runPlan(reading.plan);
+  expectTrueSteps(run, file);
+  const violated = run.checks.filter(({ verdict }) => verdict === "violated");
   expect(violated.filter(({ name }) => name !== "progress")).toMatchObject([{ name: "final-reads" }]);
 });

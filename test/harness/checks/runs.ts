@@ -16,7 +16,7 @@ import { guestScope } from "../../../sim/guest/scope.ts";
 import { subjectOf } from "../../../sim/guest/subject-of.ts";
 import { builtProgram } from "../../kit/build.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
-import { expectTrueSteps } from "../true-steps.ts";
+import { expectTrueReportsIn, expectTrueSteps } from "../true-steps.ts";
 
 export type World = "wasm" | "native" | "drill";
 
@@ -60,5 +60,6 @@ export async function runIn(
   const out = temporaryFolder();
   const { stderr } = faultline(["drill", "--plan", "plan.json", "--target", target, "--out", out], files);
   const directory = readdirSync(out).find((name) => name.startsWith(given.name)) ?? expect.unreachable(stderr);
+  expectTrueReportsIn(out);
   return JSON.parse(readFileSync(join(out, directory, "verdict.json"), "utf8"));
 }

@@ -30,7 +30,12 @@ describe.skipIf(noGo)(`as WebAssembly${noGo ? ` (${noGo})` : ""}`, { timeout: bu
     [{ follower: "stops-helping", order: "pings-all" }, "violated", false],
     [{ follower: "helps", order: "fixed" }, "holds", true],
   ])("a cluster with %j: %s; the client is blamed: %s", async (settings, expected, isOfClient) => {
-    const { verdict, untested } = await runIn("wasm", { settings, faults: restartOf("n2"), audits: ["majority"] });
+    const { verdict, untested, checks } = await runIn("wasm", {
+      settings,
+      faults: restartOf("n2"),
+      audits: ["majority"],
+    });
+    expect(JSON.stringify(checks).includes("add isReady if a node votes only later")).toBe(expected === "violated");
     expect([verdict, untested?.some(({ name, isLasting }) => name === "failover" && isLasting)]).toEqual([
       expected,
       isOfClient,

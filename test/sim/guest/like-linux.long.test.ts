@@ -107,6 +107,12 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
     expect(packages.untested).toContainEqual(expect.objectContaining({ reason: "the package has no tests" }));
   });
 
+  test("./... with one package prints its verdict once", async () => {
+    const folder = moduleOf({ "data_test.go": testFile("Data", 't.Fatal("wrong")', "") });
+    const { stdout } = await runIn(folder, ["--no-shrink"], `${folder}/...`);
+    expect(stdout.match(/^violated \d+ runs?,/gm), stdout).toHaveLength(1);
+  });
+
   test("./... runs each package with its flags, names each test, and writes one JUnit file", async () => {
     const other = (name: string, body: string, imports = ""): string =>
       `package ${name}\nimport ("testing"; ${imports})\nfunc TestIt(t *testing.T) { ${body} }\n`;
