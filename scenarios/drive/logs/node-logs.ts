@@ -20,6 +20,15 @@ const errorsMax = 4;
 
 type LoggedError = NonNullable<Violation["logged"]>[number];
 
+/** What a node shows about a halt. */
+interface HaltSigns {
+  readonly logged: readonly LoggedError[];
+  readonly blocked: readonly string[];
+}
+
+/** Returns the functions in which a node is blocked. Only the simulator knows them. */
+type BlockedIn = (node: string) => readonly string[];
+
 export class NodeLogs {
   /** Receives each line that is no assertion. */
   onLine: ((node: string, line: string) => void) | undefined;
@@ -28,6 +37,7 @@ export class NodeLogs {
   readonly #emit: (event: NodeEvent) => void;
   /** By node and identity: the last errors of its present process. */
   readonly #errors = new Map<string, Map<string, LoggedError>>();
+  #keptSigns: ReadonlyMap<string, HaltSigns> | undefined;
 
   constructor(emit: (event: NodeEvent) => void) {
     this.#emit = emit;
@@ -71,18 +81,26 @@ export class NodeLogs {
   }
 
   /**
+   * Lets `explainHalts` use the present signs. The search for leaks repeats the faults of a plan, and the errors that they
+   * cause say nothing about a violation before it.
+   */
+  keepSigns(blockedIn: BlockedIn): void {
+    this.#keptSigns = this.#signsNow(blockedIn);
+  }
+
+  /**
    * Adds to each lack of progress, failed final read and broken condition what the nodes show about it: their last
    * errors, and the functions in which they are blocked.
-   *
-   * @param blockedIn returns those functions for a node. Only the simulator knows them
    */
-  explainHalts(checks: readonly CheckResult[], blockedIn?: (node: string) => readonly string[]): CheckResult[] {
+  explainHalts(checks: readonly CheckResult[], blockedIn?: BlockedIn): CheckResult[] {
+    let signs = this.#keptSigns;
     const blockedAt = (nodes: readonly string[]): string[] =>
-      [...new Set(nodes.flatMap((node) => blockedIn?.(node) ?? []))].sort(compareText);
+      [...new Set(nodes.flatMap((node) => signs?.get(node)?.blocked ?? []))].sort(compareText);
     const explained = (violation: Violation): Violation => {
-      const all = [...this.#readers.keys()];
+      signs ??= this.#signsNow(blockedIn);
+      const all = [...signs.keys()];
       const nodes = violation.member === undefined ? all : [violation.member];
-      const logged = nodes.flatMap((node) => [...(this.#errors.get(node)?.values() ?? [])]);
+      const logged = nodes.flatMap((node) => signs?.get(node)?.logged ?? []);
       const [own, others] = [blockedAt(nodes), blockedAt(all.filter((node) => !nodes.includes(node)))];
       return {
         ...violation,
@@ -93,6 +111,15 @@ export class NodeLogs {
     };
     return checks.map((it) =>
       findsHangs(it) || it.name === conditions.name ? { ...it, violations: it.violations.map(explained) } : it,
+    );
+  }
+
+  #signsNow(blockedIn: BlockedIn | undefined): ReadonlyMap<string, HaltSigns> {
+    return new Map(
+      [...this.#errors].map(([node, errors]) => [
+        node,
+        { logged: [...errors.values()], blocked: blockedIn?.(node) ?? [] },
+      ]),
     );
   }
 

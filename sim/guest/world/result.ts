@@ -5,20 +5,15 @@
 import { checkRun, prefixBudget } from "../../../scenarios/check/check-run.ts";
 import { type CheckResult, runCompleteCheck, unknownResult } from "../../../scenarios/check/verdict.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import { blockedFunctionsOf } from "./goroutines.ts";
 import type { GuestWorld } from "./world.ts";
 
 export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
-  const { run, server, ending, calm, obstacle = "the run ended early" } = world;
+  const { run, server, ending, obstacle = "the run ended early" } = world;
   const { target, tested } = server.origin;
   const result = run.result({
     ofHistory: checksOfHistory(world),
     ofWorld: run.isComplete ? [] : [unknownResult(runCompleteCheck, 0, obstacle)],
-    blockedIn: (name) => {
-      const node = server.nodes.find((each) => each.name === name);
-      const process = node && { name, isOwn: node.isOwn, goroutines: node.goroutines() };
-      return process === undefined ? [] : blockedFunctionsOf(process, [...calm.values()].flat());
-    },
+    blockedIn: world.blockedIn,
     installedSnapshots: world.installedSnapshots,
   });
   const { digest, events, atMs } = ending;

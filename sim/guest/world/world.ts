@@ -25,7 +25,7 @@ import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/net/network.ts";
 import type { Address } from "../machine/net/socket.ts";
 import { type Route, Timeline } from "../machine/timeline.ts";
-import type { StuckProcess } from "./goroutines.ts";
+import { blockedFunctionsOf, type StuckProcess } from "./goroutines.ts";
 import { activityMeterOf } from "./inspection/activity.ts";
 import { LeakSearch, type LeakWorld } from "./inspection/leaks.ts";
 import { limitOf } from "./limits.ts";
@@ -236,6 +236,14 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     };
   }
 
+  /** Returns the functions in which that node is blocked now. */
+  readonly blockedIn = (name: string): readonly string[] =>
+    this.server.nodes
+      .filter((node) => node.name === name)
+      .flatMap((node) =>
+        blockedFunctionsOf({ name, isOwn: node.isOwn, goroutines: node.goroutines() }, [...this.calm.values()].flat()),
+      );
+
   /** Returns the problem of a cluster that does not serve. */
   *#start(): Work<string | undefined> {
     const problem = yield* this.server.start();
@@ -245,6 +253,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   *#inspect(work: Work): Work {
     this.#ending = this.ending;
+    this.logs.keepSigns(this.blockedIn);
     yield* work;
     this.#stage.network.admitClients();
   }
