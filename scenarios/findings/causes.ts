@@ -101,8 +101,8 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
 /**
  * Returns the cause with which a smaller plan shows the same bug. A cause can name faults and signs of a halt that the bug
  * does not need, so the other run may lack them. The error with which a halted node refuses calls often depends on their
- * number, so it may differ. Undefined if most signs of the other run are new, or if it names another fault and does not
- * harm the same data.
+ * number, so it may differ. So may the check, because one deadlock can stop all writes or only the reads of one node.
+ * Undefined if most signs of the other run are new, or if it names another fault and does not harm the same data.
  */
 export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
   const wanted = findingsOf(run).find((it) => it.cause === cause);
@@ -110,8 +110,7 @@ export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): st
   const isAlike = ({ check, violation, haltSigns, faults }: Finding): boolean => {
     const isSameSymptom = symptomOf(check, violation) === symptomOf(wanted.check, wanted.violation);
     if (wanted.haltSigns?.length === 0) return isSameSymptom && haltSigns?.length === 0;
-    if (wanted.haltSigns !== undefined)
-      return check === wanted.check && haltSigns !== undefined && isSameHalt(wanted.haltSigns, haltSigns);
+    if (wanted.haltSigns !== undefined) return haltSigns !== undefined && isSameHalt(wanted.haltSigns, haltSigns);
     const hasNoOther = faults?.every((fault) => wanted.faults?.includes(fault)) === true;
     return wanted.faults !== undefined && hasNoOther && isSameSymptom;
   };

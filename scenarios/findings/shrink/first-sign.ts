@@ -17,7 +17,9 @@ const precisionMs = 100;
 /** @param run has the finding in question first, as `focusedOn` returns it */
 export function failureOf(run: RunResult): Failure {
   const check = run.checks.find(({ verdict }) => verdict === "violated");
-  const violation = check?.violations[0];
+  const first = check?.violations[0];
+  // A lack of progress names the writes that still wait, but any others would do.
+  const violation = first && check.name === "progress" ? { ...first, calls: [] } : first;
   const clock = new PlanClock(run.plan, run.history);
   const history = run.history.map((it) => (it.type === "meta" ? it : { ...it, atMs: clock.plannedMsOf(it.atMs) }));
   const [shownMs, brokenMs] = [violation?.endedAtMs ?? firstSignMs(run), violation?.atMs].map(

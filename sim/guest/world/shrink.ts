@@ -13,6 +13,7 @@
  * An attempt looks for leaks only if the failure is a leak. A whole run confirms the result.
  */
 
+import { findsHangs } from "../../../scenarios/check/verdict.ts";
 import { isInspection } from "../../../scenarios/drive/checks/table.ts";
 import {
   withEarlierWrites,
@@ -65,14 +66,15 @@ import type { FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedCall, PlannedStore } from "../../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../../scenarios/plan/rounds.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
+import { conditions } from "../../../scenarios/workload/conditions/conditions.ts";
 import { provesProgress } from "../../../scenarios/workload/index.ts";
 
 /** The expected gain of the last cut of each kind, in calls. */
 const gainMin = { large: 4, medium: 1, small: 0.2 };
 /** A plan with more parts is worth a second series of cuts. */
 const readableParts = 20;
-/** Each pair of clients costs an attempt to merge them. */
-const fewClients = 6;
+/** Each pair of clients costs an attempt, and its merge gains one part. Larger plans have better cuts. */
+const mergeable = { clients: 6, parts: 30 };
 /** Other faults can make a plan larger at first, so only plans above both sizes get them. */
 const tangled = { faults: 4, parts: 60 };
 /** Another schedule can show the violation so much later. */
@@ -82,7 +84,7 @@ const finalSlackMs = 6_000;
 /** No plan lasts so long. A run with any such limit leaves out the search for leaks, which can repeat the plan three times. */
 const wholePlanMs = 86_400_000;
 /** A store may take a snapshot after every n-th write. The number of earlier writes then decides which fault meets it. */
-const writeCounts = [8, 4, 12, 2, 10, 6, 14, 1, 9, 5, 13, 3, 11, 7, 15, 16, 20, 24, 28];
+const writeCounts = [8, 4, 12, 2, 10, 6, 14, 1, 20, 28];
 /** Operations with these names probably take a snapshot. If a store has none, the shrinker tries all its operations. */
 const snapshotNames = /snap|compact|checkpoint|rewrite|flush|save/i;
 /** Many failures need only their last moments. Such a short run is cheap, so it gets the most schedules. */
@@ -133,7 +135,7 @@ class GuestShrinking {
     this.#failedRun = failedRun;
     this.#found = smallest.plan;
     this.#probes = new Set(probesOf(smallest.plan).map(callIdOf));
-    this.#check = failedRun().checks.find(({ verdict }) => verdict === "violated")?.name;
+    this.#check = violatedCheckOf(failedRun())?.name;
     const { violation } = this.#failure();
     const isAfterPlan = (violation?.endedAtMs ?? violation?.atMs ?? 0) >= (failedRun().simulatedMs ?? Infinity);
     this.#needsInspection = isAfterPlan || isInspection(this.#check);
@@ -186,10 +188,12 @@ class GuestShrinking {
     const { history, shownMs: signMs } = this.#failure();
     if (this.#needsInspection) return undefined;
     const finalMs = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "final")?.atMs;
+    const check = violatedCheckOf(this.#failedRun());
     // After a halt, each member uses up the time limit of the final reads, which are no part of that failure.
-    const shownMs = this.#check === "progress" ? (finalMs ?? signMs) : signMs;
-    // The cause of a failed condition names what is still blocked at the end of the run.
-    if (this.#check === "conditions") return wholePlanMs;
+    const isHalt = check?.name === "progress";
+    // These checks fail only when their time limit has passed, which is long after the call that they name.
+    if (!isHalt && check !== undefined && (findsHangs(check) || check.name === conditions.name)) return wholePlanMs;
+    const shownMs = isHalt ? (finalMs ?? signMs) : signMs;
     // No plan says how long its checkpoints take.
     if (!this.#endsEarly || shownMs === undefined || roundsOf(plan).length > 1) return wholePlanMs;
     const { safetyMs, progressBoundMs } = plan.phases;
@@ -234,10 +238,11 @@ class GuestShrinking {
       ...schedulesOf(likely[0], { count: 2 }),
       ...likely,
       ...earlier.map((round) => withOnly(round, made, failure)),
-      ...writeCounts.flatMap((count) =>
-        schedulesOf(withEarlierWrites(failing, made, failure, count) ?? likely[0], { first: count, count: 1 }),
+      ...writeCounts.flatMap((count, turn) =>
+        [withEarlierWrites(failing, made, failure, count), likely.at(-1 - (turn % likely.length))].flatMap((it) =>
+          schedulesOf(it, { first: 2 + turn, count: 1 }),
+        ),
       ),
-      ...likely.flatMap((it) => schedulesOf(it, { first: 2, count: 1 })),
     );
   }
 
@@ -323,9 +328,7 @@ class GuestShrinking {
   *#simplifyLoad(): Attempts<Plan> {
     const { plan } = this.#smallest;
     const { history, violation } = this.#failure();
-    if (violation === undefined) return;
-    // A lack of progress names the writes that still wait, but any others would do.
-    if (this.#check !== "progress" && violation.calls.length + violation.watches.length > 0) return;
+    if (violation === undefined || violation.calls.length + violation.watches.length > 0) return;
     const succeeded = new Set(history.flatMap((it) => (it.type === "return" && it.outcome === "ok" ? it.id : [])));
     const load = callsOf(plan.clients).filter((call) => !this.#probes.has(callIdOf(call)));
     const [none, fewer] = [load, load.filter(({ id }) => !succeeded.has(id))].map((calls) =>
@@ -368,7 +371,8 @@ class GuestShrinking {
       withAlikeClientsMerged(plan, this.#failure().history),
     );
     // Each client of a round has only a few calls, so clients can be a third of the parts of a plan.
-    if (plan.store !== undefined && this.#smallest.plan.clients.length <= fewClients)
+    const merged = this.#smallest.plan;
+    if (plan.store !== undefined && merged.clients.length <= mergeable.clients && sizeOf(merged) <= mergeable.parts)
       yield* mergeClients(this.#smallest);
   }
 
@@ -411,6 +415,8 @@ class GuestShrinking {
     return used && withoutSpan(used, { fromMs: Math.min(roundEndMs, endMs + 200), toMs: safetyMs });
   }
 }
+
+const violatedCheckOf = ({ checks }: RunResult) => checks.find(({ verdict }) => verdict === "violated");
 
 /** One early write after the faults stays, because it ends most runs soon. If it fails, the run makes writes of its own. */
 function probesOf({ clients, phases: { safetyMs, progressBoundMs } }: Plan): PlannedCall[] {

@@ -232,6 +232,28 @@ test("a smaller run shows the same halt if it has a part of its signs, and few o
   ]);
 });
 
+test("a smaller run shows the same deadlock if it stops only the reads of a node", () => {
+  const large = haltedRun({ blocked: ["main.compact", "main.put"] });
+  const causeIn = (...blocked: string[]) =>
+    sameBugIn(forwardedRead("timeout", ...blocked), large, findingsOf(large)[0]?.cause ?? "");
+  expect([causeIn("main.put"), causeIn("main.other")]).toEqual([
+    "final-reads: timeout (blocked in main.put)",
+    undefined,
+  ]);
+});
+
+test("the errors and waits of the search for leaks explain no violation before it", () => {
+  const logs = new NodeLogs(() => undefined);
+  logs.read("n1", "level=error msg=early", { atMs: 1 });
+  logs.keepSigns(() => ["main.early"]);
+  logs.started("n1");
+  logs.read("n1", "level=error msg=late", { atMs: 2 });
+  const halt = resultOf("progress", [{ rule: "no-progress", text: "", calls: [], watches: [] }], 1, "");
+  expect(logs.explainHalts([halt], () => ["main.late"])[0]?.violations).toMatchObject([
+    { logged: [{ text: "early" }], blockedIn: ["main.early"] },
+  ]);
+});
+
 test("a halt has the cause of its logged error, its refusal or its blocked functions", () => {
   const noise = [
     "2026/01/01 00:00:02 [ERROR] raft: dial tcp 10.0.0.2:81: connection refused",

@@ -119,14 +119,31 @@ test("a plan whose whole run shows another cause gives way to an earlier one", a
 
 const store = { target: "kv.ts", hash: "0123456789abcdef" };
 
-test("the first attempt is the failing round alone", async () => {
+function planOfRounds(): Plan {
   const busy = busyPlan();
   const faults = [...busy.faults, ...[3_000, 6_900, 7_700].map((ms) => at(ms).healAll())].sort(
     (a, b) => a.atMs - b.atMs,
   );
-  const { plan } = await shrink({ ...busy, store, faults, audits: ["checkpoints"] }, crashOfN2, 1);
+  return { ...busy, store, faults, audits: ["checkpoints"] };
+}
+
+test("the first attempt is the failing round alone", async () => {
+  const { plan } = await shrink(planOfRounds(), crashOfN2, 1);
   expect(plan.faults.map(({ fault }) => fault.fault)).toEqual(["kill", "restart"]);
   expect(parsePlan(serialisePlan(plan))).toMatchObject({ ok: true });
+});
+
+test("an attempt waits for the time limit of a read that hangs", async () => {
+  const hangs: Bug = ({ phases }, untilMs = Infinity) =>
+    untilMs > phases.safetyMs + 20_000 ? { rule: "final-reads", calls: [71], atMs: 7_500 } : undefined;
+  const { plan } = await shrink(planOfRounds(), hangs, 1, "final-reads");
+  expect(plan.faults.map(({ fault }) => fault.fault)).toEqual(["kill", "restart"]);
+});
+
+test("the writes that wait in a halt are no evidence, because any others would do", async () => {
+  const halts: Bug = ({ clients }) => ({ rule: "no-progress", calls: callsOf(clients).map(({ id }) => id) });
+  const { plan } = await shrink({ ...busyPlan(), store }, halts, 8, "progress");
+  expect(callsOf(plan.clients)).toHaveLength(1);
 });
 
 test("a failure of a store that needs only the calls of its evidence loses all else in three runs", async () => {
