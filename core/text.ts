@@ -31,6 +31,9 @@ export function lastWords(text: string, lengthMax: number): string {
   return text.slice(space >= 0 && space - from < wordLengthMax ? space + 1 : from);
 }
 
+/** "1 call", "2 calls". With a verb, give both forms: "call fits", "calls fit". */
+export const counted = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`;
+
 /** Quotes one word for a POSIX shell, if it needs quotes. */
 export const shellWord = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

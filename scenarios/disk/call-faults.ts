@@ -16,6 +16,9 @@ export interface FileCall {
   readonly file: FileKind | "other";
 }
 
+/** These calls meet no fault of the disk, but a kill keeps their effect. "ipc" stands for those of System V. */
+export type InstantCall = "chmod" | "utime" | "mmap" | "msync" | "ipc";
+
 export interface CallPattern {
   readonly calls: readonly FileCall["call"][];
   readonly file: FileKind | "any";

@@ -157,7 +157,7 @@ export class PointSearch {
     if (!testedTooLittle(result)) return "no fault was tried, because the test does not pass without faults";
     if (points.every(({ call }) => call === "end")) {
       return this.#isAlone
-        ? "the drivers change no file in /data or /tmp, so no fault can hit them; let your program keep its files in /data"
+        ? "the drivers change no file, so no fault can hit them; let your program keep its files in /data"
         : "no service sends anything or changes a file while the drivers run; let them call a service by its name";
     }
     return points.some((point) => faultsAt(point, this.#folder).length > 0)
@@ -244,7 +244,8 @@ export class PointSearch {
     const { plan } = finished.task;
     const isWanted =
       this.#isAlone && isCrash(fault) && fault.during === "drivers" && !this.#folder.except.includes("recovery");
-    const points = pointsOf(finished, "recovery").filter((it) => it.call === "end" || isInData(it) || !this.#usesData);
+    const isState = (it: Point): boolean => it.call === "end" || it.isInMemory || isInData(it) || !this.#usesData;
+    const points = pointsOf(finished, "recovery").filter(isState);
     // A check that only reads can still note what it has seen, which a power loss must then keep.
     const hasEffect = points.length > 1 || pointsOf(finished, "recovery").some((it) => it.followsNote);
     if (!isWanted || plan === undefined || finished.result.verdict !== "holds" || !hasEffect) return;

@@ -2,7 +2,7 @@
  * What the run of a folder asks of its world, beside the `Machines` on which the table of faults works.
  */
 
-import type { FileCall } from "../../disk/call-faults.ts";
+import type { FileCall, InstantCall } from "../../disk/call-faults.ts";
 import type { ExitStatus } from "../../drive/exit.ts";
 import type { Work } from "../../drive/work.ts";
 import type { Later } from "../../later.ts";
@@ -35,7 +35,7 @@ export interface FolderWorld {
   onSetupReport(): void;
   /** Runs `first`, unless the machines have its files already. Then it makes all files durable. */
   setUp(first: Work): Work;
-  /** Applies to all files on the disk of the machine "test", which is down. */
+  /** Applies to all files of the machine "test", which is down. */
   destroyData(how: Destruction): Work;
   /** Absent: the world sees no single steps, so each fault at a point follows its phase. */
   readonly points?: PointWorld;
@@ -58,9 +58,11 @@ export interface PointWorld {
 /** What a machine is about to do. */
 export interface Step {
   /** "end" stands for the time after the last step of a phase. */
-  readonly call: FileCall["call"] | "chmod" | "send" | "end";
-  /** A path, or the first bytes that are sent. */
+  readonly call: FileCall["call"] | InstantCall | "send" | "end";
+  /** A path, the name of a call of System V, or the first bytes that are sent. */
   readonly subject: string;
+  /** It changes something that a kill keeps, and that a power loss removes. */
+  readonly isInMemory?: true;
   /** For a truncation: the new size. */
   readonly sizeBytes?: number;
   /** The number of free blocks that a write needs, if the world knows it. */

@@ -2,6 +2,7 @@
  * The words with which a report tells the run of a folder.
  */
 
+import { counted } from "../../../core/text.ts";
 import type { PowerLoss } from "../../disk/power-loss.ts";
 import type { TreeImage } from "../../disk/tree-image.ts";
 import type { HistoryEvent, ProgramEvent } from "../../history/history.ts";
@@ -83,7 +84,7 @@ export function lossTexts(
   { before, after }: { readonly before: TreeImage; readonly after: TreeImage },
 ): string[] {
   const ofFiles = [...loss.files].map(([path, { lostBytes, isReordered }]) => {
-    const lost = lostBytes > 0 ? `${lostBytes} written bytes` : "the change of its size";
+    const lost = lostBytes > 0 ? counted(lostBytes, "written byte") : "the change of its size";
     return `${path} loses ${lost}${isReordered ? " but keeps later ones" : ""}, because no fsync of the file had followed`;
   });
   const ofNames = loss.lostNames.flatMap((path) => {
@@ -99,6 +100,6 @@ export function lossTexts(
 export function survivorsText(image: TreeImage): string {
   const files = image
     .toSorted((a, b) => b.modifiedMs - a.modifiedMs)
-    .flatMap(({ path, content }) => (content === undefined ? [] : `${path} (${content.size} bytes)`));
+    .flatMap(({ path, content }) => (content === undefined ? [] : `${path} (${counted(content.size, "byte")})`));
   return `the disk now has ${someOf(files, "files").join(", ") || "no file"}`;
 }

@@ -10,7 +10,7 @@ import type { Point, Step } from "../run/port.ts";
 
 /** All that the machine "test" has when no process runs. */
 export interface MachineState {
-  /** Equal for equal names, permissions, links and bytes. It leaves out the times and the numbers of inodes. */
+  /** Equal for equal names, permissions, links and bytes. It leaves out inodes, and the times that no program has set. */
   readonly hash: string;
   /** The wall clock, from the beginning of a run. */
   readonly wallMs: number;
@@ -33,7 +33,7 @@ export interface Survey {
   readonly points: readonly Point[];
   /** A service has written `antithesis_setup`. */
   readonly reportsSetup: boolean;
-  /** One for each fault of `foresees`. Undefined: the run has not reached its point. */
+  /** One for each fault of `foresees`. Undefined: the run has not reached its point, or files cannot stand for that state. */
   readonly states: readonly (MachineState | undefined)[];
 }
 
@@ -46,12 +46,20 @@ const furtherFaults: { readonly [Call in Step["call"]]: readonly PointFaultKind[
   sync: ["failedSync"],
   directorySync: ["failedSync"],
   chmod: [],
+  utime: [],
+  mmap: [],
+  msync: [],
+  ipc: [],
   send: ["partition", "pause"],
   end: [],
 };
 
-/** Each fault of a service costs a whole run, so only its syncs get every kind of power loss. */
-export function faultsAt({ node, during, point, call, newBlocks = 1 }: Point, { except }: TestFolder): PointFault[] {
+/**
+ * Each fault of a service costs a whole run, so only its syncs get every kind of power loss. A change in memory gets only
+ * a kill: it cannot fail, and a power loss leaves the same files as at the next other point.
+ */
+export function faultsAt(place: Point, { except }: TestFolder): PointFault[] {
+  const { node, during, point, call, isInMemory, newBlocks = 1 } = place;
   const losses = node === testMachine || call === "sync" || call === "end" ? lossKinds : (["all"] as const);
   const formsOf = (fault: PointFault): PointFault[] => {
     if (fault.by === "powerLoss") return losses.map((loss) => ({ ...fault, loss }));
@@ -61,9 +69,8 @@ export function faultsAt({ node, during, point, call, newBlocks = 1 }: Point, { 
     const isOfName = fault.by === "failedSync" && call === "directorySync" && !except.includes("powerLoss");
     return isOfName ? [fault, { ...fault, loss: "all" }] : [fault];
   };
-  return (["kill", "powerLoss", ...furtherFaults[call]] as const)
-    .filter((by) => !except.includes(by))
-    .flatMap((by) => formsOf({ by, node, during, point }));
+  const kinds: readonly PointFaultKind[] = isInMemory ? ["kill"] : ["kill", "powerLoss", ...furtherFaults[call]];
+  return kinds.filter((by) => !except.includes(by)).flatMap((by) => formsOf({ by, node, during, point }));
 }
 
 /** Equal for steps that differ only in numbers and generated names. */
@@ -93,7 +100,9 @@ export function differentFirst(points: readonly Point[]): Point[] {
     .sort((a, b) => a.turn - b.turn)
     .map(({ point }) => point);
   // Some faults need a certain call, such as a sync, so one point of each call leads.
-  const leaders = Object.keys(furtherFaults).flatMap((call) => ordered.find((point) => point.call === call) ?? []);
+  const leaders = Object.keys(furtherFaults).flatMap(
+    (call) => ordered.find((point) => point.call === call && !point.isInMemory) ?? [],
+  );
   return [
     ...ordered.filter((point) => leaders.includes(point)),
     ...ordered.filter((point) => !leaders.includes(point)),

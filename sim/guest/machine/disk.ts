@@ -4,7 +4,13 @@
 
 import type { Random } from "../../../core/index.ts";
 import type { Allocation } from "../../../scenarios/disk/allocation.ts";
-import { type CallFaults, type DiskError, type FileCall, fileKindOf } from "../../../scenarios/disk/call-faults.ts";
+import {
+  type CallFaults,
+  type DiskError,
+  type FileCall,
+  fileKindOf,
+  type InstantCall,
+} from "../../../scenarios/disk/call-faults.ts";
 import { type Range, wholeFile } from "../../../scenarios/disk/extents.ts";
 import {
   type DirectoryNode,
@@ -58,10 +64,13 @@ export interface Change {
   readonly next?: (() => Change) | undefined;
 }
 
-/** What an observer learns before a change. A chmod takes no time and meets no fault, so it is no `Change`. */
+/** What an observer learns before a `Change`, and before each other call whose effect outlasts its process. */
 export interface ComingChange extends Pick<Change, "path" | "from" | "sizeBytes" | "newBlocks"> {
-  readonly call: Change["call"] | "chmod";
+  readonly call: Change["call"] | InstantCall;
 }
+
+/** Learns how a change has ended, unless a kill has come first. */
+export type AfterChange = (error?: DiskError | TreeError) => void;
 
 /** A call that has begun. `result` is 0 or an error number when it has ended. */
 export interface DiskCall {
@@ -107,7 +116,7 @@ export class Disk {
   mappings: MappedFiles | undefined;
   underlay: Underlay | undefined;
   /** Runs before each change, and before each further part of a call. It may end the process. */
-  onChange: ((change: ComingChange) => void) | undefined;
+  onChange: ((change: ComingChange) => AfterChange) | undefined;
   readonly #options: DiskOptions;
   readonly #syncRandom: Random;
   #inodes = 0;
@@ -232,6 +241,11 @@ export class Disk {
     return this.syncOf(file, this.isSimplified ? {} : request);
   }
 
+  /** Call it before a call that takes no time and meets no fault. It may end the process. */
+  announce(call: InstantCall, path: string): void {
+    this.onChange?.({ call, path })();
+  }
+
   /** @param onEnd gets the result, possibly before this returns */
   begin(change: Change, onEnd?: DiskCall["onEnd"]): DiskCall {
     const pending: DiskCall = { result: undefined, expectedEndNs: 0, onEnd };
@@ -244,7 +258,7 @@ export class Disk {
     const { call, path, apply, fail, next } = change;
     const { timeline, faults, name, syncMs } = this.#options;
     const generation = this.#generation;
-    this.onChange?.(change);
+    const afterChange = this.onChange?.(change);
     const made: FileCall = { member: name, call, file: fileKindOf(path) };
     const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
     const isSync = call === "sync" || call === "directorySync";
@@ -260,6 +274,7 @@ export class Disk {
         },
         fail: () => fail?.(),
         end: (error) => {
+          if (generation === this.#generation) afterChange?.(error);
           if (error !== undefined || next === undefined) {
             pending.result = this.#resultOf(error);
             pending.onEnd?.(pending.result);
@@ -274,10 +289,12 @@ export class Disk {
   /** Makes a change for which the guest cannot wait. Returns 0 or an error number. */
   changeAtOnce(change: Change): number {
     const { call, path, apply } = change;
-    this.onChange?.(change);
+    const afterChange = this.onChange?.(change);
     const { timeline, faults, name } = this.#options;
     timeline.note(`${call} ${name} ${path}`);
-    return this.#resultOf(faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: apply }));
+    const error = faults.passAtOnce({ member: name, call, file: fileKindOf(path) }, { change: apply });
+    afterChange?.(error);
+    return this.#resultOf(error);
   }
 
   /** Call it for a write of which only a part fits, because a program may stop after that. */

@@ -4,12 +4,13 @@
  */
 
 import { isOrderly } from "../../../scenarios/drive/exit.ts";
-import type { ComingChange } from "../machine/disk.ts";
+import type { AfterChange, ComingChange } from "../machine/disk.ts";
 import type { GuestExit, GuestProcess, Launch } from "../machine/process.ts";
 import { sigterm } from "../machine/process.ts";
 import { callTable } from "./calls/table.ts";
 import { type NativeCommand, startCommand } from "./command.ts";
 import { ExitNotes, initId } from "./exits.ts";
+import { sdkDirectory } from "./files/file-system.ts";
 import { Output } from "./files/pipes.ts";
 import { Caller } from "./kernel/caller.ts";
 import { Execution, type MadeCall } from "./kernel/execution.ts";
@@ -29,12 +30,15 @@ export interface Start extends Launch {
   giveUp(reason: string): void;
 }
 
+/** The change of something that outlasts a kill, or the bytes of a send. */
+export type GuestStep = (ComingChange & { readonly isInMemory?: true }) | Uint8Array;
+
 /** How a native guest starts. */
 export interface NativeOptions extends Start {
   /** The node ends with the first of their processes that ends. After SIGTERM, it ends with the last one. */
   readonly commands: readonly NativeCommand[];
-  /** Runs before each change of the disk, and before these bytes are sent. It may kill the guest. */
-  onStep?(step: ComingChange | Uint8Array): void;
+  /** Runs before each step. It may kill the guest. */
+  onStep?(step: GuestStep): AfterChange;
   /** See `ExecutionOptions`. */
   readonly spinsSlowly?: boolean;
   /** Receives each system call. */
@@ -51,6 +55,8 @@ interface SpawnObserver {
   /** A kill of the whole guest does not call it. */
   onExit(exit: GuestExit): void;
 }
+
+const ignoreEnd: AfterChange = () => undefined;
 
 /** Starts its commands at once. The caller must end it with `kill`, unless it exits. */
 export class NativeGuest implements GuestProcess {
@@ -95,7 +101,8 @@ export class NativeGuest implements GuestProcess {
     });
     mountSystemFiles(this.kernel);
     machine.disk.attach();
-    machine.disk.onChange = options.onStep && this.#beforeStep;
+    machine.disk.onChange = options.onStep && this.#beforeDiskChange;
+    this.kernel.files.memory.disk.onChange = options.onStep && this.#beforeMemoryChange;
     const output = new Output((bytes) => machine.timeline.note(`print ${machine.name}`, bytes));
     this.#guarded(() => {
       for (const command of commands) this.#commands.add(startCommand(this.kernel, command, output));
@@ -211,16 +218,27 @@ export class NativeGuest implements GuestProcess {
   readonly #beforeEffect = (sent?: Uint8Array): void => {
     this.#options.onEffect?.();
     if (this.#hasEnded) throw ended;
-    if (sent !== undefined) this.#beforeStep(sent);
+    if (sent !== undefined) this.#beforeStep(sent)();
   };
 
-  /** On a slow disk, the second part of a call begins while no thread runs. */
-  readonly #beforeStep = (step: ComingChange | Uint8Array): void => {
+  readonly #beforeDiskChange = (change: ComingChange): AfterChange => {
     const command = this.kernel.current?.process.command;
-    if (command !== undefined && !(step instanceof Uint8Array)) this.#spawned.get(command)?.onChange?.();
-    this.#options.onStep?.(step);
-    if (this.#hasEnded && this.isRunning) throw ended;
+    if (command !== undefined && change.call !== "mmap") this.#spawned.get(command)?.onChange?.();
+    return this.#beforeStep(change);
   };
+
+  /** A file without a name ends with its processes, and the file of the SDKs is no state of the program. */
+  readonly #beforeMemoryChange = (change: ComingChange): AfterChange =>
+    change.path === "" || change.path.startsWith(`${sdkDirectory}/`)
+      ? ignoreEnd
+      : this.#beforeStep({ ...change, isInMemory: true });
+
+  /** On a slow disk, the second part of a call begins while no thread runs. */
+  #beforeStep(step: GuestStep): AfterChange {
+    const afterChange = this.#options.onStep?.(step) ?? ignoreEnd;
+    if (this.#hasEnded && this.isRunning) throw ended;
+    return afterChange;
+  }
 
   readonly #beforeEnd = (process: Process, status: number): void => {
     const { current, processes } = this.kernel;

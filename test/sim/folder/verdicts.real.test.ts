@@ -18,6 +18,8 @@ const only = (...kinds: string[]): string =>
 const confirm = ": >/notes/done";
 const check = '[ ! -e /notes/done ] || { read -r x <f; [ "$x" = new ]; } || { echo lost; exit 1; }';
 const safe = { first_a: ": >f", singleton_driver_a: `echo new >>f && sync f && ${confirm}`, eventually_a: check };
+/** It calls mmap(2) with MAP_SHARED, and lets read(2) store into that memory. */
+const storeNew = `echo new | perl -e 'open F, "+<f"; syscall(0, 0, syscall(9, 0, 4, 3, 1, fileno F, 0), 4)'`;
 const assertion = '{"antithesis_assert":{"display_type":"Always","message":"sum","hit":true,"condition":false}}';
 type Files = { readonly [name: string]: string };
 
@@ -47,6 +49,7 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
       { singleton_driver_a: `$ANTITHESIS_STOP_FAULTS 3; ${confirm}; echo new >f; sleep 4; : >g` },
       only("kill"),
     ],
+    ["only kills hit its data in memory", { first_a: "ln -s /dev/shm/f f" }, only("kill")],
     [
       "serial drivers exclude the others",
       {
@@ -158,6 +161,47 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
       only("kill", "powerLoss", "recovery"),
       /lost, after a power loss$/,
     ],
+    ...["/run", "/dev/shm", "/var/tmp"].map((place): [string, Files, string, RegExp] => [
+      `a kill leaves an empty file in ${place}`,
+      {
+        singleton_driver_a: `echo 1 >${place}/pid`,
+        eventually_a: `[ -e f ] && [ ! -e ${place}/pid -o -s ${place}/pid ]`,
+      },
+      only("kill"),
+      /after a kill$/,
+    ]),
+    [
+      "a kill of its recovery leaves a lock in memory",
+      { eventually_a: `[ -e f -a ! -e /run/lock ] || exit; : >/run/lock; rm /run/lock; ${check}` },
+      only("kill", "recovery"),
+      /after a kill$/,
+    ],
+    ["its data lies in memory", { first_a: "ln -s /dev/shm/f f" }, only("powerLoss"), /lost, after a power loss$/],
+    [
+      "a kill leaves a semaphore of System V",
+      {
+        singleton_driver_a: "perl -e 'semctl(semget(7, 1, 01600), 0, 0, 0)'",
+        eventually_a: "[ -e f ] && perl -e 'exit defined semget(7, 1, 0)'",
+      },
+      only("kill"),
+      /after a kill$/,
+    ],
+    [
+      "it sets the time after the rename",
+      {
+        first_a: "touch -d @9 f old",
+        singleton_driver_a: ": >g; mv g f; touch -d @9 f",
+        eventually_a: "[ -e f -a ! f -nt old ]",
+      },
+      only("kill"),
+      /after a kill$/,
+    ],
+    [
+      "it writes only through mmap",
+      { first_a: "echo old >f", singleton_driver_a: `${storeNew} && ${confirm}` },
+      only("powerLoss"),
+      /lost, after a power loss$/,
+    ],
     ["its set-up fails", { first_a: "echo no; exit 1" }, "except=", /first_a: no, without any fault$/],
     [
       "its set-up breaks an assertion",
@@ -190,7 +234,6 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
   test.each<[string, Files, RegExp]>([
     ["its check cannot fail", { eventually_a: "true" }, /so they cannot fail/],
     ["its driver writes no file", { singleton_driver_a: "true" }, /change no file/],
-    ["its data lies in memory", { first_a: "ln -s /dev/shm/f f" }, /change no file/],
   ])("is unknown if %s", async (_, files, doubt) => {
     expect(await search(files, only("kill"))).toMatchObject({
       verdict: "unknown",
@@ -255,7 +298,19 @@ describe.skipIf(lack)(`a folder${lack ? ` (${lack})` : ""}`, () => {
     const files = { singleton_driver_a: `echo new >>f; sync f; ${confirm}` };
     const { finished } = await search(files, only("failedSync"));
     expect(finished.map(({ result }) => result.story?.map(({ text }) => text).join())).toContainEqual(
-      expect.stringMatching(/next sync fails,test: fsync \/data\/f,.*test: [a-z ]+ \/notes/),
+      expect.stringMatching(/next sync fails,test: fsync \/data\/f fails with EIO,.*test: [a-z ]+ \/notes/),
+    );
+  });
+
+  test("a report marks a failed write and each gap, and has the last step after a disk error", async () => {
+    const many = (count: number): string =>
+      Array.from({ length: count }, (_, at) => `: >/run/${count}-${at}`).join("; ");
+    const files = { singleton_driver_a: `${many(9)}; echo new >>f; ${many(20)}; ${confirm}` };
+    const { finished } = await search(files, only("fullDisk"));
+    expect(finished.map(({ result }) => result.story?.map(({ text }) => text).join())).toContainEqual(
+      expect.stringMatching(
+        /1 step not shown,.*\/data\/f fails with ENOSPC,.*8 steps not shown,.*create \/notes\/done/,
+      ),
     );
   });
 

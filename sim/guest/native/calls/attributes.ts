@@ -78,8 +78,7 @@ function setMode({ kernel }: Caller, entry: Entry, mode: number): number {
   if (entry.path === "") return 0;
   const node = ownNode(entry);
   const permissions = (node.permissions & fileType.mask) | (mode & 0o7777);
-  if (entry instanceof DiskEntry && permissions !== node.permissions)
-    entry.volume.disk.onChange?.({ call: "chmod", path: entry.path });
+  if (entry instanceof DiskEntry && permissions !== node.permissions) entry.volume.disk.announce("chmod", entry.path);
   node.permissions = permissions;
   kernel.watches.used(entry, IN.attributes);
   return 0;
@@ -98,6 +97,7 @@ function setTimes(caller: Caller, entry: Entry, at: number, unitNs: number): num
   const fieldBytes = unitNs === nsPerSecond ? 8 : 16;
   const fieldAt = (place: number): Buffer => (at === 0 ? longs(0, nowNs) : padded(16, caller.read(place, fieldBytes)));
   const given = Buffer.concat([fieldAt(at), fieldAt(at + fieldBytes)]);
+  if (entry instanceof DiskEntry) entry.volume.disk.announce("utime", entry.path);
   caller.kernel.watches.used(entry, IN.attributes);
   for (const [position, field] of (["givenAccessNs", "givenModifiedNs"] as const).entries()) {
     const rest = get64(given, 16 * position + 8);

@@ -2,6 +2,8 @@
  * The calls for mappings. Source: mmap(2), madvise(2), msync(2) and mincore(2).
  */
 
+import { pathOf } from "../../../../scenarios/disk/file-tree.ts";
+import { DiskFile } from "../files/disk-files.ts";
 import { Device, NamedFile } from "../files/entry.ts";
 import { type MapRequest, mapFlags, protection } from "../kernel/address-space.ts";
 import { type Caller, type Calls, each } from "../kernel/caller.ts";
@@ -28,6 +30,11 @@ function lowPlaceOf({ thread }: Caller, sizeBytes: number): number {
   return at;
 }
 
+/** A store is no call, so the calls around it stand for it. */
+function announceStores(call: "mmap" | "msync", file: NamedFile | undefined): void {
+  if (file instanceof DiskFile && file.isWritable) file.volume.disk.announce(call, pathOf(file.node));
+}
+
 /** Returns the address of the mapping, or an error. */
 export function mapFile({ process, thread }: Caller, request: MapRequest, file: NamedFile): number {
   const isShared = (request.flags & mapFlags.shared) !== 0;
@@ -49,7 +56,9 @@ export const memoryCalls: Calls = {
     if (file === undefined || (file instanceof Device && file.entry.path === "/dev/zero")) {
       return caller.process.space.map(caller.thread.tracee, { ...request, flags: request.flags | mapFlags.anonymous });
     }
-    return file instanceof NamedFile ? mapFile(caller, request, file) : E.NODEV;
+    if (!(file instanceof NamedFile)) return E.NODEV;
+    if (flags & mapFlags.shared) announceStores("mmap", file);
+    return mapFile(caller, request, file);
   },
   mremap: ({ process, thread }, at, oldBytes, sizeBytes, flags, to) =>
     process.space.remap(thread.tracee, at, [oldBytes, sizeBytes], flags | 0, to),
@@ -63,6 +72,7 @@ export const memoryCalls: Calls = {
   *msync(caller, at, length, flags) {
     if (at % pageBytes !== 0) return E.INVAL;
     const gap = checkMapped(caller, at, length);
+    if (!(flags & waitsForSync)) announceStores("msync", caller.process.space.sharedAt(at)?.file);
     // The range may cover several mappings.
     for (let next = at; flags & waitsForSync && next < at + length; ) {
       const region = caller.process.space.sharedAt(next);

@@ -5,7 +5,7 @@ import { DiskEntry, DiskFile } from "../files/disk-files.ts";
 import { guestUser, O, Watched } from "../files/open-file.ts";
 import { mapFlags, protection } from "../kernel/address-space.ts";
 import { type IpcObject, type MessageQueue, type Segment, type Semaphore, semaphoreMax } from "../kernel/boot.ts";
-import type { Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
+import type { Call, Caller, Calls, Wait, Waiting } from "../kernel/caller.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Thread } from "../kernel/thread.ts";
 import { type Deadline, never } from "../kernel/time.ts";
@@ -371,5 +371,13 @@ const messageCalls: Calls = {
   },
 };
 
-/** The handlers, by the names of their calls. */
-export const systemVCalls: Calls = { ...segmentCalls, ...semaphoreCalls, ...messageCalls };
+/** The handlers, by the names of their calls. The objects outlast a kill, as the files in memory do. */
+export const systemVCalls: Calls = Object.fromEntries(
+  Object.entries({ ...segmentCalls, ...semaphoreCalls, ...messageCalls }).map(([name, call]): [string, Call] => [
+    name,
+    (caller, ...values) => {
+      caller.kernel.files.memory.disk.announce("ipc", name);
+      return call(caller, ...values);
+    },
+  ]),
+);

@@ -71,6 +71,10 @@ export class Boot {
     return boot;
   }
 
+  get hasObjects(): boolean {
+    return this.segments.size + this.semaphoreSets.size + this.messageQueues.size > 0;
+  }
+
   /** Takes back the operations with SEM_UNDO of a process that ends. */
   undoSemaphores(processId: number): void {
     for (const { semaphores, changes } of this.semaphoreSets.values()) {

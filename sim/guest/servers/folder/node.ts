@@ -18,10 +18,10 @@ import { lossTexts, type MachineStep, survivorsText } from "../../../../scenario
 import type { PointFault } from "../../../../scenarios/plan/folder-plan.ts";
 import type { PlannedMember } from "../../../../scenarios/plan/plan.ts";
 import type { Source } from "../../../../scenarios/run.ts";
-import type { ComingChange } from "../../machine/disk.ts";
+import type { AfterChange, Disk } from "../../machine/disk.ts";
 import type { GuestProcess, Launch } from "../../machine/process.ts";
 import type { HostFiles } from "../../native/files/host-files.ts";
-import { NativeGuest } from "../../native/guest.ts";
+import { type GuestStep, NativeGuest } from "../../native/guest.ts";
 import { GuestNode } from "../../world/node.ts";
 import { bytesText } from "../../world/repetition.ts";
 import type { Stage } from "../../world/stage.ts";
@@ -32,7 +32,8 @@ import type { Shell } from "./commands.ts";
 import type { Notes } from "./notes.ts";
 import { stepText, Trail } from "./trail.ts";
 
-const stepsAfterErrorMax = 6;
+/** The first steps after a disk error show whether the program has ignored it. */
+const firstStepsAfterError = 6;
 
 interface NodeParts {
   /** Undefined for the machine of the commands. */
@@ -47,11 +48,11 @@ const shownBytesMax = 60;
 
 /** The machine of the commands is up while it has no process. */
 export class FolderNode extends GuestNode {
-  readonly trail = new Trail();
-  /** The first steps after each disk error. They show whether the program has ignored it. */
-  readonly stepsAfterErrors: MachineStep[] = [];
-  /** Set if the last fault was a disk error. */
-  #error: { readonly atMs: number; readonly starts: number; stepsLeft: number } | undefined;
+  readonly trail = new Trail(this.name);
+  /** The steps after each disk error, until the next fault or the next start of a command. */
+  readonly #errors: { readonly atMs: number; readonly starts: number; readonly trail: Trail }[] = [];
+  #isAfterError = false;
+  #memory: Disk | undefined;
   /** Its files after its last crash. */
   damaged: FileTree | undefined;
   readonly #parts: NodeParts;
@@ -76,6 +77,16 @@ export class FolderNode extends GuestNode {
   get guest(): NativeGuest {
     assert(this.process instanceof NativeGuest, "the machine is up", this.name);
     return this.process;
+  }
+
+  /** Its disk, and its files in memory. */
+  get disks(): readonly Disk[] {
+    assert(this.#memory !== undefined, "the machine has been started", this.name);
+    return [this.machine.disk, this.#memory];
+  }
+
+  get stepsAfterErrors(): MachineStep[] {
+    return this.#errors.flatMap(({ atMs, trail }) => trail.steps.map((step) => ({ ...step, errorAtMs: atMs })));
   }
 
   /** The files of this computer that it has used so far. */
@@ -104,24 +115,24 @@ export class FolderNode extends GuestNode {
     return { kill, hasOnlyRead: () => hasOnlyRead };
   }
 
-  noteStep(step: Step): void {
-    const [text, now, error] = [stepText(step), this.#now(), this.#error];
-    if (error?.starts === now.starts && error.stepsLeft > 0) {
-      error.stepsLeft -= 1;
-      this.stepsAfterErrors.push({ ...now, text: `${this.name}: ${text}`, errorAtMs: error.atMs });
-    } else this.trail.add({ ...now, text });
+  /** Takes a step that has ended. */
+  noteStep(step: Step, failure?: string): void {
+    const [now, error] = [this.#now(), this.#errors.at(-1)];
+    const trail = this.#isAfterError && error?.starts === now.starts ? error.trail : this.trail;
+    trail.add({ ...now, text: `${stepText(step)}${failure === undefined ? "" : ` fails with ${failure}`}` });
   }
 
   /** The fault follows at once. Returns the steps that have led to it. */
   prepare(fault: PointFault): MachineStep[] {
     this.#fault = fault;
-    this.#error = isDiskError(fault) ? { ...this.#now(), stepsLeft: stepsAfterErrorMax } : undefined;
+    this.#isAfterError = isDiskError(fault);
+    if (this.#isAfterError) this.#errors.push({ ...this.#now(), trail: new Trail(this.name, firstStepsAfterError) });
     this.#tell(
       this.#step === undefined
         ? `all points of the ${fault.during} are over`
         : `point ${fault.point} of the ${fault.during}: about to ${stepText(this.#step)}${fault.freeBlocks ? ", of which only a part fits" : ""}`,
     );
-    return this.trail.take().map((step) => ({ ...step, text: `${this.name}: ${step.text}` }));
+    return this.trail.take();
   }
 
   /** Applies the power loss of that fault to its tree, or to a copy of it. */
@@ -169,6 +180,7 @@ export class FolderNode extends GuestNode {
       giveUp: this.stage.giveUp,
     });
     notes.mountIn(guest.kernel.files);
+    this.#memory = guest.kernel.files.memory.disk;
     this.#hostFiles.push(guest.kernel.files.host);
     return guest;
   }
@@ -177,16 +189,18 @@ export class FolderNode extends GuestNode {
     this.stage.log(this.name, logLineOf(line));
   }
 
-  readonly #beforeStep = (made: ComingChange | Uint8Array): void => {
+  readonly #beforeStep = (made: GuestStep): AfterChange => {
     const isSend = made instanceof Uint8Array;
-    if (isSend && this.#parts.service === undefined) return;
+    if (isSend && this.#parts.service === undefined) return () => undefined;
     const step: Step = isSend ? { call: "send", subject: bytesText(made, shownBytesMax) } : stepOf(made);
     this.#step = step;
     this.#parts.run.reach(this.name, step);
     if (this.#fault?.freeBlocks !== undefined) this.machine.disk.tree.freeBytes += this.#fault.freeBlocks * pageBytes;
     this.#step = undefined;
     this.#fault = undefined;
-    if (this.process !== undefined) this.noteStep(step);
+    return (error) => {
+      if (this.process !== undefined) this.noteStep(step, error);
+    };
   };
 
   #now(): Pick<MachineStep, "atMs" | "starts"> {
@@ -202,8 +216,16 @@ const isOwnFault = (status: ExitStatus): boolean =>
   isFault(status) && status.type === "signal" && status.sender !== "otherProcess";
 
 /** Describes a change of a file. */
-export const stepOf = ({ call, path, from, sizeBytes, newBlocks }: ComingChange): Step => ({
+export const stepOf = ({
   call,
+  path,
+  from,
+  sizeBytes,
+  newBlocks,
+  isInMemory,
+}: Exclude<GuestStep, Uint8Array>): Step => ({
+  call,
+  ...(isInMemory && { isInMemory }),
   ...(sizeBytes !== undefined && { sizeBytes }),
   ...(newBlocks && { newBlocks: newBlocks() }),
   subject: from === undefined ? path || "a file without a name" : `${from} to ${path}`,

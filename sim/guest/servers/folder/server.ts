@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { assert } from "../../../../core/index.ts";
 import { isBelow } from "../../../../reports/paths.ts";
 import { wholeFile } from "../../../../scenarios/disk/extents.ts";
-import type { DirectoryNode } from "../../../../scenarios/disk/file-tree.ts";
+import type { DirectoryNode, FileTree } from "../../../../scenarios/disk/file-tree.ts";
 import { imageOf, pathsBelow } from "../../../../scenarios/disk/tree-image.ts";
 import { atOnce, computed, launch, ready, type Work } from "../../../../scenarios/drive/work.ts";
 import type { Untested } from "../../../../scenarios/findings/untested.ts";
@@ -41,6 +41,9 @@ export interface FolderParts extends Inquiry {
 
 /** It ends a driver that writes for ever. */
 const pointsMax = 200_000;
+
+/** Whether the memory has this directory from the start. */
+const isOfMachine = (path: string): boolean => inMemory.some((own) => isBelow(own, path));
 
 /** Call `close` when no process is left. */
 export class GuestFolder implements GuestServer {
@@ -102,7 +105,7 @@ export class GuestFolder implements GuestServer {
     });
     this.#notes.disk.onChange = (change) => {
       this.#hasNewNote = true;
-      this.tester.noteStep(stepOf(change));
+      return (error) => this.tester.noteStep(stepOf(change), error);
     };
   }
 
@@ -128,11 +131,12 @@ export class GuestFolder implements GuestServer {
     });
   }
 
-  /** The state of the commands' machine now, or after that crash. */
-  stateAfter(crash?: PointFault): MachineState {
+  /** The state of the commands' machine now, or after that crash. Undefined if it has objects of System V. */
+  stateAfter(crash?: PointFault): MachineState | undefined {
     const { machine, guest } = this.tester;
     const { memory } = guest.kernel.files;
     const losesPower = crash?.by === "powerLoss";
+    if (!losesPower && guest.kernel.boot.hasObjects) return undefined;
     const tree = losesPower ? machine.disk.tree.copy() : machine.disk.tree;
     if (losesPower) this.tester.losePowerAt(crash, tree);
     return this.#states.add({
@@ -140,7 +144,7 @@ export class GuestFolder implements GuestServer {
       disk: imageOf(tree),
       notes: imageOf(this.#notes.disk.tree),
       memory: imageOf(memory.disk.tree).filter(({ path }) =>
-        losesPower ? inMemory.some((own) => isBelow(own, path)) : !path.startsWith(`${sdkDirectory}/`),
+        losesPower ? isOfMachine(path) : !path.startsWith(`${sdkDirectory}/`),
       ),
     });
   }
@@ -194,7 +198,8 @@ export class GuestFolder implements GuestServer {
   #notePoint(point: Point): void {
     const { points, states } = this.survey;
     points.push(this.#hasNewNote ? { ...point, followsNote: true } : point);
-    this.#hasNewNote = false;
+    // A point in memory gets no power loss, so the next point stands in for it.
+    if (!point.isInMemory) this.#hasNewNote = false;
     if (points.length > pointsMax)
       this.#stage.giveUp(`the run has more than ${pointsMax} points; let its commands do less`);
     if (point.node !== testMachine) return;
@@ -224,17 +229,7 @@ export class GuestFolder implements GuestServer {
   }
 
   #destroyData(how: Destruction): void {
-    const { tree } = this.tester.machine.disk;
-    for (const [, node] of [...pathsBelow(tree.root)]) {
-      if (how === "removed" && node.type === "directory") node.entries.clear();
-      if (node.type !== "file") continue;
-      for (const [offset, page] of [...node.content.storedPages()])
-        tree.store(
-          node,
-          offset,
-          page.subarray(0, node.content.size - offset).map((byte) => ~byte),
-        );
-    }
+    for (const { tree } of this.tester.disks) destroyFiles(tree, how);
     this.tester.tellAfterFault([`all files are ${how}, to see whether the checks can fail`]);
   }
 
@@ -242,5 +237,19 @@ export class GuestFolder implements GuestServer {
     const node = this.nodes.find((each) => each.name === name);
     assert(node !== undefined, "the plan has each machine of its folder", name);
     return node;
+  }
+}
+
+function destroyFiles(tree: FileTree, how: Destruction): void {
+  for (const [path, node] of [...pathsBelow(tree.root)]) {
+    if (how === "removed" && node.type === "directory")
+      for (const name of node.entries.keys()) if (!isOfMachine(`${path}/${name}`)) node.entries.delete(name);
+    if (node.type !== "file") continue;
+    for (const [offset, page] of [...node.content.storedPages()])
+      tree.store(
+        node,
+        offset,
+        page.subarray(0, node.content.size - offset).map((byte) => ~byte),
+      );
   }
 }

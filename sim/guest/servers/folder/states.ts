@@ -25,9 +25,9 @@ export class States {
     const lastNames = new Map(given.map(({ inode, path }) => [inode, path]));
     const lines: string[] = [];
     const image = given.map((node) => {
-      const { path, inode, permissions, target, content } = node;
+      const { path, inode, permissions, givenModifiedNs, target, content } = node;
       const hash = content && this.#hashOfContent(content);
-      lines.push([path, lastNames.get(inode), permissions, target, hash].join("\0"));
+      lines.push([path, lastNames.get(inode), permissions, givenModifiedNs, target, hash].join("\0"));
       if (content === undefined || hash === undefined) return node;
       const known = this.#contents.get(hash) ?? content;
       this.#contents.set(hash, known);
