@@ -130,7 +130,7 @@ export function violationOf(run: CheckedHistory): Omit<Explanation, "repeat"> | 
     sentence: `${suspectsText(violation, history)}${shortened(losses?.isFirst && losses.total > 1 ? `the first: ${words}` : words)}${place}`,
     ...(origin !== "" && { origin: shortened(origin) }),
     ...(advice !== undefined && { advice }),
-    steps: steps.map((step) => ({ ...step, text: shortened(step.text, stepLengthMax) })),
+    steps: steps.map((step) => ({ ...step, text: stepTextOf(step) })),
   };
 }
 
@@ -195,17 +195,27 @@ function lastSteps(steps: readonly StoryStep[]): readonly StoryStep[] {
   return left <= 1 ? steps : [{ kind: "step", text: `… ${countText(left)} earlier steps` }, ...kept];
 }
 
+/** In the words of a program, quotation marks need not enclose a value, so only the length of the line counts. */
+const stepTextOf = ({ kind, programEvent, text }: StoryStep): string =>
+  (kind === "log" || programEvent !== undefined ? oneLineOf : shortened)(text, stepLengthMax);
+
+/** As {@link oneLineOf}, with long quoted values cut. */
+export const shortened = (text: string, lengthMax = sentenceLengthMax): string =>
+  oneLineOf(
+    text
+      .replace(/\n.*/s, "")
+      .replace(/"([^"\\]*(?:\\.[^"\\]*)*)"/g, (whole, value: string) =>
+        value.length > valueLengthMax ? `"${firstWords(value, 24)}…${lastWords(value, 12)}"` : whole,
+      ),
+    lengthMax,
+  );
+
 /**
- * Returns the first line, with long quoted values cut. If it is still too long it loses its middle, because the result
- * stands at the end. Control characters become spaces, so that no key can send commands to a terminal.
+ * Returns the first line. If it is too long it loses its middle, because the result stands at the end. Control characters
+ * become spaces, so that no key can send commands to a terminal.
  */
-export function shortened(text: string, lengthMax = sentenceLengthMax): string {
-  const line = text
-    .replace(/\n.*/s, "")
-    .replace(/\p{Cc}/gu, " ")
-    .replace(/"([^"\\]*(?:\\.[^"\\]*)*)"/g, (whole, value: string) =>
-      value.length > valueLengthMax ? `"${firstWords(value, 24)}…${lastWords(value, 12)}"` : whole,
-    );
+function oneLineOf(text: string, lengthMax: number): string {
+  const line = text.replace(/\n.*/s, "").replace(/\p{Cc}/gu, " ");
   return line.length <= lengthMax
     ? line
     : `${firstWords(line, lengthMax * 0.6)} … ${lastWords(line, lengthMax * 0.35)}`;

@@ -6,9 +6,10 @@ import type { RunResult } from "../../scenarios/run.ts";
 
 /** The run's own command if it has one; otherwise the command for its scenario and seed. */
 export function repeatLine(
-  run: Pick<RunResult, "scenario" | "seed" | "world" | "target" | "network" | "repeat">,
+  run: Pick<RunResult, "scenario" | "seed" | "world" | "target" | "network" | "repeat" | "varied">,
 ): string {
   if (run.repeat !== undefined) return run.repeat;
+  if (run.varied) return "# no seed gives this plan, and it was not kept; repeat another run with its signature";
   if (run.world === "sim") return `faultline sim ${run.scenario} --seed ${run.seed}`;
   const network = run.network === undefined ? "" : ` --network ${run.network}`;
   return `faultline drill ${run.scenario} --target ${shellWord(run.target)} --seed ${run.seed}${network}`;

@@ -6,20 +6,32 @@ import { createHash } from "node:crypto";
 import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
+import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isRecord } from "../../scenarios/shape.ts";
 import { writingTo } from "./output.ts";
 import { fileNameOf } from "./run-directory.ts";
 
-type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target" | "digest">;
+type NamedRun = Pick<RunResult, "scenario" | "seed" | "known" | "varied" | "target" | "digest"> & {
+  readonly plan?: AnyPlan | undefined;
+};
 
 /** The name of the directory of a simulated run. It names the target, unless that is Faultline's own core. */
 export function runNameOf(run: NamedRun): string {
   if (isOwnTarget(run.target) && run.target !== nativeMemberTarget) return nameWithoutTarget(run);
-  // Several branches of one seed can fail, each in its own way.
-  const branch = run.varied && run.digest !== undefined ? `-${run.digest.slice(0, 6)}` : "";
-  return `${nameWithoutTarget(run)}${branch}-${targetWordOf(run.target)}`;
+  return `${nameWithoutTarget(run)}${branchWordOf(run)}-${targetWordOf(run.target)}`;
 }
+
+/**
+ * Several plans of one seed can fail, each in its own way. Their digests can be equal: a power loss that loses nothing has
+ * the events of a kill. Only the result of a shard lacks the plan, and earlier releases named its directory by the digest.
+ */
+function branchWordOf({ varied, plan, digest }: NamedRun): string {
+  if (!varied || digest === undefined) return "";
+  return `-${plan === undefined ? digest.slice(0, 6) : shortHashOf(JSON.stringify(plan))}`;
+}
+
+const shortHashOf = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 6);
 
 /** Earlier releases gave this name to the runs of all targets. */
 export const nameWithoutTarget = ({ scenario, seed, known, varied }: NamedRun): string =>
@@ -31,8 +43,7 @@ const targetLengthMax = 40;
 function targetWordOf(target: string): string {
   if (/^(?:faultline-native|etcd|etcd@\d[\w.,-]*)$/.test(target) && target.length <= targetLengthMax)
     return fileNameOf(target);
-  const hash = createHash("sha256").update(target).digest("hex").slice(0, 6);
-  return `${fileNameOf(target.replace(/@.*\/(?=.)/, "@")).slice(0, targetLengthMax)}-${hash}`;
+  return `${fileNameOf(target.replace(/@.*\/(?=.)/, "@")).slice(0, targetLengthMax)}-${shortHashOf(target)}`;
 }
 
 /**

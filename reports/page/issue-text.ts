@@ -14,6 +14,8 @@ import { repeatLine } from "../explain/repeat-line.ts";
 import { codeBlock, lightMarkdownText } from "../markdown.ts";
 
 const logLinesMax = 12;
+const logsNote =
+  "The last lines of each member up to the last step, without stack traces and assertions. `members/` has all lines.";
 
 /** Undefined unless the run of a Go server has a violation. */
 export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {
@@ -47,7 +49,7 @@ export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan
     "`>` marks the evidence. Parentheses show the state of the members.",
     codeBlock(linesOfSteps(steps).join("\n")),
     ...(stacks.length === 0 ? [] : ["## Stacks", ...stacks.map(codeBlock)]),
-    ...(logs.length === 0 ? [] : ["## Logs", "The last lines of each member up to the last step.", ...logs]),
+    ...(logs.length === 0 ? [] : ["## Logs", logsNote, ...logs]),
     "## Repeat it",
     "The first command repeats these steps from `shrunk.json`; attach that file. The second repeats the whole run.",
     codeBlock([faultlineLine(["replay", "shrunk.json", "--target", shrunk.target]), repeatLine(summary)].join("\n")),

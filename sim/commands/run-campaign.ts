@@ -161,7 +161,7 @@ class Simulation {
   async #add(finished: FinishedTask, sink: RunSink): Promise<boolean> {
     const { task, result } = finished;
     this.#counter.add(finished);
-    const isOnlyRun = this.#campaign.seeds.count === 1 && this.#campaign.search === undefined;
+    const isOnlyRun = this.#campaign.seeds.count === 1 && this.#campaign.search === undefined && !result.varied;
     const fails = await sink.add(this.#world.finished(result, task.keep || (isOnlyRun && result.verdict !== "holds")));
     if (fails) this.#exchange?.add(result);
     return fails;

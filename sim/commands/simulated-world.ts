@@ -11,7 +11,6 @@ import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { readShrunk, summaryOf } from "../../reports/files/run-directory.ts";
 import { moveFailureAside, runNameOf } from "../../reports/files/run-path.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
-import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import type { AnyPlan } from "../../scenarios/plan/any-plan.ts";
 import type { RunResult } from "../../scenarios/run.ts";
 import { isTrial } from "../../scenarios/store/trial.ts";
@@ -51,7 +50,7 @@ export class SimulatedWorld implements World {
   finished(run: RunResult<AnyPlan | undefined>, isWanted = false): FinishedRun {
     return {
       run,
-      isWanted: isWanted || (needsFile(run) && !(run.varied && testedTooLittle(run))),
+      isWanted: isWanted || (needsFile(run) && !run.varied),
       discard: async (discarded) => summaryOf(discarded),
       keep: async (kept) => {
         const { directory, run: placed } = this.#placed(kept);

@@ -11,6 +11,7 @@ import { printedBy } from "../../kit/printed.ts";
 import { temporaryFolder } from "../../kit/temporary-folder.ts";
 import { whyNotNative } from "../native/native.ts";
 import { onlyCrashes, searched } from "./folders.ts";
+import { folderWith } from "./scripts.ts";
 
 const init = (name: string) => printedBy(() => runInit([name]));
 const lack = whyNotNative();
@@ -23,6 +24,24 @@ test.skipIf(lack)(`the first folder holds, and fails without its marked line${la
   writeFileSync(driver, readFileSync(driver, "utf8").replace(/# Remove the next line.*\n.*/, ""));
   const { causes } = await searched(`${folder}:${onlyCrashes}`);
   expect(causes).toEqual([expect.stringContaining("a saved count is lost, after a power loss")]);
+});
+
+test.skipIf(lack)("each signature has its own directories, for its first three runs", () => {
+  const complaint = 'chk("a quoted message with more than forty characters")';
+  const folder = folderWith({
+    first_a: "echo 0 >f",
+    singleton_driver_a: "echo 1 >f; for n in a b c d e; do : >f; : >$n; done",
+    eventually_a: `[ -s f ] || { echo '${complaint}'; exit 1; }`,
+  });
+  const cwd = temporaryFolder();
+  const flags = ["--jobs", "1", "--drills", "0", "--no-shrink", "--out", "out"];
+  const words = [builtProgram, "sim", "--target", `${folder}:${onlyCrashes}`, ...flags];
+  const { status, stderr } = spawnSync(process.execPath, words, { cwd, encoding: "utf8" });
+  expect([status, stderr]).toEqual([1, expect.stringContaining(`prints: ${complaint}`)]);
+  const faults = readdirSync(join(cwd, "out"))
+    .filter((name) => name.startsWith("folder-faults"))
+    .map((name) => /"by": ?"(\w+)"/.exec(readFileSync(join(cwd, "out", name, "plan.json"), "utf8"))?.[1]);
+  expect(faults.sort()).toEqual(["kill", "kill", "kill", "powerLoss", "powerLoss", "powerLoss"]);
 });
 
 test("the first store file says what to fill in", async () => {
