@@ -8,6 +8,7 @@
  * which may come just before the end of its run.
  */
 
+import { counted } from "../../core/text.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { crashesIn } from "../history/member-crashes.ts";
 import { answerWrote, type CompactHistory, type Op, unreported } from "../history/operations.ts";
@@ -34,7 +35,7 @@ const evidence: { readonly [Name in CheckName]: Evidence } = {
     lack: "no watch received an event",
     attemptsIn: ({ watches }) =>
       watches.length > 0 && watches.every(({ replies }) => replies.length === 0)
-        ? `none of ${watches.length} watches received a reply`
+        ? `none of ${counted(watches.length, "watch", "watches")} received a reply`
         : undefined,
   },
   leases: {

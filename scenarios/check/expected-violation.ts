@@ -6,6 +6,7 @@
  * A single seed may produce no violation. So a run passes if all its other checks hold, and `missingViolations` looks
  * at many runs together.
  */
+import { counted } from "../../core/text.ts";
 import type { ExpectedViolation } from "../plan/plan.ts";
 import type { CheckResult } from "./verdict.ts";
 
@@ -48,7 +49,7 @@ export function missingViolations(runs: readonly CheckedRun[]): readonly string[
   return [...sums.entries()]
     .filter(([, sum]) => sum.seen === 0 && sum.runs >= sum.withinSeeds)
     .map(([scenario, { check, runs: count }]) => {
-      return `${scenario} expects that ${check} is violated, but none of ${count} runs did so: either its faults no longer break the assumption, or the check no longer detects it`;
+      return `${scenario} expects that ${check} is violated, but none of ${counted(count, "run")} did so: either its faults no longer break the assumption, or the check no longer detects it`;
     })
     .sort((a, b) => (a < b ? -1 : 1));
 }

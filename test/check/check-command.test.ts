@@ -83,7 +83,7 @@ describe("faultline check", () => {
     const history = historyOfText("h", text);
     expect(checkHistory(history, { steps: 1 })).toMatchObject({
       verdict: "unknown",
-      detail: expect.stringContaining("within 1 steps"),
+      detail: expect.stringContaining("within 1 step"),
       checks: expect.arrayContaining([expect.objectContaining({ isOutOfSteps: true })]),
     });
     expect(checkHistory(history, { steps: 1_000 }).verdict).toBe("holds");

@@ -113,7 +113,7 @@ describe("no pass without evidence", () => {
     expect(check(text)).toMatchObject({ verdict: "unknown", detail: expect.stringContaining("no call was answered") });
   });
   test("no watch of a drill received a reply", () => {
-    expect(checkHistory(real().put(1, "a", "1", 2).watch(1).events).detail).toContain("none of 1 watches");
+    expect(checkHistory(real().put(1, "a", "1", 2).watch(1).events).detail).toContain("none of 1 watch ");
   });
   test("but the only watch of a program may meet a fault", () => {
     const { events } = real().put(1, "a", "1", 2).watch(1);

@@ -81,7 +81,7 @@ describe("sets", () => {
 
   test("adds after the last read and calls without a return are listed as missing", () => {
     const { missing } = check(`${read("#{}")}${add("1")}2 :invoke :add 2`);
-    expect(missing.join("\n")).toMatch(/returns of 1 calls.*\na read after 1 acknowledged adds/);
+    expect(missing.join("\n")).toMatch(/return of 1 call.*\na read after 1 acknowledged add:/);
   });
 
   test("a counter is not taken for a set", () => {

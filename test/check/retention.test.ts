@@ -18,7 +18,7 @@ function verdictOf(revision: number, atMs: number, retention: Retention): string
 
 test("automatic compaction by period keeps the state of a period ago", () => {
   const periodic: Retention = { mode: "periodic", periodMs: 250 };
-  expect(verdictOf(3, 400, periodic)).toBe("holds: 1 automatic compactions kept the protected revisions");
+  expect(verdictOf(3, 400, periodic)).toBe("holds: 1 automatic compaction kept the protected revisions");
   expect(verdictOf(4, 400, periodic)).toMatch(
     /^violated: a requested at 400 ms a compaction to revision 4; its setting protects the state/,
   );

@@ -65,11 +65,39 @@ describe("values are compared as Clojure compares them", () => {
   });
 });
 
+test("a log without a last line end is checked, with a warning", () => {
+  const text = "0 :invoke :write 12\n0 :ok :write 12\n1 :invoke :read nil\n1 :ok :read 1";
+  expect(check(text)).toMatchObject({ verdict: "violated", missing: [expect.stringContaining("end after line 4")] });
+  expect(check(`${text}2\n`)).toMatchObject({ verdict: "holds", missing: [] });
+});
+
+test("one operation has the singular", () => {
+  expect(check(edn(["read", "nil"])).checks[0]?.detail).toMatch(/^1 operation fits /);
+});
+
 describe("a register that starts at 0", () => {
   const history = edn(["read", "nil", "0"], ["cas", "[0 1]"], ["read", "nil", "1"]);
 
   test("is not called violated, and the verdict names the option", () => {
     expect(check(history)).toMatchObject({ verdict: "unknown", detail: expect.stringContaining("--initial-value 0") });
+  });
+
+  test("a failed call before the first read hides no initial value", () => {
+    const late = edn(["cas", "[3 4]", "[3 4]", "fail"], ["read", "nil", "0"], ["write", "0"]);
+    const detail = expect.stringMatching(/no client had written by then.*--initial-value 0/);
+    expect(check(late)).toMatchObject({ verdict: "unknown", detail });
+  });
+
+  test("a violation names the option although a concurrent write has that value", () => {
+    const lines = [
+      "0 :invoke :write 0",
+      "1 :invoke :read nil",
+      "1 :ok :read 0",
+      "1 :invoke :write 1",
+      "1 :ok :write 1",
+    ];
+    const text = [...lines, "1 :invoke :read nil", "1 :ok :read 0", "0 :ok :write 0", ""].join("\n");
+    expect(check(text)).toMatchObject({ verdict: "violated", detail: expect.stringContaining("--initial-value 0") });
   });
 
   test("holds with that initial value, and is violated with another", () => {

@@ -1,6 +1,7 @@
 /*
  * Lists what a history lacks and what therefore stays unchecked, so that a user does not read too much into "holds".
  */
+import { counted } from "../../../core/text.ts";
 import { allowsEarlyProgress, type HistoryEvent } from "../../history/history.ts";
 import { unreported } from "../../history/operations.ts";
 import type { JepsenHistory } from "../jepsen/jepsen.ts";
@@ -26,8 +27,12 @@ const limits: { readonly [workload: string]: readonly string[] } = {
   mutex: [],
 };
 
-function missingInJepsen({ calls, workload }: JepsenHistory): string[] {
-  const open = openCalls(calls.count((index) => calls.outcome(index) === "open"));
+function missingInJepsen({ calls, workload, openLine }: JepsenHistory): string[] {
+  const cut = `a line end after line ${openLine}: if the file is truncated, the value in that line may be incomplete`;
+  const open = [
+    ...when(openLine !== undefined, cut),
+    ...openCalls(calls.count((index) => calls.outcome(index) === "open")),
+  ];
   const own = limits[workload];
   if (own) return [...open, ...when(calls.hasOnlyReturns, "the times of calls: real time is not checked"), ...own];
   const unread = workload === "set" || workload === "eventual-set" ? unreadAddsOf(calls) : 0;
@@ -36,7 +41,7 @@ function missingInJepsen({ calls, workload }: JepsenHistory): string[] {
     calls.find((index) => calls.outcome(index) === "ok" && isRead(index) === reads) === undefined;
   return [
     ...open,
-    ...when(unread > 0, `a read after ${unread} acknowledged adds: their loss would not be detected`),
+    ...when(unread > 0, `a read after ${counted(unread, "acknowledged add")}: their loss would not be detected`),
     ...when(unread === 0 && lacks(true), "answered reads: the loss of a write may stay undetected"),
     ...when(lacks(false), "acknowledged writes: no read could be stale"),
   ];
@@ -78,4 +83,7 @@ function missingInEvents(events: readonly HistoryEvent[], format: FormatName): s
 const when = (condition: boolean, text: string): string[] => (condition ? [text] : []);
 
 const openCalls = (count: number): string[] =>
-  when(count > 0, `the returns of ${count} calls: their outcomes count as unknown, and the file may be truncated`);
+  when(
+    count > 0,
+    `${count === 1 ? "the return of 1 call: its outcome counts" : `the returns of ${count} calls: their outcomes count`} as unknown, and the file may be truncated`,
+  );

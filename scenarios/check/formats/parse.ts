@@ -74,12 +74,12 @@ export class HistoryParser {
     const calls = new JepsenCalls();
     if (ednStart.test(head)) {
       this.format = "jepsen";
-      this.#contents = () => this.#jepsen(calls, 0);
+      this.#contents = () => this.#jepsen(calls);
       return new EdnEvents(calls);
     }
     const log = new LogEvents(calls);
     this.#contents = () => {
-      if (calls.length > 0 || calls.nemesis.length > 0) return this.#jepsen(calls, log.otherLines);
+      if (calls.length > 0 || calls.nemesis.length > 0) return this.#jepsen(calls, log);
       if (this.format !== undefined) throw new FormatError(1, eventExample);
       const remedy = `remove what precedes the first operation, or give --format ${formatNames.join("|")}`;
       throw new UnreadableHistory(`has a format that is not recognized: it begins with "${shorten(head)}"; ${remedy}`);
@@ -102,7 +102,7 @@ export class HistoryParser {
       }
       case "jepsen": {
         const calls = new JepsenCalls();
-        this.#contents = () => this.#jepsen(calls, 0);
+        this.#contents = () => this.#jepsen(calls);
         return jsonEvents(calls);
       }
       case "etcd-robustness": {
@@ -115,9 +115,10 @@ export class HistoryParser {
     }
   }
 
-  #jepsen(calls: JepsenCalls, otherLines: number): ParsedHistory {
+  #jepsen(calls: JepsenCalls, log?: LogEvents): ParsedHistory {
     this.format = "jepsen";
-    return { type: "jepsen", calls, workload: workloadOf(calls, this.#workload), otherLines };
+    const workload = workloadOf(calls, this.#workload);
+    return { type: "jepsen", calls, workload, otherLines: log?.otherLines ?? 0, openLine: log?.openLine };
   }
 }
 

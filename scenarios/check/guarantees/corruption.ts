@@ -2,6 +2,7 @@
  * Checks the CORRUPT alarm. It must be raised for every member whose stored data was changed by a fault, and for no
  * other member. Once a member reports it, no later write may be accepted.
  */
+import { counted } from "../../../core/text.ts";
 import type { AlarmsEvent } from "../../history/history.ts";
 import { type ClusterEvent, compareText, mayWrite } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
@@ -41,7 +42,7 @@ export function checkCorruption(context: CheckContext): CheckResult {
     );
     break;
   }
-  const detail = `the alarm was raised for all ${changed.size} members with changed data and for no others`;
+  const detail = `the alarm was raised for ${changed.size === 1 ? "the" : "all"} ${counted(changed.size, "member")} with changed data and for no others`;
   return resultOf("corruption", violations, changed.size, detail);
 }
 

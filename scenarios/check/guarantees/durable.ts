@@ -2,6 +2,7 @@
  * Checks that every acknowledged write is in the final reads, unless a later write replaced it. The linearizability
  * check also detects a lost write; this one names it.
  */
+import { counted } from "../../../core/text.ts";
 import type { HistoryKeyValue, OperationAnswer } from "../../history/history.ts";
 import { kvText, opText } from "../../history/operation-text.ts";
 import {
@@ -60,7 +61,9 @@ export function checkDurable(context: CheckContext): CheckResult {
   const kept = [...byId.values()].filter(
     ({ id, answer }) => answer !== undefined && answerWrote(answer) === true && !named.has(id),
   );
-  return resultOfLostWrites(history, [{ found, kept, judged, text: `the last acknowledged writes of ${judged} keys` }]);
+  return resultOfLostWrites(history, [
+    { found, kept, judged, text: `the last acknowledged writes of ${counted(judged, "key")}` },
+  ]);
 }
 
 function lostWrite(history: CompactHistory, key: number, write: LastWrite, read: FinalRead): Violation | undefined {

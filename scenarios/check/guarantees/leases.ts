@@ -5,6 +5,7 @@
  * Requires a verified order of operations. Without one, only renewals after a revoke are checked.
  */
 
+import { counted } from "../../../core/text.ts";
 import { firstIndex } from "../../binary-search.ts";
 import { mayWrite, never, type Op, type Step } from "../../history/operations.ts";
 import { type LeaseEvent, leaseWindow } from "../../model/lease.ts";
@@ -30,7 +31,12 @@ export function checkLeases(context: CheckContext): CheckResult {
   const check = new LeaseCheck(context, leases.length === 1);
   const violations = leases.flatMap((operations) => [...check.check(operations)]);
   if (violations.length === 0 && !log.exact) return unorderedResult("leases", leases.length, "leases");
-  return resultOf("leases", violations, leases.length, `${leases.length} leases ended neither too early nor too late`);
+  return resultOf(
+    "leases",
+    violations,
+    leases.length,
+    `${counted(leases.length, "lease")} ended neither too early nor too late`,
+  );
 }
 
 class LeaseCheck {

@@ -5,6 +5,7 @@
  * If a client learns that a key holds the lock, no later revision may show an older key as the holder. Otherwise two
  * clients held the lock at once. Needs no verified order, because revisions order the observations.
  */
+import { counted } from "../../../core/text.ts";
 import type { HistoryKeyValue } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op, Step } from "../../history/operations.ts";
@@ -48,7 +49,7 @@ export function checkLocks(context: CheckContext): CheckResult {
     "locks",
     violations,
     observations.length,
-    `${observations.length} observations of lock holders are consistent`,
+    `${counted(observations.length, "observation of a lock holder is", "observations of lock holders are")} consistent`,
   );
 }
 

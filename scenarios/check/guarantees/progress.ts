@@ -3,6 +3,7 @@
  * result is unknown if the run ended earlier or no client tried to write.
  */
 
+import { counted } from "../../../core/text.ts";
 import { answerWrote, mayWrite, unreported } from "../../history/operations.ts";
 import { isStoreWrite } from "../../workload/index.ts";
 import type { CheckContext } from "../context.ts";
@@ -54,7 +55,7 @@ export function checkProgress(context: CheckContext): CheckResult {
       : `the first was acknowledged after ${firstMs - beganMs} ms`;
   const violation: Violation = {
     rule: "no-progress",
-    text: `expected an acknowledged write within ${boundMs} ms after healing; of ${tried} attempts ${late}`,
+    text: `expected an acknowledged write within ${boundMs} ms after healing; of ${counted(tried, "attempt")} ${late}`,
     calls: waiting.slice(0, 5),
     watches: [],
   };

@@ -3,6 +3,7 @@
  * allow any delay of a stale read.
  */
 
+import { counted } from "../../../core/text.ts";
 import { opText, quoteBytes } from "../../history/operation-text.ts";
 import type { CompactHistory } from "../../history/operations.ts";
 import { callsOf } from "../../history/workload-calls.ts";
@@ -36,6 +37,6 @@ export function checkStaleValues(history: CompactHistory): CheckResult {
     "serializable",
     [...violations, ...readsGoingBack(history, writes)],
     reads.length,
-    `${reads.length} stale reads return only written values`,
+    `${counted(reads.length, "stale read returns", "stale reads return")} only written values`,
   );
 }

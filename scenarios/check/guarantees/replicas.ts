@@ -3,6 +3,7 @@
  * hash. At the end of a run all members must have the same revision.
  */
 
+import { counted } from "../../../core/text.ts";
 import { compareText } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, type Violation } from "../verdict.ts";
@@ -63,5 +64,10 @@ export function checkReplicas(context: CheckContext): CheckResult {
       watches: [],
     });
   }
-  return resultOf("replicas", violations, samples.length, `${samples.length} hashes of members agree`);
+  return resultOf(
+    "replicas",
+    violations,
+    samples.length,
+    `${counted(samples.length, "hash of a member agrees", "hashes of members agree")}`,
+  );
 }

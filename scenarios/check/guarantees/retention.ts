@@ -3,6 +3,7 @@
  * must stay readable. The history contains each automatic compaction with its setting. The order of writes tells which
  * revision was current at which time, so the check requires a verified order.
  */
+import { counted } from "../../../core/text.ts";
 import type { AutoCompactionEvent } from "../../history/history.ts";
 import type { Op } from "../../history/operations.ts";
 import type { CheckContext } from "../context.ts";
@@ -22,7 +23,12 @@ export function checkRetention(context: CheckContext): CheckResult {
   }
   if (judged === 0) return resultOf("retention", [], 0, "there was no automatic compaction");
   if (violations.length === 0 && !context.log.exact) return unorderedResult("retention", judged, "compactions");
-  return resultOf("retention", violations, judged, `${judged} automatic compactions kept the protected revisions`);
+  return resultOf(
+    "retention",
+    violations,
+    judged,
+    `${counted(judged, "automatic compaction")} kept the protected revisions`,
+  );
 }
 
 function violationOf(context: CheckContext, event: AutoCompactionEvent, at: number): Violation | undefined {
@@ -30,7 +36,7 @@ function violationOf(context: CheckContext, event: AutoCompactionEvent, at: numb
   const asked = `${member} requested at ${atMs} ms a compaction to revision ${revision}`;
   if (retention.mode === "revision") {
     const newest = revision + retention.revisions;
-    const what = `its setting protects the newest ${retention.revisions} revisions`;
+    const what = `its setting protects the newest ${counted(retention.revisions, "revision")}`;
     if (context.log.exact && newest > context.log.maxRevision) {
       return wrong(`${asked}; ${what}, but revision ${newest} never existed`, []);
     }

@@ -1,3 +1,4 @@
+import { counted } from "../../../core/text.ts";
 import { isKv, type KvOperation } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op } from "../../history/operations.ts";
@@ -59,7 +60,12 @@ export function checkRights(context: CheckContext): CheckResult {
       if (!model.mayBeEnabled(window) || isGranted) violations.push(wrong("refused-with-right", op, "was refused"));
     }
   }
-  return resultOf("rights", violations, judged, `${judged} calls were answered according to the rights of their users`);
+  return resultOf(
+    "rights",
+    violations,
+    judged,
+    `${counted(judged, "call was answered according to the rights of its user", "calls were answered according to the rights of their users")}`,
+  );
 }
 
 const windowOf = (op: Op): Window => ({ from: op.call, to: op.outcome === "unknown" ? unanswered : op.ret });

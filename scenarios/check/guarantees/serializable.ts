@@ -2,6 +2,7 @@
  * Checks serializable reads. Each returns the state at the revision it reports, which may be old but must exist
  * already. Within one incarnation, a member never goes back to an older revision.
  */
+import { counted } from "../../../core/text.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import { opText } from "../../history/operation-text.ts";
 import type { Op } from "../../history/operations.ts";
@@ -28,7 +29,7 @@ export function checkSerializable(context: CheckContext): CheckResult {
     "serializable",
     violations,
     reads.length,
-    `${reads.length} reads match the state at the revision they report`,
+    `${counted(reads.length, "read matches the state at the revision it reports", "reads match the state at the revision they report")}`,
   );
 }
 

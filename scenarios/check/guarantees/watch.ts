@@ -2,6 +2,7 @@
  * Checks watches. watch-reader.ts has the rules, and linearizable/fit-order.ts selects the log if several orders are
  * legal.
  */
+import { counted } from "../../../core/text.ts";
 import type { CheckContext } from "../context.ts";
 import { type CheckResult, resultOf, unknownResult } from "../verdict.ts";
 
@@ -17,6 +18,6 @@ export function checkWatches(context: CheckContext): CheckResult {
     "watch",
     violations,
     events,
-    `${events} events of ${history.watches.length} watches match ${against}`,
+    `${counted(events, "event")} of ${counted(history.watches.length, "watch", "watches")} ${events === 1 ? "matches" : "match"} ${against}`,
   );
 }

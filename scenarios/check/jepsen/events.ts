@@ -160,6 +160,8 @@ export class LogEvents implements RecordReader {
   line = 1;
   /** Number of lines that are neither empty nor events. */
   otherLines = 0;
+  /** The last line, if it has an event but no line end. Its value may be the beginning of a longer one. */
+  openLine: number | undefined;
   readonly #calls: JepsenCalls;
   readonly #reader: EdnReader;
 
@@ -202,6 +204,7 @@ export class LogEvents implements RecordReader {
         ? new FormatError(line, `a complete value, got ${shorten(text.slice(found.index).trim())}`)
         : error;
     }
+    if (mayBeCut) this.openLine = line;
     const process = name.length < 9 && !name.startsWith(":") ? Number(name) : calls.values.atom(name);
     calls.add({ line, process, type, f: calls.values.atom(f), key: nil, value, timeNs: undefined, isFinal: false });
   }

@@ -24,6 +24,8 @@ export interface JepsenHistory {
   readonly workload: Workload;
   /** Number of lines of a log that are not events. */
   readonly otherLines: number;
+  /** The last line of a log, if it has an event but no line end. */
+  readonly openLine?: number | undefined;
 }
 
 /** What only the user knows about a history. */

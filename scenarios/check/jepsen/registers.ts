@@ -32,14 +32,15 @@ export function checkRegisters(
   const other = registers.check(guess.value, stepsMax);
   const value = calls.values.text(guess.value);
   const remedy = `if the test begins with it, give --initial-value ${shellWord(value)}`;
+  if (guess.rival === "write" && other.verdict !== "holds") return result;
   if (other.verdict === "violated") {
-    const text = `with the initial value ${shorten(value)}, ${other.detail}`;
+    const text = `with the initial value ${shorten(value)} (--initial-value), ${other.detail}`;
     return { ...result, violations: [...result.violations, ...other.violations.map((one) => ({ ...one, text }))] };
   }
   const remark = `the history ${other.verdict === "holds" ? "holds" : "is undecided"} with the initial value ${shorten(value)}: ${remedy}`;
-  // A failed write that took effect is the more likely cause.
-  if (guess.isOfFailedWrite) return { ...result, detail: `${result.detail}; ${remark}` };
-  const read = `the ${calls.name(guess.index)} in ${calls.place(guess.index)} finds a value that no client has written`;
+  // A write of that value is the more likely cause, even a failed one.
+  if (guess.rival !== undefined) return { ...result, detail: `${result.detail}; ${remark}` };
+  const read = `the ${calls.name(guess.index)} in ${calls.place(guess.index)} finds a value that no client had written by then`;
   return { ...unknownResult(result.name, result.judged, `${read}; ${remark}, and otherwise nil`), method: "search" };
 }
 
@@ -47,7 +48,8 @@ interface Guess {
   readonly value: EdnValue;
   /** The call that found it. */
   readonly index: number;
-  readonly isOfFailedWrite: boolean;
+  /** What else can have given that value. */
+  readonly rival?: "write" | "failedWrite";
 }
 
 class Registers {
@@ -81,20 +83,23 @@ class Registers {
     return checkIndependentKeys({ initial: this.#keyValueOf(initial), keys, textOf }, stepsMax);
   }
 
-  /** Returns a value that a call found before any write had returned, and that no write called so far explains. */
+  /** Returns a value that a call found before any write was acknowledged. It prefers one that no write explains. */
   guessInitial(): Guess | undefined {
     const { calls } = this;
     let doubtful: Guess | undefined;
     for (const group of calls.byKey.values()) {
       const writes = group.filter((index) => !this.#isRead(index));
-      const firstReturn = writes.reduce((first, index) => Math.min(first, calls.ret(index)), Number.POSITIVE_INFINITY);
+      const firstReturn = writes
+        .filter((index) => calls.outcome(index) === "ok")
+        .reduce((first, index) => Math.min(first, calls.ret(index)), Number.POSITIVE_INFINITY);
       const early = group.filter((index) => calls.call(index) < firstReturn && this.#found(index) !== nil);
       for (const index of early.slice(0, 100)) {
         const value = this.#found(index);
         const same = writes.filter((other) => calls.call(other) < calls.ret(index) && this.#mayGive(other, value));
-        if (same.every((other) => other === index)) return { value, index, isOfFailedWrite: false };
-        if (same.every((other) => calls.outcome(other) === "fail"))
-          doubtful ??= { value, index, isOfFailedWrite: true };
+        if (same.every((other) => other === index)) return { value, index };
+        const rival = same.every((other) => calls.outcome(other) === "fail") ? "failedWrite" : "write";
+        if (doubtful === undefined || (doubtful.rival === "write" && rival === "failedWrite"))
+          doubtful = { value, index, rival };
       }
     }
     return doubtful;

@@ -5,6 +5,7 @@
  *
  * Source: the rules of Jepsen's checkers `set` and `set-full`.
  */
+import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
@@ -26,7 +27,9 @@ export function checkSets(calls: JepsenCalls, isEventual: boolean): CheckResult 
   if (violations.length === 0 && unread !== undefined) {
     return unknownResult("set", reads, `no read of ${unread.name} succeeded; end the test with a read`);
   }
-  const which = isEventual ? `the last of ${reads} reads contains` : `${reads} reads contain`;
+  const which = isEventual
+    ? `the last of ${counted(reads, "read")} contains`
+    : counted(reads, "read contains", "reads contain");
   const result = resultOf("set", violations, reads, `${which} all known elements, and only added ones`);
   if (isEventual || violations.length === 0 || violations.some(({ rule }) => rule !== "set-stale")) return result;
   const remark = "no element is lost; if the set is only eventually consistent, give --workload eventual-set";

@@ -3,6 +3,7 @@
  *
  * Source: the rules of Jepsen's checkers `counter` and `bank`.
  */
+import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { type CheckResult, resultOf, unknownResult, type Violation } from "../verdict.ts";
@@ -186,7 +187,7 @@ function checkBounds(calls: JepsenCalls, initial: bigint, isEventual: boolean): 
     "counter",
     violations,
     judged,
-    `${judged} ${isEventual ? "final " : ""}reads lie within the bounds that the adds allow`,
+    `${counted(judged, isEventual ? "final read" : "read")} ${judged === 1 ? "lies" : "lie"} within the bounds that the adds allow`,
   );
 }
 
@@ -231,7 +232,12 @@ export function checkBank(calls: JepsenCalls, options: BankOptions): CheckResult
     );
   }
   const totals = new Set(banks.flatMap(({ reads }) => reads.map(({ sum }) => sum)));
-  return resultOf("bank", violations, judged, `${judged} reads keep the total of ${[...totals].join(", ")}`);
+  return resultOf(
+    "bank",
+    violations,
+    judged,
+    `${counted(judged, "read keeps", "reads keep")} the total of ${[...totals].join(", ")}`,
+  );
 }
 
 /** Without a given total, either of two reads that differ can be the wrong one, so a violation names both. */

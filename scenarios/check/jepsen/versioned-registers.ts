@@ -6,6 +6,7 @@
  * The versions give the order of the answered calls, so most violations need no search. The search only decides which
  * writes with an unknown outcome made the versions that no answer claims.
  */
+import { counted } from "../../../core/text.ts";
 import { never } from "../../history/operations.ts";
 import { type EdnValue, nil } from "../../history/text/edn-values.ts";
 import { boundText, type Part, searchInTurn } from "../order/search/in-turn.ts";
@@ -42,7 +43,7 @@ export function checkVersionedRegisters(calls: JepsenCalls, stepsMax: number): C
     return { ...unknownResult(name, judged, detail), method: "search", isOutOfSteps: found.bound === "steps" };
   }
   const violations = found?.type === "impossible" ? [found.part.violation(found.stuck, found.deepest)] : certain;
-  const detail = `${judged} operations on ${registers.length} registers fit one legal order for each, with their versions`;
+  const detail = `${counted(judged, "operation")} on ${counted(registers.length, "register")} ${judged === 1 ? "fits" : "fit"} one legal order for each, with their versions`;
   return { ...resultOf(name, violations, judged, detail), method: "search" };
 }
 

@@ -11,6 +11,7 @@
  */
 
 import { unreachable } from "../../../core/index.ts";
+import { counted } from "../../../core/text.ts";
 import { opText } from "../../history/operation-text.ts";
 import { type CompactHistory, mayWrite, type Op, type Step, type WatchReplyAt } from "../../history/operations.ts";
 import { explainingStepsMax, type VerdictWord, type Violation } from "../verdict.ts";
@@ -96,7 +97,7 @@ function decideByPlacement(history: CompactHistory, claims: RevisionClaims, step
       return violated({ ...found, text: `${found.text}; or else a watch or a serializable read is wrong` }, steps);
     }
     if (placed.type === "exhausted") {
-      const where = `the search could not determine the write of revision ${placed.revision} within ${stepsMax} steps`;
+      const where = `the search could not determine the write of revision ${placed.revision} within ${counted(stepsMax, "step")}`;
       return {
         verdict: "unknown",
         detail: `${where}; a watch on all keys or a read of the key would show it`,
@@ -162,7 +163,8 @@ function remarkOnValues(history: CompactHistory, stepsMax: number): string {
   return result?.type === "impossible" ? "; the data is wrong too, not only the revision" : "";
 }
 
-const holdsText = (count: number, by: string): string => `${count} operations fit one legal order, found by ${by}`;
+const holdsText = (count: number, by: string): string =>
+  `${counted(count, "operation fits", "operations fit")} one legal order, found by ${by}`;
 
 function claimViolation(fault: ClaimFault): Violation {
   const { op, other, revision, limit } = fault;

@@ -4,7 +4,9 @@
  *
  * Semantics: etcd v3 API, KV and Lease. scenarios/model/kv.ts is the slow and simple counterpart.
  */
+
 import { unreachable } from "../../../core/index.ts";
+import { counted } from "../../../core/text.ts";
 import type { HistoryKeyValue, OperationAnswer, RangeOperation } from "../../history/history.ts";
 import { kvText } from "../../history/operation-text.ts";
 import {
@@ -378,7 +380,7 @@ export class ReplayStore {
     }
     if (answer.more !== more) return this.#wrong(`more = ${more}`, `more = ${answer.more}`);
     const length = Math.min(limit, all.length);
-    if (answer.kvs.length !== length) return this.#wrong(`${length} keys`, `${answer.kvs.length} keys`);
+    if (answer.kvs.length !== length) return this.#wrong(counted(length, "key"), counted(answer.kvs.length, "key"));
     return this.#rowsAgree(all, answer.kvs, { target, keysOnly: source.keysOnly === true });
   }
 

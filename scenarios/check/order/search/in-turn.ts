@@ -2,6 +2,7 @@
  * Searches independent parts of a history in turn, with limits that grow from round to round. A part that cannot be
  * decided therefore does not hide a violation in another one.
  */
+import { counted } from "../../../../core/text.ts";
 import { ConfigurationSet } from "./configurations.ts";
 import type { Deepest, SearchLimits, SearchResult } from "./search.ts";
 
@@ -55,4 +56,4 @@ export function searchInTurn<Searched extends Part>(
 
 /** Describes where a search stopped, for a verdict "unknown". */
 export const boundText = (bound: "steps" | "memory", stepsMax: number): string =>
-  bound === "steps" ? `within ${stepsMax} steps` : "within the memory limit of the search";
+  bound === "steps" ? `within ${counted(stepsMax, "step")}` : "within the memory limit of the search";

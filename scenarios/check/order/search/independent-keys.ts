@@ -2,6 +2,7 @@
  * Checks recorded histories of other systems in which each operation concerns one key. Only the keys that are being
  * searched have their operations in memory as objects.
  */
+import { counted } from "../../../../core/text.ts";
 import { type CheckResult, resultOf, unknownResult, type Violation } from "../../verdict.ts";
 import { boundText, type Part, searchInTurn } from "./in-turn.ts";
 import { type DescribedOperation, type KeyDomain, OneKey } from "./one-key.ts";
@@ -45,8 +46,11 @@ function decide(history: IndependentKeys, stepsMax: number): CheckResult {
       `the order found for ${wrong} failed its verification; this is a bug of the check`,
     );
   }
-  const where = parts.length === 1 ? "fit one legal order" : `on ${parts.length} keys fit one legal order for each key`;
-  return resultOf(name, [], judged, `${judged} operations ${where}, found by a search`);
+  const order =
+    parts.length === 1
+      ? `${counted(judged, "operation fits", "operations fit")} one legal order`
+      : `${counted(judged, "operation")} on ${parts.length} keys ${judged === 1 ? "fits" : "fit"} one legal order for each key`;
+  return resultOf(name, [], judged, `${order}, found by a search`);
 }
 
 class KeyPart implements Part {

@@ -2,6 +2,7 @@
  * The operations on one key of an independent register or text: their search, the verification of the order, and the
  * description of a contradiction.
  */
+import { counted } from "../../../../core/text.ts";
 import { never } from "../../../history/operations.ts";
 import { type LongestOrder, orderShownMax, type Violation } from "../../verdict.ts";
 import { CompiledKey } from "./compiled-key.ts";
@@ -77,7 +78,7 @@ export class OneKey implements Part {
     const evidence = smallestEvidence(this.#operations, this.#domain.initial, this.#stuck);
     const { operations, supporting, anyStart, explained } = evidence;
     const hidden = operations.length - evidenceShownMax;
-    let text = hidden > 0 ? `${hidden} earlier operations` : "";
+    let text = hidden > 0 ? counted(hidden, "earlier operation") : "";
     let latestReturn = -1;
     const calls: number[] = [];
     for (const position of operations.slice(-evidenceShownMax)) {
@@ -87,7 +88,7 @@ export class OneKey implements Part {
       latestReturn = Math.max(latestReturn, operation.ret);
       calls.push(operation.id);
     }
-    const others = supporting === 1 ? "1 further write" : `${supporting} further writes`;
+    const others = counted(supporting, "further write");
     const more = supporting === 0 ? "" : `; no possible position of ${others} explains them either`;
     const start = anyStart ? "; no earlier value explains them" : "";
     const open = this.#operations.filter(
