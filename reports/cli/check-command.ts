@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
+import { counted } from "../../core/text.ts";
 import { runBudget } from "../../scenarios/check/check-run.ts";
 import { formatNames } from "../../scenarios/check/formats/format.ts";
 import { workloadNames } from "../../scenarios/check/jepsen/workload.ts";
@@ -124,10 +125,14 @@ async function writePage(
 function textOf(verdict: HistoryVerdict, { contents }: History): string {
   const told = violationOf({ checks: verdict.checks, history: contents.type === "events" ? contents.events : [] });
   const lines = [
-    `${verdict.history}: ${verdict.verdict} (${verdict.operations} operations, ${verdict.wallMs} ms)`,
+    `${verdict.history}: ${verdict.verdict} (${counted(verdict.operations, "operation")}, ${verdict.wallMs} ms)`,
     `  format   ${verdict.format}${verdict.workload === undefined ? "" : `, workload ${verdict.workload}`}`,
     ...(verdict.tested === undefined ? [] : [`  tested   ${testedText(verdict.tested)}`]),
-    ...(verdict.otherLines ? [`  skipped  ${verdict.otherLines} lines that are not operations were passed over`] : []),
+    ...(verdict.otherLines
+      ? [
+          `  skipped  ${counted(verdict.otherLines, "line that is not an operation was", "lines that are not operations were")} passed over`,
+        ]
+      : []),
     ...verdict.checks.filter((check) => check.judged > 0 || check.verdict !== "holds").flatMap(linesOfCheck),
     ...(told === undefined
       ? []

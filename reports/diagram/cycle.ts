@@ -2,6 +2,7 @@
  * Draws a cycle of transactions: each as a box with its steps, one below the other, and the reason beside each arrow. The
  * last arrow returns to the first box. It is HTML, so that long reasons wrap on a narrow screen.
  */
+import { counted } from "../../core/text.ts";
 import type { Violation } from "../../scenarios/check/verdict.ts";
 import { element, type Markup } from "../markup.ts";
 
@@ -44,11 +45,11 @@ export function cyclePicture({
           "div",
           { class: "transaction" },
           element("a", { href: `#call-${call}`, "data-follow": "" }, name),
-          element("code", {}, withoutMiddle(lines, String, (count) => `… ${count} more steps`).join("\n")),
+          element("code", {}, withoutMiddle(lines, String, (count) => `… ${counted(count, "more step")}`).join("\n")),
         ),
         element("p", {}, element("b", { title: meanings[kind] }, kind), reason),
       ),
-    (count) => element("li", {}, element("p", {}, `… ${count} more transactions, which --json lists`)),
+    (count) => element("li", {}, element("p", {}, `… ${counted(count, "more transaction")}, which --json lists`)),
   );
   const words = levels && [
     levels.meets.map((level) => element("span", { class: "word holds" }, `✓ ${level}`)),

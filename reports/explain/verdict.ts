@@ -19,7 +19,7 @@ import type { RunResult } from "../../scenarios/run.ts";
 import { namesStore } from "../../scenarios/store/store-name.ts";
 import { faultlineLine } from "../command-line.ts";
 import { exitCodes } from "../exit-code.ts";
-import { countText, durationText } from "../html.ts";
+import { amountText, countText, durationText } from "../html.ts";
 import { drillTrialText } from "./drill-trial.ts";
 import { type ExplainableRun, type Explanation, explanationOf, linesOfExplanation, shortened } from "./explanation.ts";
 import { groupBy } from "./groups.ts";
@@ -130,9 +130,9 @@ export function jsonOfRun(
 /** The verdict of a run, its origin and its size. */
 export function headlineOf(run: Omit<RunResult, "plan" | "history">, word: string = run.verdict): string {
   const { origin = `seed ${run.seed}` } = run;
-  const count = countText(run.operations);
-  const calls = ranCommands(run) ? "" : `${count} operations, `;
-  const size = run.scope === undefined ? `${calls}${run.checks.length} checks` : `${count} steps`;
+  const calls = ranCommands(run) ? "" : `${amountText(run.operations, "operation")}, `;
+  const size =
+    run.scope === undefined ? `${calls}${amountText(run.checks.length, "check")}` : amountText(run.operations, "step");
   const gap =
     run.unavailableMs === undefined
       ? ""
@@ -209,7 +209,7 @@ export function linesOfFinding(
   if (run.shrinking !== undefined && explanation !== undefined) {
     const { parts, partsBefore } = run.shrinking;
     const change =
-      parts === partsBefore ? "no part was removed" : `from ${countText(partsBefore)} to ${countText(parts)} parts`;
+      parts === partsBefore ? "no part was removed" : `from ${countText(partsBefore)} to ${amountText(parts, "part")}`;
     lines.push(`  shrunk   ${change}: ${explanation.repeat}`);
   }
   if (run.shrinking?.cause !== undefined) {
@@ -218,7 +218,7 @@ export function linesOfFinding(
   }
   if (run.drill !== undefined) lines.push(`  drill    ${drillTrialText(run.drill)}`);
   const { failed, of = 0 } = run.reduced ?? {};
-  if (of > 0) lines.push(`  repeats  ${failed} of ${of} times`);
+  if (of > 0) lines.push(`  repeats  ${failed} of ${amountText(of, "time")}`);
   lines.push(...details);
   if (run.verdict !== "holds") lines.push(`  repeat   ${repeatLine(run)}`);
   if (runDirectory !== undefined) lines.push(`  report   ${runDirectory}/report.html`);

@@ -102,7 +102,7 @@ class RunFiles {
       this.missing.push(`history.jsonl: line ${damaged[0]}${more} cut off or damaged, and left out.`);
     const lostLines = historyLines - history.length - damaged.length;
     if (calls < operations)
-      this.missing.push(`history.jsonl has only ${countText(calls)} of ${countText(operations)} calls.`);
+      this.missing.push(`history.jsonl has only ${countText(calls)} of ${amountText(operations, "call")}.`);
     else if (lostLines > 0) this.missing.push(`history.jsonl lacks ${amountText(lostLines, "line")}.`);
     return history;
   }

@@ -7,7 +7,7 @@ import type { Trace } from "../../scenarios/run.ts";
 import type { PicturedRun } from "../diagram/picture.ts";
 import { longestWriteGap } from "../explain/history/summary.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { countText, durationText, escapeHtml, htmlTable } from "../html.ts";
+import { amountText, countText, durationText, escapeHtml, htmlTable } from "../html.ts";
 import { commandBox } from "./notes.ts";
 
 /** Of each step, the page has the last events. */
@@ -63,7 +63,7 @@ function planDetails({ plan }: PicturedRun): string {
 export function eventSection({ parts }: Trace): string {
   const rows = parts.map(({ title = "", events }) => {
     const earlier = events.length - eventsShownMax;
-    const lines = earlier > 0 ? [`… ${countText(earlier)} earlier events`, ...events.slice(earlier)] : events;
+    const lines = earlier > 0 ? [`… ${amountText(earlier, "earlier event")}`, ...events.slice(earlier)] : events;
     return [escapeHtml(title), escapeHtml(lines.join("\n"))];
   });
   const columns = { step: "mono", events: "mono" } as const;

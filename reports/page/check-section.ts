@@ -2,6 +2,7 @@
  * The checks of a run, each told once: violated ones with their evidence, undecided ones grouped by their reason, and
  * those that hold in one table.
  */
+import { counted } from "../../core/text.ts";
 import { allChecks } from "../../scenarios/check/all.ts";
 import { type CheckResult, hasEvidence, type Violation } from "../../scenarios/check/verdict.ts";
 import { returnText, watchText } from "../../scenarios/history/operation-text.ts";
@@ -99,7 +100,9 @@ function violationBlock({ rule, text, calls, watches }: Violation, history: read
     details.length === 0 ? "" : `<pre>${escapeHtml(details.join("\n"))}</pre>`,
     rows.length === 0 ? "" : htmlTable(evidenceColumns, rows),
     pairs.length > 1 ? `<p>${linkTo(`calls-${[...callIds].join(",")}`, "Show these calls on the timeline")}</p>` : "",
-    left > 0 ? `<p class="quiet">${left} more calls and watches are in the JSON result.</p>` : "",
+    left > 0
+      ? `<p class="quiet">${counted(left, "more call or watch is", "more calls and watches are")} in the JSON result.</p>`
+      : "",
   ].join("\n");
 }
 

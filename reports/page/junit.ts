@@ -7,6 +7,7 @@
  * same class name and name, whatever their suites are.
  */
 
+import { counted } from "../../core/text.ts";
 import { type CheckResult, hasEvidence } from "../../scenarios/check/verdict.ts";
 import { knownCausesOf, type Problem } from "../../scenarios/findings/judgement.ts";
 import type { Untested } from "../../scenarios/findings/untested.ts";
@@ -44,7 +45,7 @@ export const junitOf = (runs: readonly RunSummary[]): string => documentOf(runs.
 /** As {@link junitOf}, with one more test case for each kind of problem of the campaign. */
 export function junitOfCampaign({ runs, unlisted = [], judgement }: JudgedCampaign): string {
   const cases = [
-    ...(unlisted.length === 0 ? [] : [{ name: `${runsIn(unlisted)} more runs hold` }]),
+    ...(unlisted.length === 0 ? [] : [{ name: counted(runsIn(unlisted), "more run holds", "more runs hold") }]),
     ...groupBy(judgement.problems, ({ name }) => name).map(([, problems]) => caseOfProblems(problems)),
     ...casesOfUntested("not tested", judgement.untested),
   ];

@@ -10,7 +10,7 @@ import { type Coverage, limitsText, lossUndoneText, mixText, rarestFirst } from 
 import { type RunTotals, runsIn } from "../explain/campaign/totals.ts";
 import { explanationOf } from "../explain/explanation.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
+import { amountText, countText, durationText, escapeHtml, htmlTable, numberColumns } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { documentOf } from "./document.ts";
 import { testedNote, warning } from "./notes.ts";
@@ -165,6 +165,6 @@ function runTable(sorted: readonly OverviewRow[], done: number, replays: boolean
   return [
     "<h2>Runs</h2>",
     htmlTable(columns, cells),
-    left > 0 ? `<p class="quiet">${countText(left)} more runs are not listed.</p>` : "",
+    left > 0 ? `<p class="quiet">${amountText(left, "more run")} ${left === 1 ? "is" : "are"} not listed.</p>` : "",
   ].join("\n");
 }

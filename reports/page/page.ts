@@ -15,7 +15,7 @@ import { pairOperations } from "../explain/history/pairs.ts";
 import { shownHistoryOf } from "../explain/history/shown-history.ts";
 import { timelineOf } from "../explain/history/timeline.ts";
 import { repeatLine } from "../explain/repeat-line.ts";
-import { countText, escapeHtml } from "../html.ts";
+import { amountText, countText, escapeHtml } from "../html.ts";
 import { markupText } from "../markup.ts";
 import { aboutSection, eventSection } from "./about-section.ts";
 import { causePartsOf } from "./cause-sections.ts";
@@ -93,7 +93,7 @@ function originOf(
     scope === undefined ? scenario : `${scope} scope`,
     origin ?? `seed ${seed}${varied ? ", varied" : ""}`,
     world === "sim" ? "simulated" : `real processes: ${target}`,
-    ...(shrinking ? [`shrunk to ${countText(shrinking.parts)} of ${countText(shrinking.partsBefore)} parts`] : []),
+    ...(shrinking ? [`shrunk to ${countText(shrinking.parts)} of ${amountText(shrinking.partsBefore, "part")}`] : []),
   ].join(" · ");
 }
 

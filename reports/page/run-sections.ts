@@ -7,7 +7,7 @@ import { faultTable, isFaultName } from "../../scenarios/plan/faults.ts";
 import type { ShownPair } from "../explain/history/pairs.ts";
 import { figuresOf } from "../explain/history/summary.ts";
 import type { Timeline } from "../explain/history/timeline.ts";
-import { countText, escapeHtml, htmlTable, latencyText, numberColumns, secondsText } from "../html.ts";
+import { amountText, countText, escapeHtml, htmlTable, latencyText, numberColumns, secondsText } from "../html.ts";
 import { dataElement, pack } from "./document.ts";
 
 /** The page says how many it leaves out. */
@@ -27,7 +27,7 @@ export function timeSection(timeline: Timeline, title: string): string {
     '<div id="picked" aria-live="polite"></div><div id="tip"></div>',
     dataElement("lanes-data", pack(timeline)),
     timeline.omitted > 0
-      ? `<p class="quiet">The timeline leaves out ${countText(timeline.omitted)} accepted calls, evenly over the run. history.jsonl has all calls.</p>`
+      ? `<p class="quiet">The timeline leaves out ${amountText(timeline.omitted, "accepted call")}, evenly over the run. history.jsonl has all calls.</p>`
       : "",
     "<noscript><p>The timeline needs a browser with scripts. The rest of the page does not.</p></noscript>",
   ].join("\n");

@@ -4,7 +4,7 @@
  */
 
 import { type CheckResult, lackingResult, unknownResult } from "../check/verdict.ts";
-import { countsAsFault } from "../findings/fault-tally.ts";
+import { allSkippedText, countsAsFault } from "../findings/fault-tally.ts";
 import type { FaultEvent } from "../history/history.ts";
 import { type Fault, isRepair } from "../plan/faults.ts";
 import { faultsWithoutEffect, losesPower, type MadeFault, type ObservedRun } from "./observed-effect.ts";
@@ -114,8 +114,7 @@ export function checkEffect(outcomes: readonly Tried[]): readonly CheckResult[] 
   );
   const [first] = faults;
   if (first === undefined || faults.some(({ result }) => result.skipped !== true)) return [];
-  const lack = `all ${faults.length} faults of the plan were skipped, the first with this reason: ${first.result.detail}`;
-  return [lackingResult("faults", lack)];
+  return [lackingResult("faults", allSkippedText(faults.length, first.result.detail))];
 }
 
 function breaksNothing(fault: Fault): boolean {

@@ -22,3 +22,9 @@ export function faultTallyOf(history: readonly HistoryEvent[]): { readonly made:
     skipped: skipped.length,
   };
 }
+
+/** @param reason why the first one was skipped */
+export const allSkippedText = (count: number, reason: string | undefined): string =>
+  count === 1
+    ? `the only fault of the plan was skipped, with this reason: ${reason}`
+    : `all ${count} faults of the plan were skipped, the first with this reason: ${reason}`;

@@ -4,6 +4,7 @@
  *
  * "holds" means that everything that was requested took place and was decided, and that no new violation was found.
  */
+import { counted } from "../../core/text.ts";
 import { missingViolations } from "../check/expected-violation.ts";
 import { type CheckResult, testedNamesOf, type VerdictWord, worstVerdict } from "../check/verdict.ts";
 import type { RunResult } from "../run.ts";
@@ -174,7 +175,8 @@ function gapsOf({ planned = 0, wasInterrupted, missingShards, faultsMade, untest
 
 function missingRunsText(total: number, planned: number, wasInterrupted: boolean): string | undefined {
   const why = wasInterrupted ? "was interrupted" : "ended early";
-  if (total < planned) return `${planned - total} of ${planned} runs did not take place, because the command ${why}`;
+  if (total < planned)
+    return `${planned - total} of ${counted(planned, "run")} did not take place, because the command ${why}`;
   if (wasInterrupted) return `the command was interrupted after ${total} ${total === 1 ? "run" : "runs"}`;
   return total === 0 ? "no run took place" : undefined;
 }

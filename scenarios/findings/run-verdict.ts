@@ -13,7 +13,7 @@ import {
 import type { HistoryEvent } from "../history/history.ts";
 import { isRepair } from "../plan/faults.ts";
 import type { Plan } from "../plan/plan.ts";
-import { faultTallyOf } from "./fault-tally.ts";
+import { allSkippedText, faultTallyOf } from "./fault-tally.ts";
 import { keyOfUntested, type Untested, untestedChecks, untestedIn } from "./untested.ts";
 
 export interface CheckedRun {
@@ -104,5 +104,5 @@ function lackOfFaults({ history, plan, untested = [] }: CheckedRun): string | un
   if (skipped === undefined) return undefined;
   const tally = faultTallyOf(history);
   if (tally.made > 0 || tally.skipped === 0) return undefined;
-  return `all ${tally.skipped} faults of the plan were skipped, the first with this reason: ${skipped.reason}`;
+  return allSkippedText(tally.skipped, skipped.reason);
 }

@@ -5,6 +5,7 @@
  * lines, the history therefore gets only the last lines of each second. Its file still has all of its standard output.
  */
 
+import { counted } from "../../core/text.ts";
 import { withoutValues } from "../check/verdict.ts";
 import type { HistoryEvent, ProgramEvent } from "../history/history.ts";
 import { goroutinesIn } from "../log/go-stacks.ts";
@@ -145,7 +146,7 @@ If the call is the test's own, keep it free of faults: get the key "${markerKeys
   #flush(caller: string, output: Output): void {
     if (output.unrecorded === 0) return;
     const omitted = output.unrecorded - lastLinesMax;
-    if (omitted > 0) this.#record(caller, "output", `(${omitted} lines are not recorded)`);
+    if (omitted > 0) this.#record(caller, "output", `(${counted(omitted, "line is", "lines are")} not recorded)`);
     for (const line of output.last.slice(-output.unrecorded)) this.#record(caller, "output", line);
     output.unrecorded = 0;
     output.recordedMs = this.#cluster.nowMs();

@@ -3,6 +3,7 @@
  */
 
 import type { Random } from "../../core/index.ts";
+import { counted } from "../../core/text.ts";
 import { type CheckResult, resultOf } from "../check/verdict.ts";
 import { generatePlan } from "../generate/generate-plan.ts";
 import { mix } from "../generate/workload/mix.ts";
@@ -70,5 +71,10 @@ export function checkNoFailedRequest(history: readonly HistoryEvent[], plan: Pic
           },
         ],
   );
-  return resultOf("no-failed-request", violations, sent.length, `all ${sent.length} requests succeeded`);
+  return resultOf(
+    "no-failed-request",
+    violations,
+    sent.length,
+    `${sent.length === 1 ? "" : "all "}${counted(sent.length, "request")} succeeded`,
+  );
 }

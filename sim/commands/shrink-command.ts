@@ -6,6 +6,7 @@
 import { existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
+import { counted } from "../../core/text.ts";
 import { budgetOf } from "../../reports/campaign/budget.ts";
 import { linesOfFound } from "../../reports/campaign/ending.ts";
 import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/command.ts";
@@ -113,7 +114,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   }
   const { shrinking: _told, ...told } = shrunk;
   const lines = [
-    `${partsBefore} parts before, ${partsAfter} after ${tries} tries; still ${failure}`,
+    `${counted(partsBefore, "part")} before, ${partsAfter} after ${counted(tries, "try", "tries")}; still ${failure}`,
     `plan     ${file}`,
     ...(isDirectory && !isRepeated
       ? [`the page in ${path} stays, because it shows another run; the replay of this plan writes its own`]

@@ -149,7 +149,7 @@ export const brokenRows: readonly BrokenRow[] = [
     kind: "core",
     name: "has only a fault that the simulator cannot make",
     scenario: 'faults: [at(100).stall("n1", { byMs: 4, restMs: 100 })]',
-    shows: /all 1 faults of the plan were skipped/,
+    shows: /the only fault of the plan was skipped/,
   },
   {
     kind: "core",

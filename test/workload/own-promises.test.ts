@@ -132,7 +132,7 @@ test.each([
 
 test("a result of the wrong form is a mistake of the file", () => {
   const steps = [{ op: "append" }, { op: "read" }];
-  expect(() => storeFunctions.transact.checked([null, []], 1, [steps])).toThrow("2 results for 1 reads");
+  expect(() => storeFunctions.transact.checked([null, []], 1, [steps])).toThrow("2 results for 1 read");
   expect(() => storeFunctions.afterHealing.checked(undefined, 1, [])).toThrow("it returned nothing");
 });
 

@@ -5,6 +5,7 @@
 
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { counted } from "../../../core/text.ts";
 import type { World } from "../../../reports/campaign/world.ts";
 import { readRun } from "../../../reports/files/read-run.ts";
 import { rewriteReport } from "../../../reports/files/rewrite-report.ts";
@@ -102,5 +103,5 @@ const plannedMsOf = ({ phases: { safetyMs, faultsMs = safetyMs } }: Plan): numbe
 /** The size of a plan in words. */
 const sizeText = ({ phases, faults, clients, watches, commands }: Plan): string =>
   commands
-    ? `${faults.length + commands.pointFaults.length} faults, ${commands.starts.length} commands`
-    : `${phases.safetyMs} ms, ${faults.length} faults, ${clients.flatMap(({ calls }) => calls).length} calls, ${watches.length} watchers`;
+    ? `${counted(faults.length + commands.pointFaults.length, "fault")}, ${counted(commands.starts.length, "command")}`
+    : `${phases.safetyMs} ms, ${counted(faults.length, "fault")}, ${counted(clients.flatMap(({ calls }) => calls).length, "call")}, ${counted(watches.length, "watcher")}`;

@@ -1,6 +1,7 @@
 /*
  * What the runs of a campaign covered: their scopes, and the coverage points of core. The figures of shards add up.
  */
+import { counted } from "../../../core/text.ts";
 import type { Untested } from "../../../scenarios/findings/untested.ts";
 import { amountText, countText, durationText } from "../../html.ts";
 
@@ -73,7 +74,7 @@ export function missedPoints({ scenarios }: Coverage): readonly string[] {
     .filter(({ runs, missed }) => runs >= decidingRuns && missed.length > 0)
     .map(
       ({ name, runs, missed }) =>
-        `${name} exists to reach ${missed.join(", ")}, but none of ${runs} runs did: correct its faults or its list "reaches"`,
+        `${name} exists to reach ${missed.join(", ")}, but none of ${counted(runs, "run")} did: correct its faults or its list "reaches"`,
     );
 }
 

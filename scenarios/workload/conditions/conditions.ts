@@ -3,6 +3,7 @@
  * not with a falsy value. The final reads ask the nodes again until they do, or until their time is over.
  */
 
+import { counted } from "../../../core/text.ts";
 import { someOf } from "../../random-values.ts";
 import { aFunction, name, namedOf, objectOf, wholeNumber } from "../../shape.ts";
 import { anyJson, jsonOf, jsonText, shownJson } from "../json.ts";
@@ -140,5 +141,9 @@ function compareAnswers(calls: Calls<ConditionRequest, ConditionAnswer>["calls"]
     const rule = denied ? "condition-false" : "nodes-disagree";
     return shown.length === 0 ? [] : [{ rule, text, calls: shown.map(({ call }) => call.id), place: condition }];
   });
-  return { anomalies, judged, detail: `the nodes agree in ${judged} tests of a condition after the healing` };
+  return {
+    anomalies,
+    judged,
+    detail: `the nodes agree in ${counted(judged, "test")} of a condition after the healing`,
+  };
 }

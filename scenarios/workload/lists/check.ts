@@ -3,6 +3,7 @@
  * no plan. Each rule takes one pass over the items that were read.
  */
 
+import { counted } from "../../../core/text.ts";
 import { quoteBytes } from "../texts.ts";
 import type { Anomaly } from "../workload.ts";
 import { type ListCall, type ListCalls, type ListHistory, type ListRead, listCallsOf } from "./calls.ts";
@@ -45,7 +46,11 @@ export function checkLists(history: ListHistory) {
     judged += reads.filter(({ asked, appends }) => appends.length >= (asked.order === undefined ? 1 : 2)).length;
   }
   const anomalies = found.sort((a, b) => a.read.ret - b.read.ret).map(({ violation }) => violation);
-  return { anomalies, judged, detail: `${judged} reads return only appended items, as the store promises` };
+  return {
+    anomalies,
+    judged,
+    detail: `${counted(judged, "read returns", "reads return")} only appended items, as the store promises`,
+  };
 }
 
 const readText = (op: ListCall): string => `${op.text()} at ${op.member}`;

@@ -1,6 +1,7 @@
 /*
  * The part of the check `durable` for lists.
  */
+import { counted } from "../../../core/text.ts";
 import type { FinalWrites } from "../workload.ts";
 import { acknowledgedWithout, type ListHistory, listCallsOf } from "./calls.ts";
 
@@ -21,5 +22,5 @@ export function finalItemsOf(history: ListHistory): FinalWrites {
   });
   const [found, kept] = [lists.flatMap((it) => it.found), lists.flatMap((it) => it.kept)];
   const judged = found.length + kept.length;
-  return { found, kept, judged, text: `${judged} acknowledged items` };
+  return { found, kept, judged, text: counted(judged, "acknowledged item") };
 }

@@ -5,6 +5,7 @@
  * The model is code, which only the file's process has. So a run ends with one call of `checkModel` for each key. Its
  * answer is part of the history, and the check then needs no file.
  */
+import { counted } from "../../../core/text.ts";
 import { aFunction, byTag, listOf, name, namedOf, objectOf, text, trueOrFalse, wholeNumber } from "../../shape.ts";
 import { anyJson, jsonOf, shownJson } from "../json.ts";
 import { quoteBytes } from "../texts.ts";
@@ -172,7 +173,7 @@ export const model = {
   requestText: (request) =>
     request.op === "invoke"
       ? `${request.name}(${request.input === null ? "" : shownJson(request.input)}) on ${quoteBytes(request.key)}`
-      : `check the ${request.calls.length} calls of ${quoteBytes(request.key)}`,
+      : `check the ${counted(request.calls.length, "call")} of ${quoteBytes(request.key)}`,
   answerText: (answer) => (answer.op === "invoke" ? shownJson(answer.output) : answer.verdict),
   texts: {
     meaning:
@@ -215,7 +216,11 @@ function checkModel(history: ModelHistory): Judgement {
   }
   const [open] = unchecked;
   if (open === undefined)
-    return { anomalies, judged, detail: `${judged} outputs fit one order of the calls of each key` };
+    return {
+      anomalies,
+      judged,
+      detail: `${counted(judged, "output fits", "outputs fit")} one order of the calls of each key`,
+    };
   const wasSearched = history.calls.some(({ request, answer }) => answer?.op === "checkModel" && request.key === open);
   const reason = wasSearched
     ? "their search reached its limit; an output may be wrong, or too many calls overlap; give each key an object of its own, or add a call that reads the whole state"

@@ -3,6 +3,7 @@
  * final reads and the checks of such a history use this to recognise a value that an acknowledged write has replaced.
  * Only the absence of a key has several sources: the beginning, and each delete.
  */
+import { counted } from "../../../core/text.ts";
 import { quoteBytes } from "../texts.ts";
 import type { Anomaly, Call, Calls, FinalWrites } from "../workload.ts";
 import type { RegisterAnswer, RegisterRequest } from "./calls.ts";
@@ -135,5 +136,11 @@ export function finalValuesOf(history: RegisterHistory): FinalWrites {
     const text = `${lost.text()} was acknowledged by ${lost.member}${harm}: the final ${read.op.text()} shows ${shown}`;
     return [{ write: lost, violation: { rule: "lost-write", text, calls: [lost.id, read.op.id] } }];
   });
-  return { found, kept, wrong, judged: judged.length, text: `the last acknowledged writes of ${judged.length} keys` };
+  return {
+    found,
+    kept,
+    wrong,
+    judged: judged.length,
+    text: `the last acknowledged writes of ${counted(judged.length, "key")}`,
+  };
 }

@@ -3,6 +3,7 @@
  */
 
 import { assert } from "../../../core/index.ts";
+import { counted } from "../../../core/text.ts";
 import { byTag, describeValue, either, listOf, name, objectOf, oneOfTexts, text, wholeNumber } from "../../shape.ts";
 import { namedValue, sizeOfValue, wholeValue } from "../large-values.ts";
 import { itemsOf } from "../lists/calls.ts";
@@ -226,7 +227,9 @@ function readsOf(result: unknown, session: number, [steps]: readonly unknown[]):
   notFalse(result);
   const count = Array.isArray(steps) ? steps.filter(({ op }) => op === "read").length : 0;
   if (Array.isArray(result) && result.length === count) return { reads: Array.from(result, itemsOf), session };
-  const returned = Array.isArray(result) ? `${result.length} results for ${count} reads` : describeValue(result);
+  const returned = Array.isArray(result)
+    ? `${counted(result.length, "result")} for ${counted(count, "read")}`
+    : describeValue(result);
   throw new TypeError(`it returned ${returned}; return an array with the items of each read, or "aborted"`);
 }
 
@@ -276,5 +279,5 @@ function finalWritesOf(history: TransactionCalls): FinalWrites {
       return { write, violation: { rule: "lost-item", text, calls: [write.id, read.id] } };
     });
   const kept = [...new Set(judged.filter(({ isKept }) => isKept).map(({ call }) => call))];
-  return { found, kept, judged: judged.length, text: `${judged.length} appends of committed transactions` };
+  return { found, kept, judged: judged.length, text: `${counted(judged.length, "append")} of committed transactions` };
 }

@@ -108,7 +108,7 @@ describe.skipIf(whyNoStockEtcd !== undefined)(`a drill on a stock etcd ${whyNoSt
       expect(resultsOf(run)).toEqual(["kill skipped", "healAll skipped"]);
       const undecided = run.checks.filter(({ verdict }) => verdict !== "holds");
       expect(undecided).toMatchObject([{ name: "faults", verdict: "unknown" }]);
-      expect(undecided[0]?.detail).toContain("all 1 faults of the plan were skipped");
+      expect(undecided[0]?.detail).toContain("the only fault of the plan was skipped");
       expect(cluster.member("m1").state).toBe("running");
       await fetch(`${cluster.endpoints[0]}/v3/kv/put`, { method: "POST", body: '{"key":"YQ=="}' });
       await expect(drill(plan, runningTarget(endpoints))).rejects.toThrow(/needs an empty key space/);

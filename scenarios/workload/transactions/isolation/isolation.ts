@@ -3,6 +3,7 @@
  * transactions explains it. The check looks for wrong reads, then for a cycle of the dependencies that the reads show,
  * and then searches for what the reads leave open.
  */
+import { counted } from "../../../../core/text.ts";
 import type { Judgement } from "../../workload.ts";
 import { CycleSearch } from "./cycles.ts";
 import { anomalyOfCycle, anomalyOfRead, type IsolationAnomaly, wordsOf } from "./explain.ts";
@@ -44,7 +45,7 @@ export function checkIsolation(history: TransactionHistory, promised: IsolationL
   return {
     anomalies: [],
     judged,
-    detail: `${graph.transactions} transactions show no anomaly that ${promised} forbids`,
+    detail: `${counted(graph.transactions, "transaction shows", "transactions show")} no anomaly that ${promised} forbids`,
   };
 }
 
