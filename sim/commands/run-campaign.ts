@@ -161,8 +161,10 @@ class Simulation {
   async #add(finished: FinishedTask, sink: RunSink): Promise<boolean> {
     const { task, result } = finished;
     this.#counter.add(finished);
-    const isOnlyRun = this.#campaign.seeds.count === 1 && this.#campaign.search === undefined && !result.varied;
-    const fails = await sink.add(this.#world.finished(result, task.keep || (isOnlyRun && result.verdict !== "holds")));
+    const isOnlyRun = this.#campaign.seeds.count === 1 && this.#campaign.search === undefined;
+    // One seed has many varied runs, such as those at the points of a folder.
+    const isWanted = !result.varied && (task.keep || (isOnlyRun && result.verdict !== "holds"));
+    const fails = await sink.add(this.#world.finished(result, isWanted));
     if (fails) this.#exchange?.add(result);
     return fails;
   }

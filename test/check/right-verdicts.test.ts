@@ -71,8 +71,9 @@ test("a log without a last line end is checked, with a warning", () => {
   expect(check(`${text}2\n`)).toMatchObject({ verdict: "holds", missing: [] });
 });
 
-test("one operation has the singular", () => {
-  expect(check(edn(["read", "nil"])).checks[0]?.detail).toMatch(/^1 operation fits /);
+test("only a count of one has the singular", () => {
+  expect(check(edn(["write", "1"], ["read", "nil", "1"])).detail).toMatch(/^2 operations fit /);
+  expect(check(edn(["add", "1"], ["read", "nil", "1"])).detail).toMatch(/^1 read lies /);
 });
 
 describe("a register that starts at 0", () => {
