@@ -73,7 +73,7 @@ test("a log without a last line end is checked, with a warning", () => {
 
 test("only a count of one has the singular", () => {
   expect(check(edn(["write", "1"], ["read", "nil", "1"])).detail).toMatch(/^2 operations fit /);
-  expect(check(edn(["add", "1"], ["read", "nil", "1"])).detail).toMatch(/^1 read lies /);
+  expect(check(edn(["add", "1"], ["read", "nil", "1"])).detail).toMatch(/^counter: 1 read lies /);
 });
 
 describe("a register that starts at 0", () => {
