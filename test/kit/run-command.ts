@@ -4,13 +4,16 @@
 import * as results from "../../reports/commands.ts";
 import * as simulator from "../../sim/commands/index.ts";
 
-type Commands = { readonly [name: string]: (argv: readonly string[]) => Promise<number> };
+type Command = (argv: readonly string[]) => Promise<number>;
 
 /** @param words the name of the command, then its arguments @returns the exit code */
 export const run = (words: readonly string[]): Promise<number> => runAmong({ ...simulator, ...results }, words);
 
-export function runAmong(commands: Commands, [name = "", ...argv]: readonly string[]): Promise<number> {
-  const command = commands[name];
+export function runAmong(
+  { loadWorker: _, ...commands }: typeof simulator,
+  [name = "", ...argv]: readonly string[],
+): Promise<number> {
+  const command = new Map<string, Command>(Object.entries(commands)).get(name);
   if (command === undefined) throw new Error(`no command is named "${name}"`);
   return command(argv);
 }
