@@ -102,7 +102,7 @@ const picture = `
 .diagram .band { stroke-width: 4; stroke: var(--follower); } .diagram .band.leader { stroke: var(--leader); stroke-width: 8; }
 .diagram .band.candidate, .diagram .band.preCandidate { stroke: var(--candidate); stroke-width: 6; stroke-dasharray: 9 2; }
 .diagram .band.running { stroke: var(--line); stroke-width: 3; }
-.diagram .band.down, .diagram .band.unreachable { stroke: var(--down); stroke-width: 6; stroke-dasharray: 2 4; } .diagram .band.paused { stroke: var(--paused); stroke-width: 6; stroke-dasharray: 5 4; }
+.diagram .band.down { stroke: var(--down); stroke-width: 6; stroke-dasharray: 2 4; } .diagram .band.unreachable { stroke: var(--follower); stroke-width: 6; stroke-dasharray: 10 2; } .diagram .band.paused { stroke: var(--paused); stroke-width: 6; stroke-dasharray: 5 4; }
 .diagram .gap { stroke: var(--line); stroke-dasharray: 1 4; stroke-width: 1.5; }
 .diagram .back { fill: transparent; } .diagram .evidence .back { fill: var(--evidence); opacity: .1; } .diagram .current .back, ${clickable} .row:hover .back { fill: var(--link); opacity: .13; }
 ${clickable} .row { cursor: pointer; }

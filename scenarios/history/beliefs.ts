@@ -11,8 +11,8 @@ export function beliefsText(beliefs: Iterable<readonly [member: string, belief: 
 }
 
 export function roleText({ role, term }: Pick<RoleEvent, "role" | "term">): string {
+  // Such a node may still answer its clients.
+  if (role === "unreachable") return "role unknown";
   const name = role === "preCandidate" ? "pre-candidate" : role;
-  return term === 0 || role === "down" || role === "paused" || role === "unreachable"
-    ? name
-    : `${name} in term ${term}`;
+  return term === 0 || role === "down" || role === "paused" ? name : `${name} in term ${term}`;
 }

@@ -22,11 +22,8 @@ export function quotationMistakesOf(steps: readonly StoryStep[], lines: readonly
   const hasWords = (line: string, quoted: string): boolean => quoted.split(/\W+/).every((word) => line.includes(word));
   return steps.flatMap(({ kind, atMs, text }) => {
     const own = lines.filter(({ lane }) => lane === nodesIn(text)[0]);
-    // The readers of runtimes add words of their own, such as "assertion failed: " for the report of C.
     const [, reason] =
-      /^[^:]* (?:ends by itself|fails after SIGTERM).*: (?!its log names no reason$)(.*?)(?: in the JVM)?$/.exec(
-        text,
-      ) ?? [];
+      /^[^:]* (?:ends by itself|fails after SIGTERM).*?(?<!:): (?!its log names no reason$)(.*)$/.exec(text) ?? [];
     if (reason !== undefined)
       return hasWords(own.map((it) => it.text).join("\n"), reason) ? [] : `is not in the log: ${text}`;
     const [, isUntimed, isMessage, quoted] = /\blogs(, at an unknown time,)?( the message)?: (.*)/.exec(text) ?? [];

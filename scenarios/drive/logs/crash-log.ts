@@ -180,7 +180,13 @@ function nativeLinesOf({ status, program, stack, fault, lastCalls }: Exit): stri
   ];
 }
 
-const quoted = ({ message }: LogEntry): string => shortened(message);
+/** The message of an exception can have words of Faultline's own, so that causes are alike. A quotation must have none. */
+function quoted({ message, lines }: LogEntry): string {
+  const words = message.split(/\W+/);
+  const countIn = (text: string): number => words.filter((word) => text.includes(word)).length;
+  if (countIn(lines.join("\n")) === words.length) return shortened(message);
+  return shortened(logLineOf(lines.reduce((best, line) => (countIn(line) > countIn(best) ? line : best))).message);
+}
 
 function logText(reasons: readonly LogEntry[], last: LogEntry | undefined): string {
   if (reasons.length > 0) return `its log says: ${reasons.map(quoted).join("; also: ")}`;

@@ -19,6 +19,14 @@ function findingOf(log: readonly string[], code = 1) {
   return findingsOf({ history: [], checks: [check] })[0] ?? expect.unreachable();
 }
 
+test.each([
+  "kv: kv.c:12: put: Assertion `n == 0' failed.",
+  "kv.c:12:5: runtime error: signed integer overflow: 1 + 2147483647 cannot be represented in type 'int'",
+])("a crash quotes the words of its log, and not those of its cause: %s", (line) => {
+  const { text } = crashViolation("n1", { status: statusOfCommand(1), endedAtMs: 0 }, [line]);
+  expect(line).toContain(text.split("its log says: ")[1]);
+});
+
 /** The second run also has the errors that its faults cause in any server. */
 const earlierLinesOf = (run: Run): string[] => [
   `2026/01/01 ${run.time} listening on 10.0.0.${run.pid % 256}:80`,
