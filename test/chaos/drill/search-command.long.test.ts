@@ -52,7 +52,7 @@ test.skipIf(whyNoStockEtcd !== undefined)(
     writeScenario();
     const first = await faultline(`${search} --target etcd --excuse known --shrink-s 2`);
     expect(first.stdout).toContain("new      watch: watch-progress-early");
-    expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times/);
+    expect(first.stdout).toMatch(/repeats {2}([1-5]) of \1 times?$/m);
     expect(first.code).toBe(1);
     const [, page = ""] = /^cause {4}watch: watch-progress-early.*\n {2}page {5}(\S+)/m.exec(first.stdout) ?? [];
     expect(readFileSync(join(directory, page), "utf8")).toContain("watch-progress-early");
