@@ -50,9 +50,12 @@ const commands: { readonly [name: string]: () => WritingCommand | Promise<Writin
   "sim --shard": reportOf(`${shardOfFailure.join(" ")} --out shards`),
 };
 
+/** A test starts its command once for each file step, which takes minutes beside other work. */
+const patience = { timeout: 900_000 };
+
 describe.each(fileFaults)("%s at any file step loses nothing and leaves no incomplete result:", (fault) => {
   for (const [name, commandOf] of Object.entries(commands)) {
-    test(name, async ({ skip }) => {
+    test(name, patience, async ({ skip }) => {
       const whyNot = whyNoFuse ?? (name.startsWith("convert") ? whyNoStockEtcd : undefined);
       skip(whyNot !== undefined, whyNot);
       await atFileSteps(fault, await commandOf(), 1);
