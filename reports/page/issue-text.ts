@@ -15,7 +15,7 @@ import { codeBlock, lightMarkdownText } from "../markdown.ts";
 
 const logLinesMax = 12;
 const logsNote =
-  "The last lines of each member up to the last step, without stack traces and assertions. `members/` has all lines.";
+  "The last lines of each member up to the last step, without stack traces and the JSON lines of an SDK. `members/` has all lines.";
 
 /** Undefined unless the run of a Go server has a violation. */
 export function issueTextOf(summary: ExplainedSummary, shrunk: RunResult<AnyPlan>): string | undefined {

@@ -117,7 +117,7 @@ export class CommandCheck {
     const lack =
       this.#faults.length === 0
         ? "the run had no fault"
-        : "no check passed after a fault; a folder needs a command such as eventually_intact";
+        : "no check passed after a fault; if the folder has none, add one such as eventually_intact";
     return lackingResult(commandsCheck, lack);
   }
 
