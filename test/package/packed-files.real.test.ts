@@ -85,7 +85,7 @@ test("the simulator decodes machine code and demangles symbols without the packa
   execFileSync("gcc", ["-o", join(folder, "singleton_driver_put"), join(import.meta.dirname, "crash.c")]);
   await expect(program("faultline", "sim", "--target", folder, "--jobs", "1", "--drills", "0")).rejects.toMatchObject({
     code: 1,
-    stdout: expect.stringContaining("SIGSEGV at Store::put(unsigned int)"),
+    stderr: expect.stringContaining("SIGSEGV at Store::put(unsigned int)"),
   });
 });
 
