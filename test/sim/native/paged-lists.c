@@ -25,18 +25,24 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static char *mode, *items[ITEMS_MAX], page[PAGE];
 static int file, count;
 
+/* exit() would flush the buffer of an answer that another thread is just sending, and so acknowledge a second request. */
+static void fail(const char *call) {
+  warn("%s", call);
+  _exit(1);
+}
+
 static void put(long index, const char *text, int flags) {
   struct iovec whole = {strncpy(page, text, PAGE - 1), PAGE};
-  if (pwritev2(file, &whole, 1, index * PAGE, flags) != PAGE) err(1, "write");
+  if (pwritev2(file, &whole, 1, index * PAGE, flags) != PAGE) fail("write");
 }
 
 static char *get(long index) {
-  if (pread(file, memset(page, 0, PAGE), PAGE, index * PAGE) < 0) err(1, "read");
+  if (pread(file, memset(page, 0, PAGE), PAGE, index * PAGE) < 0) fail("read");
   return page;
 }
 
 static void must_sync(int fd) {
-  if (fsync(fd) != 0) err(1, "sync");
+  if (fsync(fd) != 0) fail("sync");
 }
 
 static void commit(void) {
