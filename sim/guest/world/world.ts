@@ -10,7 +10,7 @@ import { isSuccess, statusText } from "../../../scenarios/drive/exit.ts";
 import { crashReasonIn } from "../../../scenarios/drive/logs/crash-log.ts";
 import { NodeLogs } from "../../../scenarios/drive/logs/node-logs.ts";
 import type { End } from "../../../scenarios/drive/process-ends.ts";
-import { showsBugAtStart } from "../../../scenarios/drive/process-exit.ts";
+import { isCrash, showsBugAtStart } from "../../../scenarios/drive/process-exit.ts";
 import { Run } from "../../../scenarios/drive/run.ts";
 import { type MissedLimit, runOn } from "../../../scenarios/drive/run-on.ts";
 import { launch, ready, type Work } from "../../../scenarios/drive/work.ts";
@@ -68,6 +68,9 @@ interface Ending {
   readonly processes: readonly StuckProcess[];
 }
 
+/** Enough for the stack of a crash. */
+const lateLinesMax = 200;
+
 const bothEndsOf = (lines: readonly string[]): readonly string[] =>
   lines.length <= 12 ? lines : [...lines.slice(0, 3), "…", ...lines.slice(-8)];
 const clientLink = settingsOf({ minDelayMs: 0, maxDelayMs: 0, lossPpm: 0, duplicatePpm: 0, reorderPpm: 0 });
@@ -102,6 +105,8 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   #machines: GuestMachines | undefined;
   /** Set when the checks after the plan begin. That time is in no trace and in no digest. */
   #ending: Ending | undefined;
+  /** By node: its last lines after the plan. They enter the logs only if it crashes. */
+  readonly #lateLines = new Map<string, (Pick<TraceEvent, "lane" | "text"> & { readonly atMs: number })[]>();
   #hasEnded = false;
   /** The time of the timeline at which the history begins. */
   #zeroMs: number | undefined;
@@ -316,8 +321,29 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
       if (showsBugAtStart(end) && this.server.store !== undefined)
         this.run.begin({ world: "sim", ...this.server.origin }, []);
     }
+    if (isCrash(end.reason)) this.#keepLateLines(name);
     this.run.ended(name, limit === undefined && this.run.hasBegun ? end : { ...end, reason: "ownFailure" });
   };
+
+  /** The report quotes the last words of a node, so its log must have them. */
+  #keepLateLines(name: string): void {
+    const [ending, lines = []] = [this.#ending, this.#lateLines.get(name)];
+    this.#lateLines.delete(name);
+    for (const line of lines) this.runLog.add(line);
+    if (ending === undefined || this.trace === undefined) return;
+    const [first, historyLength] = [1 + (ending.trace.at(-1)?.position ?? 0), this.run.recorder.history.length];
+    const notes = lines.map(
+      (line, at): TraceEvent => ({
+        ...line,
+        kind: "note",
+        position: first + at,
+        historyLength,
+        isLog: true,
+        isRoutine: true,
+      }),
+    );
+    this.#ending = { ...ending, trace: [...ending.trace, ...notes] };
+  }
 
   readonly #notice = (name: string, moment: CriticalMoment): void => {
     if (moment === "snapshotInstalled" && this.#ending === undefined) this.installedSnapshots += 1;
@@ -330,7 +356,12 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   }
 
   readonly #log = (lane: string, { text, describe }: LogLine): void => {
-    if (this.#ending !== undefined) return;
+    if (this.#ending !== undefined) {
+      const lines = this.#lateLines.get(lane) ?? [];
+      if (lines.push({ lane, text, atMs: this.nowMs() }) > lateLinesMax) lines.shift();
+      this.#lateLines.set(lane, lines);
+      return;
+    }
     this.runLog.add({ lane, text, ...this.#time() });
     if (this.trace === undefined) return;
     const { label, isNotable } = describe();
