@@ -37,6 +37,7 @@ export function interceptorChain(options: {
   readonly member: Member;
   readonly identity: { readonly memberId: MemberId; readonly clusterId: ClusterId };
   readonly backend: LmdbBackend;
+  readonly commitNow: () => void;
   readonly flags: Pick<MemberFlags, "config" | "warnUnaryMs">;
   readonly metrics: Metrics;
   /** undefined: tokens are simple, and the core verifies them. */
@@ -44,12 +45,12 @@ export function interceptorChain(options: {
   readonly log: Log;
   readonly nowMs: () => number;
 }): { readonly calls: CallMeter; readonly target: StartGate } {
-  const { callBridge, member, identity, backend, flags, metrics, tokens, log, nowMs } = options;
+  const { callBridge, member, identity, backend, commitNow, flags, metrics, tokens, log, nowMs } = options;
   const programs = new Map([
     rangeStreamService(callBridge, member),
     ...lockService(callBridge),
     ...electionService(callBridge),
-    ...maintenanceService({ target: callBridge, member, ...identity, backend, metrics }),
+    ...maintenanceService({ target: callBridge, member, ...identity, backend, commitNow, metrics }),
   ]);
   const calls = new CallMeter(
     new MessageSizeLimit(new CallRouter(callBridge, programs), messageBytesMaxOf(flags.config)),

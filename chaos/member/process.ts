@@ -152,6 +152,7 @@ export class MemberProcess {
       ...parts,
       identity: { memberId, clusterId },
       backend: directory.backend,
+      commitNow: () => this.#loop.commitNow(),
       tokens,
       nowMs,
     });

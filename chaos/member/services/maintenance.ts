@@ -29,6 +29,8 @@ export interface MaintenanceOptions {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly backend: LmdbBackend;
+  /** Commits the backend. It stops the member if the disk fails. */
+  readonly commitNow: () => void;
   readonly metrics: Pick<Metrics, "noteDefragmentation" | "noteSnapshot">;
 }
 
@@ -63,7 +65,7 @@ export function maintenanceService(options: MaintenanceOptions): [string, LocalS
       "/etcdserverpb.Maintenance/Defragment",
       unaryService(target, DefragmentRequestSchema, DefragmentResponseSchema, async () => {
         refuseLearner();
-        defragmenting ??= options.metrics.noteDefragmentation(defragment(backend)).finally(() => {
+        defragmenting ??= options.metrics.noteDefragmentation(defragmentOrStop(options)).finally(() => {
           defragmenting = undefined;
         });
         await defragmenting;
@@ -86,4 +88,17 @@ export function maintenanceService(options: MaintenanceOptions): [string, LocalS
       }),
     ],
   ];
+}
+
+/**
+ * A defragmentation also commits the backend. If that write of its meta page fails, LMDB refuses all further calls. The
+ * member must then stop as after any failed commit, or its next read of the backend would panic.
+ */
+async function defragmentOrStop({ backend, commitNow }: MaintenanceOptions): Promise<void> {
+  try {
+    await defragment(backend);
+  } catch (error) {
+    commitNow();
+    throw error;
+  }
 }

@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readlinkSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { defragment } from "../../../chaos/member/backend/defragment.ts";
 import { hashOfBackend } from "../../../chaos/member/backend/etcd-backend.ts";
 import { type LmdbBackend, openBackend } from "../../../chaos/member/backend.ts";
@@ -131,11 +131,8 @@ const openFiles = (): string[] =>
     }
   });
 
-test("a snapshot is sent without a copy on the disk, and later writes do not change it", async () => {
-  fill(20_000);
-  backend.put("key", keyOf(0), new Uint8Array(1_000_000).fill(7));
-  const before = openFiles();
-  const services = new Map(
+const servicesWith = (commitNow = (): void => backend.commit()) =>
+  new Map(
     maintenanceService({
       target: { unary: () => () => {}, open: () => undefined },
       member: {
@@ -145,10 +142,29 @@ test("a snapshot is sent without a copy on the disk, and later writes do not cha
       memberId: memberIdOf(1n),
       clusterId: clusterIdOf(1n),
       backend,
+      commitNow,
       metrics: { noteDefragmentation: (work) => work, noteSnapshot: (work) => work },
     }),
   );
-  const service = services.get("/etcdserverpb.Maintenance/Snapshot");
+
+test("after a failed commit of a defragmentation, the member commits at once, so that it stops in order", async () => {
+  const commitNow = vi.fn();
+  vi.spyOn(backend, "commit").mockImplementation(() => {
+    throw new Error("MDB_PANIC");
+  });
+  const service = servicesWith(commitNow).get("/etcdserverpb.Maintenance/Defragment");
+  if (service?.kind !== "unary") throw new Error("no such service");
+  await new Promise((resolve) =>
+    service.run(new Uint8Array(), { requireLeader: false }, { answer: resolve, fail: resolve }),
+  );
+  expect(commitNow).toHaveBeenCalledOnce();
+});
+
+test("a snapshot is sent without a copy on the disk, and later writes do not change it", async () => {
+  fill(20_000);
+  backend.put("key", keyOf(0), new Uint8Array(1_000_000).fill(7));
+  const before = openFiles();
+  const service = servicesWith().get("/etcdserverpb.Maintenance/Snapshot");
   if (service?.kind !== "stream") throw new Error("no such service");
   const received: SnapshotResponse[] = [];
   await new Promise<void>((resolve, reject) => {
