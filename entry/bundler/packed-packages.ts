@@ -32,7 +32,7 @@ export const packedPackages = [
 /** Returns the path of a packed package, relative to the bundles. */
 export const packedFile = (name: string): string => `./packages/${name.replace("@", "").replace("/", "-")}.cjs`;
 
-/** iced reads its WebAssembly from its own folder, which the package does not have. */
+/** iced-x86 reads its WebAssembly from its own folder. Faultline does not ship that folder, so this embeds the file. */
 const embeddingIced: Plugin = {
   name: "embedding-iced",
   setup({ onLoad }) {
@@ -55,7 +55,7 @@ export async function writePackages(options: BuildOptions): Promise<readonly str
       stdin: { contents: `module.exports = require(${JSON.stringify(module)});`, resolveDir: bundlesFolder },
       outfile,
       metafile: true,
-      // Piscina needs nice only to change the priority of a thread.
+      // Piscina needs @napi-rs/nice only to change the priority of a thread.
       external: [...bundleForm.external, "@napi-rs/nice"],
       loader: { ".wasm": "binary" },
       plugins: [embeddingIced],

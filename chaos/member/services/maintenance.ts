@@ -91,8 +91,8 @@ export function maintenanceService(options: MaintenanceOptions): [string, LocalS
 }
 
 /**
- * A defragmentation also commits the backend. If that write of its meta page fails, LMDB refuses all further calls. The
- * member must then stop as after any failed commit, or its next read of the backend would panic.
+ * A defragmentation also commits the backend. If that commit cannot write its meta page, LMDB refuses all further calls,
+ * and the next read would panic. So the member repeats the commit at once, and stops in order if that fails too.
  */
 async function defragmentOrStop({ backend, commitNow }: MaintenanceOptions): Promise<void> {
   try {

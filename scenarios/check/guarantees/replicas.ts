@@ -68,6 +68,6 @@ export function checkReplicas(context: CheckContext): CheckResult {
     "replicas",
     violations,
     samples.length,
-    `${counted(samples.length, "hash of a member agrees", "hashes of members agree")}`,
+    counted(samples.length, "hash of a member agrees", "hashes of members agree"),
   );
 }

@@ -64,7 +64,11 @@ export function checkRights(context: CheckContext): CheckResult {
     "rights",
     violations,
     judged,
-    `${counted(judged, "call was answered according to the rights of its user", "calls were answered according to the rights of their users")}`,
+    counted(
+      judged,
+      "call was answered according to the rights of its user",
+      "calls were answered according to the rights of their users",
+    ),
   );
 }
 

@@ -29,7 +29,11 @@ export function checkSerializable(context: CheckContext): CheckResult {
     "serializable",
     violations,
     reads.length,
-    `${counted(reads.length, "read matches the state at the revision it reports", "reads match the state at the revision they report")}`,
+    counted(
+      reads.length,
+      "read matches the state at the revision it reports",
+      "reads match the state at the revision they report",
+    ),
   );
 }
 

@@ -180,7 +180,7 @@ function nativeLinesOf({ status, program, stack, fault, lastCalls }: Exit): stri
   ];
 }
 
-/** The message of an exception can have words of Faultline's own, so that causes are alike. A quotation must have none. */
+/** Faultline rewords some messages, such as a failed assertion of C. The report then quotes the most similar line instead. */
 function quoted({ message, lines }: LogEntry): string {
   const words = message.split(/\W+/);
   const countIn = (text: string): number => words.filter((word) => text.includes(word)).length;

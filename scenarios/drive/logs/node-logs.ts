@@ -81,8 +81,8 @@ export class NodeLogs {
   }
 
   /**
-   * Lets `explainHalts` use the present signs. The search for leaks repeats the faults of a plan, and the errors that they
-   * cause say nothing about a violation before it.
+   * Saves the present errors and blocked functions for `explainHalts`. The search for leaks repeats the faults of a plan,
+   * and the errors that they cause say nothing about an earlier violation.
    */
   keepSigns(blockedIn: BlockedIn): void {
     this.#keptSigns = this.#signsNow(blockedIn);

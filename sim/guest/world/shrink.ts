@@ -73,7 +73,7 @@ import { provesProgress } from "../../../scenarios/workload/index.ts";
 const gainMin = { large: 4, medium: 1, small: 0.2 };
 /** A plan with more parts is worth a second series of cuts. */
 const readableParts = 20;
-/** Each pair of clients costs an attempt, and its merge gains one part. Larger plans have better cuts. */
+/** Merging two clients costs an attempt and removes only one part, so the shrinker tries it early only in small plans. */
 const mergeable = { clients: 6, parts: 30 };
 /** Other faults can make a plan larger at first, so only plans above both sizes get them. */
 const tangled = { faults: 4, parts: 60 };

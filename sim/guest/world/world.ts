@@ -68,7 +68,7 @@ interface Ending {
   readonly processes: readonly StuckProcess[];
 }
 
-/** Enough for the stack of a crash. */
+/** A node keeps this many log lines after the plan, which is enough for the stack of a crash. */
 const lateLinesMax = 200;
 
 const bothEndsOf = (lines: readonly string[]): readonly string[] =>
@@ -103,7 +103,7 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   readonly #onProgress: WorldOptions["onProgress"];
   readonly #stage: Stage;
   #machines: GuestMachines | undefined;
-  /** Set when the checks after the plan begin. That time is in no trace and in no digest. */
+  /** Set when the checks after the plan begin. That time is in no digest, and only a crash enters the trace. */
   #ending: Ending | undefined;
   /** By node: its last lines after the plan. They enter the logs only if it crashes. */
   readonly #lateLines = new Map<string, (Pick<TraceEvent, "lane" | "text"> & { readonly atMs: number })[]>();
