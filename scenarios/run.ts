@@ -36,6 +36,8 @@ export interface RunResult<Kind = Plan> {
   readonly projectFiles?: readonly HashedFile[];
   /** The files on which the trial of native guests depends. */
   readonly sources?: readonly Source[];
+  /** The snapshots that the nodes of a simulated store have begun, for shrinking. Only a violated run has them. */
+  readonly snapshots?: readonly Snapshot[] | undefined;
   readonly events?: number;
   readonly simulatedMs?: number;
   readonly wallMs: number;
@@ -165,6 +167,12 @@ export interface StoryStep {
   readonly logLine?: number;
   /** The position of its event among the history's events of the program. */
   readonly programEvent?: number;
+}
+
+/** The moment at which a node begins to write a file whose name suggests a snapshot. */
+export interface Snapshot {
+  readonly member: string;
+  readonly atMs: number;
 }
 
 /** The events of a simulated run, as text. */

@@ -178,6 +178,7 @@ export function summaryOf(run: Omit<RunResult, "plan"> & { readonly plan?: unkno
     logLines: _lines,
     projectFiles: _files,
     sources: _sources,
+    snapshots: _snapshots,
     ...rest
   } = run;
   const latency = run.world === "real" ? latencyOf(history) : undefined;
@@ -203,7 +204,7 @@ export function recordedPlanOf({ plan, digest, projectFiles }: { readonly plan: 
 export function writeShrunk(path: string, shrunk: RunResult<AnyPlan>): void {
   replaceTextFile(
     join(path, "shrunk-run.json"),
-    `${JSON.stringify({ ...shrunk, sources: undefined, logLines: undefined })}\n`,
+    `${JSON.stringify({ ...shrunk, sources: undefined, snapshots: undefined, logLines: undefined })}\n`,
   );
   replaceTextFile(join(path, "shrunk.json"), serialisePlan(recordedPlanOf(shrunk)));
 }

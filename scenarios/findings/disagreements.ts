@@ -22,7 +22,7 @@ export function disagreementEvidenceOf(history: readonly HistoryEvent[], violati
 }
 
 /** The members with a falsy answer, or else those whose answer no majority shares. */
-function deviatingMembersOf(history: readonly HistoryEvent[], { calls: shown }: Violation): string[] {
+export function deviatingMembersOf(history: readonly HistoryEvent[], { calls: shown }: Violation): string[] {
   const calls = new Map<number | undefined, { readonly member: string; readonly question: string }>();
   for (const event of history) {
     if (event.type !== "call" || event.operation.op !== "observe") continue;

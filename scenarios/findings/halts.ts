@@ -51,7 +51,8 @@ export const formerHaltEvidenceOf = (history: readonly HistoryEvent[], violation
 export function lastingSignsOf(history: readonly HistoryEvent[], violation: Violation): string | undefined {
   const healing = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "liveness");
   const errors = violation.logged?.filter(({ atMs = 0 }) => atMs > (healing?.atMs ?? 0) + reactionMs) ?? [];
-  return evidenceWith(errors, history, violation).signs;
+  // The check `restarts` kills nodes after the healing.
+  return evidenceWith(withoutReactions(errors, history), history, violation).signs;
 }
 
 function evidenceWith(

@@ -52,38 +52,49 @@ export async function shrinkFailure(
       : unlessInterrupted(() => scope.run(plan, { ...mode, untilMs, isAttempt: true }));
   let tries = 0;
   let effort = 0;
-  let lastFailed: RunResult<AnyPlan> | undefined;
-  /** The last run that was not ended early, and the plans that have failed since. */
-  let whole = { run: lastFailed, since: [] as AnyPlan[] };
   const first = showingCauseOf(failed, failed) ?? failed;
+  let lastFailed: RunResult<AnyPlan> | undefined;
   // A smaller plan may harm another write than the first one did. That write then identifies the bug too.
   const showing = (result: RunResult<AnyPlan>): RunResult<AnyPlan> | undefined =>
     showingCauseOf(failed, result) ??
     (lastFailed && hasWrongData(lastFailed) ? showingCauseOf(lastFailed, result) : undefined);
-  const smallest = new SmallestPlan(failed.plan);
-  for (const attempt of scope.shrink(smallest, () => lastFailed ?? first)) {
-    onProgress?.(smallest.plan);
-    const result = mayGoOn(tries, effort) ? await run(attempt.plan, attempt.untilMs) : undefined;
-    if (result === undefined) break;
-    tries += 1;
-    if (isGuestPlan(attempt.plan)) effort += effortOf(result);
-    const shown = showing(result);
-    // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
-    attempt.fails = shown !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
-    if (!attempt.fails) continue;
-    lastFailed = shown;
-    whole =
-      attempt.untilMs === undefined ? { run: shown, since: [] } : { ...whole, since: [...whole.since, attempt.plan] };
+
+  /** Also returns the last run that was not ended early, and the plans that have failed since. */
+  async function shrinkFrom(plan: AnyPlan, mayEndEarly: boolean) {
+    const smallest = new SmallestPlan(plan);
+    let whole = { run: lastFailed, since: [] as AnyPlan[] };
+    for (const attempt of scope.shrink(smallest, () => lastFailed ?? first)) {
+      onProgress?.(smallest.plan);
+      const untilMs = mayEndEarly ? attempt.untilMs : undefined;
+      const result = mayGoOn(tries, effort) ? await run(attempt.plan, untilMs) : undefined;
+      if (result === undefined) break;
+      tries += 1;
+      if (isGuestPlan(attempt.plan)) effort += effortOf(result);
+      const shown = showing(result);
+      // A correct cluster also fails a few writes right after healing, so half of the failed writes must stay.
+      attempt.fails = shown !== undefined && 2 * stalledWritesOf(result) >= stalledWritesOf(failed);
+      if (!attempt.fails) continue;
+      lastFailed = shown;
+      whole = untilMs === undefined ? { run: shown, since: [] } : { ...whole, since: [...whole.since, attempt.plan] };
+    }
+    return { shrunk: { plan: smallest.plan, tries, run: lastFailed }, whole };
   }
-  if (whole.since.length === 0 || signal?.aborted) return { plan: smallest.plan, tries, run: lastFailed };
-  // The rest of a run can reveal another cause behind the violation. An earlier plan must then take its place.
+
+  const { shrunk, whole } = await shrinkFrom(failed.plan, true);
+  if (whole.since.length === 0 || signal?.aborted) return shrunk;
+  // The rest of a run can reveal another cause behind the violation. Whole runs then shrink an earlier plan again.
+  let confirmed = whole.run;
   for (const plan of whole.since.toReversed().filter(isFirstLastOrPowerOfTwo)) {
     const result = await run(plan);
-    if (result === undefined) return { plan: smallest.plan, tries, run: lastFailed };
+    if (result === undefined) return shrunk;
     const shown = showing(result);
-    if (shown !== undefined) return { plan, tries, run: shown };
+    if (shown === undefined) continue;
+    if (plan === whole.since.at(-1)) return { plan, tries, run: shown };
+    confirmed = shown;
+    break;
   }
-  return { plan: (whole.run ?? failed).plan, tries, run: whole.run };
+  lastFailed = confirmed;
+  return (await shrinkFrom((confirmed ?? failed).plan, false)).shrunk;
 }
 
 const hasWrongData = ({ checks: [first] }: RunResult<AnyPlan>): boolean =>

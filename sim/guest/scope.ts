@@ -36,7 +36,7 @@ export const guestScope = {
   shrink: (smallest, failedRun) =>
     smallest.plan.commands
       ? shrinkFolderPlan(smallest)
-      : shrinkOnGuests(smallest, failedRun, (store) => keptScript(store).stored.facts.operations ?? []),
+      : shrinkOnGuests(smallest, failedRun, (store) => keptScript(store).stored.facts),
   explain,
   trace: traceOf,
   focus: focusedOn,

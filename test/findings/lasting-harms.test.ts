@@ -91,3 +91,26 @@ test.each([
     expect([run, halt()].map((it) => known.nameOf(firstOf(it)))).toEqual(["a", undefined]);
   }
 });
+
+test("the errors that a restart after the healing causes are no sign of a disagreement", () => {
+  const run = disagreement("n2", { member: "n1", atMs: 9_100, text: "cannot reach n3" });
+  const made = { type: "fault", members: ["n3"], result: "done", detail: "" } as const;
+  const restart = [
+    { ...made, atMs: 9_000, fault: "kill" },
+    { ...made, atMs: 9_500, fault: "restart" },
+  ];
+  expect(firstOf({ ...run, history: run.history.toSpliced(outage.length, 0, ...restart) }).cause).toBe(
+    "conditions: nodes-disagree at state after a restart of the deviating node",
+  );
+});
+
+test("a hang without any sign is the same bug under another check, unless a node refuses with an error", () => {
+  const unanswered = (message: string): CheckedRun => ({
+    history: outage,
+    checks: [resultOf("final-reads", [{ rule: "final-reads", text: "", calls: [], watches: [], message }], 1, "")],
+  });
+  const causes = ["no answer", "the queue is full"].map((it) =>
+    sameBugIn(unanswered(it), halt(), "progress: no-progress"),
+  );
+  expect(causes).toEqual(["final-reads: no answer", undefined]);
+});

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { resultOf } from "../../scenarios/check/verdict.ts";
 import { PlanClock } from "../../scenarios/findings/plan-clock.ts";
 import { failureOf } from "../../scenarios/findings/shrink/first-sign.ts";
-import { asMade } from "../../scenarios/findings/shrink/made-plan.ts";
+import { withMadeTimes } from "../../scenarios/findings/shrink/made-plan.ts";
 import { suspectedRounds, withOnly, withRoles } from "../../scenarios/findings/shrink/round-cuts.ts";
 import type { HistoryEvent } from "../../scenarios/history/history.ts";
 import type { Plan } from "../../scenarios/plan/plan.ts";
@@ -59,7 +59,7 @@ test("the plan's clock stands still at a checkpoint, and skips the rounds after 
 });
 
 test("a call keeps its own delay, but not that of the checkpoints", () => {
-  expect(asMade(plan, crashAt(6_600).history).clients).toMatchObject([{ calls: [{ atMs: 1_530 }] }]);
+  expect(withMadeTimes(plan, crashAt(6_600).history).clients).toMatchObject([{ calls: [{ atMs: 1_530 }] }]);
 });
 
 test.each([6_600, 9_000, 18_000])("a crash at %i ms points to the second round, and then to the first two", (ms) => {

@@ -65,7 +65,7 @@ test("shrinking first keeps the transactions that share a key with those of the 
     operation.op === "transact" ? ({ type: "call", id, atMs, client: id, member: "n1", operation } as const) : [],
   );
   const violation = { rule: "write-skew", text: "", calls: ids.slice(0, 3), watches: [] };
-  const kept = partsOf(plan, { history, violation, shownMs: undefined }).filter(
+  const kept = partsOf(plan, { history, violation, shownMs: undefined, events: new Map() }).filter(
     ({ role }) => role === "evidence" || role === "support",
   );
   expect(new Set(kept.map(({ id }) => id))).toEqual(new Set(ids.map((id) => `call ${id}`)));

@@ -20,7 +20,11 @@ export function keepingExercises(plan: Plan, keeps: Keeps): Plan {
   return { ...plan, exercises };
 }
 
-export const withoutExercises = ({ exercises: _removed, ...plan }: Plan): Plan => plan;
+/** Removes all exercises, unless one of them has failed. */
+export function withNeededExercises(plan: Plan, { check }: { readonly check?: string | undefined }): Plan {
+  const { exercises: _removed, ...rest } = plan;
+  return check === "exercises" ? plan : rest;
+}
 
 /** Keeps only the exercise or procedure that the violation names. The steps that all exercises share still run. */
 export const withNamedExercise = (plan: Plan, violation: Violation | undefined): Plan =>
@@ -28,6 +32,8 @@ export const withNamedExercise = (plan: Plan, violation: Violation | undefined):
 
 const entriesOf = ({ exercises }: Plan): string[] =>
   lists.flatMap((list) => exercises?.[list].map((name) => `${list} ${name}`) ?? []);
+
+export const exerciseCountOf = (plan: Plan): number => entriesOf(plan).length + Number(plan.exercises !== undefined);
 
 const exerciseList: PlanList<Plan> = {
   length: (plan) => entriesOf(plan).length,

@@ -8,8 +8,10 @@ import { findsHangs, type Violation } from "../../check/verdict.ts";
 import type { HistoryEvent } from "../../history/history.ts";
 import type { RunResult } from "../../run.ts";
 import { findingsOf } from "../causes.ts";
+import { deviatingMembersOf } from "../disagreements.ts";
 import { acknowledgedWritesOf } from "../halts.ts";
 import { PlanClock } from "../plan-clock.ts";
+import { eventsOfFaults } from "./made-plan.ts";
 import type { Failure } from "./plan-parts.ts";
 
 const precisionMs = 100;
@@ -22,9 +24,10 @@ export function failureOf(run: RunResult): Failure {
   const violation = first && check.name === "progress" ? { ...first, calls: [] } : first;
   const clock = new PlanClock(run.plan, run.history);
   const history = run.history.map((it) => (it.type === "meta" ? it : { ...it, atMs: clock.plannedMsOf(it.atMs) }));
-  const [shownMs, brokenMs] = [violation?.endedAtMs ?? firstSignMs(run), violation?.atMs].map(
-    (ms) => ms && clock.plannedMsOf(ms),
-  );
+  const [shownMs, brokenMs] = [
+    violation?.endedAtMs ?? (run.plan.store ? lastAnswerMs(run, violation) : firstSignMs(run)),
+    violation?.atMs,
+  ].map((ms) => ms && clock.plannedMsOf(ms));
   const isHalt = check !== undefined && findsHangs(check) && violation?.calls.length === 0;
   const wroteMs = acknowledgedWritesOf(history).findLast(({ atMs }) => atMs < (brokenMs ?? Infinity))?.atMs ?? 0;
   return {
@@ -33,7 +36,29 @@ export function failureOf(run: RunResult): Failure {
     shownMs: shownMs ?? (isHalt || run.plan.store === undefined ? undefined : brokenMs),
     haltedMs: isHalt && wroteMs < run.plan.phases.safetyMs ? wroteMs : undefined,
     reachedMs: clock.reachedMs,
+    events: eventsOfFaults(run.plan, history),
+    check: check?.name,
+    suspects: violation === undefined ? [] : suspectsOf(violation, history),
+    snapshots: run.snapshots?.map((it) => ({ ...it, atMs: clock.plannedMsOf(it.atMs) })),
+    hasInstalledSnapshot: (run.situations?.snapshotInstalled ?? 0) > 0,
+    // They follow the history, so they can only fail themselves, leak, or end a member.
+    needsLateExercises:
+      ["exercises", "leaks", "idle"].includes(check?.name ?? "") ||
+      (check?.name === "members-stay-up" && (shownMs ?? Infinity) > run.plan.phases.safetyMs),
   };
+}
+
+function suspectsOf(violation: Violation, history: readonly HistoryEvent[]): readonly string[] {
+  const deviating = deviatingMembersOf(history, violation);
+  if (deviating.length > 0) return deviating;
+  if (violation.member !== undefined) return [violation.member];
+  return history.flatMap((it) => (it.type === "call" && it.id === violation.calls.at(-1) ? it.member : []));
+}
+
+/** When the last call of the violation has ended. A store has no watches or hashes that could show the violation later. */
+function lastAnswerMs({ history }: RunResult, violation: Violation | undefined): number | undefined {
+  const answer = history.filter((it) => it.type === "return").findLast(({ id }) => violation?.calls.includes(id));
+  return answer?.atMs;
 }
 
 /** An answer that no order explains contradicts the last call that has one. So that call is evidence too. */
@@ -42,7 +67,7 @@ function withLastOrdered(violation: Violation): Violation {
   return last === undefined ? violation : { ...violation, calls: [last, ...violation.calls] };
 }
 
-/** Bisects the history. Only the final reads of a store are a part of it, because they wait long for a lost write. */
+/** Bisects the history before the final reads. */
 function firstSignMs(run: RunResult): number | undefined {
   const { history, plan, causes } = run;
   const timeOf = (event: HistoryEvent | undefined): number =>
@@ -52,7 +77,7 @@ function firstSignMs(run: RunResult): number | undefined {
     const findings = findingsOf({ ...run, history: known, checks: checkRun(known, plan, prefixBudget) });
     return findings.some(({ cause }) => cause === causes?.[0]?.cause);
   };
-  const final = history.find((it) => it.type === "phase" && it.phase === "final" && plan.store === undefined);
+  const final = history.find((it) => it.type === "phase" && it.phase === "final");
   let [earlyMs, lateMs] = [0, final === undefined ? Math.ceil(timeOf(history.at(-1))) + 1 : Math.floor(timeOf(final))];
   if (history.length === 0 || !shows(lateMs)) return undefined;
   while (lateMs - earlyMs > precisionMs) {

@@ -5,34 +5,60 @@
 
 import type { FaultEvent, HistoryEvent } from "../../history/history.ts";
 import { answerWrote } from "../../history/operations.ts";
-import { isRole } from "../../plan/fault-fields.ts";
 import type { Fault, PlannedFault } from "../../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedClient } from "../../plan/plan.ts";
 import { roundsOf } from "../../plan/rounds.ts";
 import { callsOf } from "./shrink-plan.ts";
 
-/** Gives each call the time at which the run has made it, and each fault its member. That seldom changes the run. */
-export function asMade(plan: Plan, history: readonly HistoryEvent[]): Plan {
+/** Gives each call the time at which the run has made it. That seldom changes the run. */
+export function withMadeTimes(plan: Plan, history: readonly HistoryEvent[]): Plan {
   const calledMs = new Map(history.flatMap((it) => (it.type === "call" ? [[it.id, it.atMs]] : [])));
   const { safetyMs } = plan.phases;
   const timed = (client: PlannedClient): PlannedClient => {
     let lastMs = 0;
     const calls = client.calls.map((call) => {
       const madeMs = Math.min(safetyMs - 1, Math.floor(calledMs.get(call.id) ?? lastMs));
-      // A client that follows writes must already wait when the write comes.
-      const atMs = Math.max(call.atMs, client.followsWrites ? lastMs : madeMs);
+      // A client that follows writes or a log must already wait when its event comes.
+      const atMs = Math.max(call.atMs, client.followsWrites || client.followsLog ? lastMs : madeMs);
       lastMs = madeMs;
       return { ...call, atMs };
     });
     return { ...client, calls };
   };
-  const events = eventsOfFaults(plan, history);
+  return { ...plan, clients: plan.clients.map(timed) };
+}
+
+/** Aims each fault with one of these roles at the member that it has hit. Undefined if no fault changes. */
+export function withMadeTargets(
+  plan: Plan,
+  events: ReadonlyMap<Fault, FaultEvent>,
+  roles: readonly string[],
+): Plan | undefined {
   const aimed = ({ atMs, fault }: PlannedFault): PlannedFault => {
     const [target, other] = events.get(fault)?.members ?? [];
-    const hasRole = "target" in fault && fault.fault !== "interrupt" && fault.fault !== "stall" && isRole(fault.target);
+    const hasRole =
+      "target" in fault && fault.fault !== "interrupt" && fault.fault !== "stall" && roles.includes(fault.target);
     return { atMs, fault: hasRole && target !== undefined && other === undefined ? { ...fault, target } : fault };
   };
-  return { ...plan, clients: plan.clients.map(timed), faults: plan.faults.map(aimed) };
+  const faults = plan.faults.map(aimed);
+  return faults.some(({ fault }, at) => fault !== plan.faults[at]?.fault) ? { ...plan, faults } : undefined;
+}
+
+/** A stall with more sleepers stays as it is, because each would become a part. */
+const sleepersMax = 4;
+
+/** Replaces a stall by one for each of its sleepers. It would choose other ones at another node. */
+export function withMadeStalls(plan: Plan, history: readonly HistoryEvent[]): Plan {
+  const events = history.filter((it) => it.type === "fault");
+  const faults = plan.faults.flatMap(({ atMs, fault }): PlannedFault[] => {
+    if (fault.fault !== "stall" || fault.firstSite === fault.lastSite) return [{ atMs, fault }];
+    const sleeps = events.filter((it) => isSleepOf(fault, it) && atMs <= it.atMs && it.atMs <= atMs + fault.forMs);
+    if (sleeps.length > sleepersMax) return [{ atMs, fault }];
+    return sleeps.flatMap(({ members, site = 0 }) =>
+      members.map((target) => ({ atMs, fault: { ...fault, target, firstSite: site, lastSite: site, percent: 100 } })),
+    );
+  });
+  return { ...plan, faults };
 }
 
 /** The event of each fault that the run has made; for an interrupt, that of its moment, and for a stall, of its first sleep. */
@@ -98,16 +124,26 @@ export function withRevisionsKept(plan: Plan, history: readonly HistoryEvent[]):
 export function withAlikeClientsMerged(plan: Plan, history: readonly HistoryEvent[]): Plan | undefined {
   const returnedMs = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.atMs]] : [])));
   const beginsBeforeEnd = (one: PlannedCall, other: PlannedCall): boolean => one.atMs < (returnedMs.get(other.id) ?? 0);
-  const kindOf = ({ home, user, failover, followsLog }: PlannedClient): string =>
-    `${home} ${user} ${failover} ${followsLog}`;
+  const kindOf = ({ home, user, followsLog }: PlannedClient): string => `${home} ${user} ${followsLog}`;
   const canTake = (taker: PlannedClient, giver: PlannedClient): boolean =>
     kindOf(taker) === kindOf(giver) &&
     !taker.calls.some((a) => giver.calls.some((b) => beginsBeforeEnd(a, b) && beginsBeforeEnd(b, a)));
   const clients: PlannedClient[] = [];
-  for (const giver of plan.clients) {
+  const firstNumber = 1 + Math.max(0, ...plan.watches.map(({ client }) => client));
+  for (const giver of plan.clients.flatMap((client) => byMember(client, plan, history))) {
     const taker = clients.find((it) => canTake(it, giver));
-    if (taker === undefined) clients.push(giver);
+    if (taker === undefined) clients.push({ ...giver, client: firstNumber + clients.length });
     else clients[clients.indexOf(taker)] = { ...taker, calls: callsOf([taker, giver]) };
   }
   return clients.length < plan.clients.length ? { ...plan, clients } : undefined;
+}
+
+/** Splits a client of a store into one for each member that it has called. They never move on, so merging misleads none. */
+function byMember(client: PlannedClient, { members, store }: Plan, history: readonly HistoryEvent[]): PlannedClient[] {
+  if (store === undefined || client.followsLog) return [client];
+  const called = new Map(history.flatMap((it) => (it.type === "call" ? [[it.id, it.member]] : [])));
+  return members.flatMap(({ name }, home) => {
+    const calls = client.calls.filter(({ id }) => (called.has(id) ? called.get(id) === name : home === client.home));
+    return calls.length === 0 ? [] : { ...client, home, failover: false, calls };
+  });
 }

@@ -4,12 +4,16 @@
  */
 
 import type { Violation } from "../../check/verdict.ts";
-import { type CallEvent, type HistoryEvent, isKv } from "../../history/history.ts";
+import { pageBytes } from "../../disk/pages.ts";
+import { type CallEvent, type FaultEvent, type HistoryEvent, isKv } from "../../history/history.ts";
+import { isRole } from "../../plan/fault-fields.ts";
 import { type Fault, isRepair, type PlannedFault, repairOf } from "../../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedOperation } from "../../plan/plan.ts";
+import type { Snapshot } from "../../run.ts";
 import { isOfStore, isStoreWrite, storeWorkloadOf } from "../../workload/index.ts";
+import { sizeOfValue } from "../../workload/large-values.ts";
 import { operationsIn } from "../circumstances.ts";
-import { eventsOfFaults, writtenRevisionsOf } from "./made-plan.ts";
+import { writtenRevisionsOf } from "./made-plan.ts";
 import { readable } from "./shrink-plan.ts";
 
 /** It stays the same when other parts are removed or times change. */
@@ -37,6 +41,18 @@ export interface Failure {
   readonly haltedMs?: number | undefined;
   /** The end of the last round that the run has begun. Absent: it has begun all. */
   readonly reachedMs?: number;
+  /** The event of each fault that the run has made. */
+  readonly events: ReadonlyMap<Fault, FaultEvent>;
+  /** The name of the violated check. */
+  readonly check?: string | undefined;
+  /** The nodes that the violation points to. */
+  readonly suspects?: readonly string[];
+  /** Those of a store. Absent: its files have shown none. */
+  readonly snapshots?: readonly Snapshot[] | undefined;
+  /** A member of etcd has installed a snapshot. */
+  readonly hasInstalledSnapshot?: boolean;
+  /** The exercises that follow the history can be its cause. */
+  readonly needsLateExercises?: boolean;
 }
 
 export const callIdOf = ({ id }: Pick<PlannedCall, "id">): PartId => `call ${id}`;
@@ -45,37 +61,42 @@ export function partsOf(plan: Plan, failure: Failure): Part[] {
   return [...faultParts(plan, failure), ...callParts(plan, failure), ...watchParts(plan, failure)];
 }
 
-export function evidenceTimesOf({ history, violation, shownMs, haltedMs }: Failure): number[] {
+export function evidenceTimesOf({ history, violation, shownMs, haltedMs, reachedMs = Infinity }: Failure): number[] {
   if (haltedMs !== undefined) return [haltedMs];
   const called = history.flatMap((it) => (it.type === "call" && violation?.calls.includes(it.id) ? it.atMs : []));
-  return shownMs === undefined ? called : [...called, shownMs];
+  return (shownMs === undefined ? called : [...called, shownMs]).map((ms) => Math.min(ms, reachedMs));
 }
 
-/** From 1 at the time of an evidence to almost 0 far from all. @param nearMs the distance at which it is a quarter */
+/** From 1 at the time of an evidence to almost 0 far from all. @param nearMs the distance at which it is a half */
 function nearnessTo(evidenceMs: readonly number[], atMs: number, nearMs: number): number {
-  return 0.01 + 1 / (1 + Math.min(...evidenceMs.map((ms) => Math.abs(ms - atMs))) / nearMs) ** 2;
+  return 0.01 + 1 / (1 + Math.min(...evidenceMs.map((ms) => Math.abs(ms - atMs))) / nearMs);
 }
 
 function faultParts(plan: Plan, failure: Failure): Part[] {
   const evidenceMs = evidenceTimesOf(failure);
-  const events = eventsOfFaults(plan, failure.history);
+  const { events } = failure;
   return plan.faults.map(({ atMs, fault }) => {
-    // A stall lasts, so its time says nothing.
-    const suspicion = fault.fault === "stall" ? 0.3 : nearnessTo(evidenceMs, events.get(fault)?.atMs ?? atMs, 1_500);
+    const suspicion = nearnessTo(evidenceMs, events.get(fault)?.atMs ?? atMs, 3_000) * (isDelay(fault) ? 0.5 : 1);
     const groups = isRepair(fault) ? [] : [fault.fault, ...(events.has(fault) ? [] : ["unused"])];
-    const role = events.has(fault) ? undefined : "unused";
+    // An operation that has failed may still have had an effect.
+    const isMade = events.has(fault) || fault.fault === "operation";
+    const endsNothing = fault.fault === "healNetwork" && faultsEndedBy({ atMs, fault }, plan.faults).length === 0;
+    const role = isMade && !endsNothing ? undefined : "unused";
     return { id: fault, family: "fault", atMs, groups, suspicion, role };
   });
 }
 
+/** These faults mostly only widen the moments that others must hit. */
+const isDelay = ({ fault }: Fault): boolean => ["stall", "slowDisk", "slowLinks", "lagConnections"].includes(fault);
+
 /** The key or the list that the operation uses first. */
-export const keyOf = (operation: PlannedOperation): string | undefined => {
+export const keyOf = (operation: PlannedOperation | CallEvent["operation"]): string | undefined => {
   if (operation.op === "txn") return operation.compares[0]?.key;
   return "key" in operation ? operation.key : "list" in operation ? operation.list : undefined;
 };
 
 /** A read or a refused call seldom changes what follows. A rare call, such as a compaction, often does. */
-function callParts({ clients }: Plan, failure: Failure): Part[] {
+function callParts({ clients, store }: Plan, failure: Failure): Part[] {
   const { history, violation } = failure;
   const evidenceMs = evidenceTimesOf(failure);
   const made = new Set(history.flatMap((it) => (it.type === "call" ? it.id : [])));
@@ -84,14 +105,18 @@ function callParts({ clients }: Plan, failure: Failure): Part[] {
   const keys = new Set(calls.filter(isEvidence).flatMap(({ operation }) => keyOf(operation) ?? []));
   const [idle, support] = [idleCallsOf(history), supportOf(failure)];
   const counts = new Map<string, number>();
-  for (const { operation } of calls) counts.set(operation.op, (counts.get(operation.op) ?? 0) + 1);
+  const open = new Set(history.flatMap((it) => (it.type === "return" && it.outcome === "unknown" ? it.id : [])));
+  const kindOf = ({ id, operation }: PlannedCall): string =>
+    `${operation.op === "txn" ? "put" : operation.op} ${open.has(id)} ${isLarge(operation)}`;
+  for (const call of calls.filter(({ id }) => made.has(id)))
+    counts.set(kindOf(call), (counts.get(kindOf(call)) ?? 0) + 1);
   return calls.map((call) => {
     const { op } = call.operation;
     const key = keyOf(call.operation);
-    const ofKind = (idle.has(call.id) ? 0.1 : 1) / Math.sqrt(counts.get(op) ?? 1);
+    const ofKind = (idle.has(call.id) ? 0.05 : 1) / Math.sqrt(counts.get(kindOf(call)) ?? 1);
     const ofKey = key === undefined || keys.size === 0 || keys.has(key) ? 1 : 0.25;
     // Rights last, so the time of their change says nothing.
-    const ofTime = op === "auth" ? 1 : nearnessTo(evidenceMs, call.atMs, 800);
+    const ofTime = op === "auth" ? 1 : nearnessTo(evidenceMs, call.atMs, store ? 2_000 : 200);
     return {
       ...{ id: callIdOf(call), family: "call", atMs: call.atMs },
       groups: [op, `client ${call.client}`, `key ${key}`, ...(idle.has(call.id) ? ["idle"] : [])],
@@ -100,6 +125,10 @@ function callParts({ clients }: Plan, failure: Failure): Part[] {
     };
   });
 }
+
+/** Whether it writes more than a page. Each workload has its values in other fields. */
+export const isLarge = (operation: PlannedOperation): boolean =>
+  Object.values(operation).some((value) => typeof value === "string" && sizeOfValue(value) > pageBytes / 2);
 
 /** The calls that were refused, or that only read keys. */
 function idleCallsOf(history: readonly HistoryEvent[]): Set<number> {
@@ -133,11 +162,24 @@ function supportOf({ history, violation }: Failure): Set<number | undefined> {
     const rivals = calls.filter((it) => keysOf(it.operation).some((key) => keys.includes(key))).map((it) => it.id);
     return [
       login,
+      ...sourcesOfRead(id, before, history),
       ...rivals,
       ...operationsIn(operation).map((used) => before.findLast((it) => prepares(it, used))?.id),
     ];
   });
   return new Set(support);
+}
+
+/** The call whose value a read has returned. If it has returned none, the last delete of its key. Both may lack an answer. */
+function sourcesOfRead(read: number, before: readonly CallEvent[], history: readonly HistoryEvent[]): number[] {
+  const [call, answer] = history.filter((it) => (it.type === "call" || it.type === "return") && it.id === read);
+  if (call?.type !== "call" || answer?.type !== "return" || answer.outcome !== "ok" || answer.answer.op !== "range")
+    return [];
+  const [kv] = answer.answer.kvs;
+  const explains = (it: CallEvent["operation"]): boolean =>
+    keyOf(it) === keyOf(call.operation) && (kv ? it.op === "put" && it.value === kv.value : it.op === "deleteRange");
+  const source = before.findLast(({ operation }) => operationsIn(operation).some(explains));
+  return source === undefined ? [] : [source.id];
 }
 
 const keysOf = (operation: CallEvent["operation"]): readonly string[] =>
@@ -172,11 +214,19 @@ export function withoutParts(plan: Plan, ids: ReadonlySet<PartId>): Plan | undef
 /** The faults of its kind since the last repair that has certainly ended them. */
 function faultsEndedBy({ atMs, fault: repair }: PlannedFault, faults: readonly PlannedFault[]): PlannedFault[] {
   if (!isRepair(repair)) return [];
-  const earlier = faults.filter((it) => it.atMs <= atMs && it.fault !== repair);
+  // A fault with the same time comes after the repair if it follows it in the plan.
+  const position = faults.findIndex(({ fault }) => fault === repair);
+  const earlier = faults.filter((it, at) => it.atMs < atMs || (it.atMs === atMs && at < position));
   const covers = ({ fault }: PlannedFault): boolean =>
-    fault.fault === repair.fault && ["all", targetOf(repair)].includes(targetOf(fault));
+    (fault.fault === repair.fault || fault.fault === "healAll") && ["all", targetOf(repair)].includes(targetOf(fault));
   const sinceMs = Math.max(-1, ...earlier.filter((it) => it.atMs < atMs && covers(it)).map((it) => it.atMs));
-  return earlier.filter((it) => it.atMs >= sinceMs && repairOf(it.fault)?.fault === repair.fault);
+  return earlier.filter(
+    (it) => it.atMs >= sinceMs && repairOf(it.fault)?.fault === repair.fault && !namesOthers(it.fault, repair),
+  );
 }
 
 const targetOf = (fault: Fault): string => ("target" in fault ? fault.target : "all");
+
+/** Whether they certainly concern two different members. */
+const namesOthers = (...faults: readonly Fault[]): boolean =>
+  new Set(faults.map(targetOf).filter((target) => target !== "all" && !isRole(target))).size > 1;

@@ -3,13 +3,11 @@
  * any cut, because each cut changes what the others do.
  */
 
-import type { HistoryEvent } from "../../history/history.ts";
 import { isRole } from "../../plan/fault-fields.ts";
 import type { Fault, PlannedFault } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
-import { eventsOfFaults } from "./made-plan.ts";
 import type { Failure } from "./plan-parts.ts";
 import { readable, withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
 
@@ -39,9 +37,7 @@ export function withLaggingMember(plan: Plan, { history, violation }: Failure): 
  * Replaces each interrupt by the fault that it has made, at that time. An interrupt that counts calls would hit another
  * member after a cut. Undefined if the plan has none.
  */
-export function withTimedInterrupts(plan: Plan, history: readonly HistoryEvent[]): Plan | undefined {
-  if (!plan.faults.some(({ fault }) => fault.fault === "interrupt")) return undefined;
-  const events = eventsOfFaults(plan, history);
+export function withTimedInterrupts(plan: Plan, { events }: Pick<Failure, "events">): Plan | undefined {
   const faults = plan.faults.flatMap((planned): PlannedFault[] => {
     const { fault: interrupt } = planned;
     if (interrupt.fault !== "interrupt") return [planned];
@@ -54,28 +50,27 @@ export function withTimedInterrupts(plan: Plan, history: readonly HistoryEvent[]
     const atMs = Math.ceil(met.atMs) + interrupt.delayMs;
     return [{ atMs, fault }, ...(repair === undefined ? [] : [{ atMs: atMs + interrupt.forMs, fault: repair }])];
   });
+  if (plan.faults.every((planned) => faults.includes(planned))) return undefined;
   const made = faults.filter(({ atMs }) => atMs < plan.phases.safetyMs);
   return readable({ ...plan, faults: made.sort((a, b) => a.atMs - b.atMs) });
 }
 
-/**
- * Many bugs need only the absence of a node. These plans have cuts in place of pauses and crashes, or kills in place of
- * power losses, so that the failures of such a bug end with the same cause.
- *
- * @param found the plan before shrinking. Only a cut in it proves that the store promises to survive one
- */
-export function withMilderOutages(plan: Plan, found: Plan): Plan[] {
-  const asCut = (fault: Fault): Fault => {
-    if (fault.fault === "restart" || fault.fault === "resume") return { fault: "healNetwork" };
-    const isOutage = ["kill", "terminate", "pause", "clogLinks"].includes(fault.fault);
-    return isOutage && "target" in fault ? { fault: "isolate", target: fault.target } : fault;
-  };
-  const asKill = (fault: Fault): Fault =>
-    "powerLoss" in fault && fault.powerLoss ? { ...fault, powerLoss: false } : fault;
-  const changes = found.faults.some(({ fault }) => fault.fault === "isolate") ? [asCut, asKill] : [asKill];
-  return changes
-    .filter((change) => plan.faults.some(({ fault }) => change(fault) !== fault))
-    .flatMap(
-      (change) => readable({ ...plan, faults: plan.faults.map((it) => ({ ...it, fault: change(it.fault) })) }) ?? [],
-    );
+/** Many bugs need only the absence of a node. With the mildest outage, all failures of such a bug end with the same cause. */
+export function asCut(fault: Fault): Fault {
+  if (fault.fault === "restart" || fault.fault === "resume") return { fault: "healNetwork" };
+  const isOutage = ["kill", "terminate", "pause", "clogLinks"].includes(fault.fault);
+  return isOutage && "target" in fault ? { fault: "isolate", target: fault.target } : fault;
+}
+
+/** As `asCut`, for a bug that needs a restart. */
+export function asKill(fault: Fault): Fault {
+  if (fault.fault === "terminate") return at(0).kill(fault.target).fault;
+  return "powerLoss" in fault && fault.powerLoss ? { ...fault, powerLoss: false } : fault;
+}
+
+/** Undefined if no fault changes, or if the store need not survive a new one. */
+export function withChangedFaults(plan: Plan, change: (fault: Fault) => Fault, allows: (fault: Fault) => boolean) {
+  const faults = plan.faults.map((it) => ({ ...it, fault: change(it.fault) }));
+  const changed = faults.filter(({ fault }, position) => fault !== plan.faults[position]?.fault);
+  return changed.length > 0 && changed.every(({ fault }) => allows(fault)) ? readable({ ...plan, faults }) : undefined;
 }

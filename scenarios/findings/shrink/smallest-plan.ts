@@ -38,6 +38,10 @@ export class SmallestPlan<Kind> {
     this.plan = plan;
   }
 
+  hasTried(plan: Kind): boolean {
+    return this.#results.has(JSON.stringify(plan));
+  }
+
   /** Tries the plan unless its result is known. Returns it if it fails. */
   *attempt(plan: Kind): Attempts<Kind, Kind | undefined> {
     const text = JSON.stringify(plan);

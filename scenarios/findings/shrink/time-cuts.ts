@@ -2,26 +2,30 @@
  * Changes the times of a failed plan. A shorter plan has fewer parts, and each of its runs is faster.
  */
 
+import type { Random } from "../../../core/index.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { repairOf } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { eventsOfFaults, withRevisionsKept } from "./made-plan.ts";
+import { withRevisionsKept } from "./made-plan.ts";
 import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
 
-/** They cover the phases of a timer. */
-const delaysMs = [0, 37, 71, 13, 53, 89, 23, 61];
+/** It covers several heartbeats, because many servers draw a new election timeout at each. */
+const shiftMsMax = 500;
 
 /**
- * The plan with other schedules: all calls and faults come a little later, while heartbeats and other timers keep their
- * times, and restarts and power losses get other random numbers. Any removal changes the schedule too, and can lose a failure by chance.
+ * The plan with another schedule: its calls and faults move against the heartbeats and other timers, and restarts and
+ * power losses get other random numbers.
  */
-export function schedulesOf(plan: Plan | undefined, { first = 0, count }: { first?: number; count: number }): Plan[] {
-  if (plan === undefined) return [];
-  return Array.from({ length: count }, (_, turn) => ({
-    ...delayed(plan, delaysMs[(first + turn) % delaysMs.length] ?? 0),
-    ...(first + turn > 0 && { schedule: (plan.schedule ?? 0) + first + turn }),
-  }));
+export function rescheduled(plan: Plan, random: Random): Plan {
+  const firstMs = Math.min(shiftMsMax >> 1, ...plannedTimesOf(plan));
+  return { ...delayed(plan, random.below(shiftMsMax) - firstMs), schedule: 1 + random.below(1_000) };
+}
+
+/** The times of all parts in the fault phase, and its end. */
+function plannedTimesOf({ faults, watches, clients, phases: { safetyMs } }: Plan): number[] {
+  const timesMs = [...faults, ...watches, ...callsOf(clients)].map(({ atMs }) => Math.min(atMs, safetyMs));
+  return [...new Set([...timesMs, safetyMs])].sort((a, b) => a - b);
 }
 
 /** Delays the healing, and all that is planned for `fromMs` or later. */
@@ -54,7 +58,7 @@ export function withoutBeginning(plan: Plan, failure: Failure, leadMs: number): 
   const rest =
     Number.isFinite(firstMs) && toMs - fromMs > safetyMs / 4 ? withoutSpan(plan, { fromMs, toMs }) : undefined;
   if (rest === undefined) return undefined;
-  const events = eventsOfFaults(plan, failure.history);
+  const { events } = failure;
   const isPending = ({ atMs, fault }: PlannedFault): boolean =>
     atMs < toMs && (events.get(fault)?.atMs ?? -Infinity) + (fault.fault === "interrupt" ? fault.forMs : 0) >= toMs;
   const lasting = plan.faults
@@ -114,10 +118,7 @@ const idleMsMax = 2_500;
 /** Shortens the longest time without a planned call or fault. Undefined if that would gain little. */
 export function withoutIdleTime(plan: Plan): Plan | undefined {
   const { safetyMs } = plan.phases;
-  const planned = [...plan.faults, ...plan.watches, ...callsOf(plan.clients)].map(({ atMs }) =>
-    Math.min(atMs, safetyMs),
-  );
-  const times = [0, ...planned, safetyMs].sort((a, b) => a - b);
+  const times = [0, ...plannedTimesOf(plan)];
   const spans = times.slice(1).map((toMs, at) => ({ fromMs: (times[at] ?? 0) + idleMsMax, toMs }));
   const [longest] = spans.sort((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs));
   const isLong = longest !== undefined && longest.toMs - longest.fromMs > Math.max(1_000, safetyMs / 5);

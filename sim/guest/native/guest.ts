@@ -101,7 +101,7 @@ export class NativeGuest implements GuestProcess {
     });
     mountSystemFiles(this.kernel);
     machine.disk.attach();
-    machine.disk.onChange = options.onStep && this.#beforeDiskChange;
+    if (options.onStep !== undefined) machine.disk.onChange = this.#beforeDiskChange;
     this.kernel.files.memory.disk.onChange = options.onStep && this.#beforeMemoryChange;
     const output = new Output((bytes) => machine.timeline.note(`print ${machine.name}`, bytes));
     this.#guarded(() => {

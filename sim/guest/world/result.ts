@@ -21,6 +21,7 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     ...result,
     ...server.filesRead?.(),
     ...(server.storyOf && result.verdict === "violated" && { story: server.storyOf(result.history) }),
+    ...(server.snapshots?.length && result.verdict === "violated" ? { snapshots: server.snapshots } : {}),
     world: "sim",
     target,
     tested,

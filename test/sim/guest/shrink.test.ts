@@ -2,22 +2,21 @@
  * Shrinks plans for etcd against stand-ins for their runs.
  */
 
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { spending } from "../../../reports/campaign/budget.ts";
 import { violationOf } from "../../../reports/explain/explanation.ts";
 import { resultOf, type Violation } from "../../../scenarios/check/verdict.ts";
+import { failureOf } from "../../../scenarios/findings/shrink/first-sign.ts";
 import {
-  withEarlierWrites,
-  withOperationForBacklog,
-  withOperationForSnapshot,
-} from "../../../scenarios/findings/shrink/backlog-cuts.ts";
-import { asMade, withRevisionsKept } from "../../../scenarios/findings/shrink/made-plan.ts";
+  eventsOfFaults,
+  withMadeStalls,
+  withMadeTargets,
+  withMadeTimes,
+  withRevisionsKept,
+} from "../../../scenarios/findings/shrink/made-plan.ts";
+import { withoutParts } from "../../../scenarios/findings/shrink/plan-parts.ts";
 import { callsOf, sizeOf } from "../../../scenarios/findings/shrink/shrink-plan.ts";
-import {
-  withLaggingMember,
-  withMilderOutages,
-  withTimedInterrupts,
-} from "../../../scenarios/findings/shrink/simpler-faults.ts";
+import { withLaggingMember, withTimedInterrupts } from "../../../scenarios/findings/shrink/simpler-faults.ts";
 import { withoutBeginning, withPromptInterrupt } from "../../../scenarios/findings/shrink/time-cuts.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import { hazardNames } from "../../../scenarios/plan/hazards.ts";
@@ -28,6 +27,7 @@ import type { RunResult } from "../../../scenarios/run.ts";
 import { sizeOfValue } from "../../../scenarios/workload/large-values.ts";
 import { shrinkFailure } from "../../../sim/campaign/shrink-failure.ts";
 import { defaultShrinking } from "../../../sim/commands/write-run-command.ts";
+import { keepScript } from "../../../sim/guest/servers/store/store-script.ts";
 import { putsPlan } from "./puts-plan.ts";
 
 const builds = [{ source: "3.5.2", version: "3.5.2", hash: "0123456789abcdef" }];
@@ -97,7 +97,8 @@ test("a failure shrinks in 25 runs, which end at their violation, and a whole ru
   expect(plan.faults.filter(({ fault }) => fault.fault === "kill")).toMatchObject([{ fault: { target: "n2" } }]);
   // One write after the faults stays, which proves progress on a repaired release.
   expect(callsOf(plan.clients).map(({ atMs }) => atMs >= plan.phases.safetyMs)).toEqual([false, true]);
-  expect([ends[0], ends.indexOf(undefined)]).toEqual([8_650, ends.length - 1]);
+  expect(ends.filter((untilMs = Infinity) => untilMs > 8_650)).toEqual([undefined]);
+  expect(ends.at(-1)).toBeUndefined();
 });
 
 test("a cut that loses the failure by chance is tried with other schedules, which a plan file keeps", async () => {
@@ -107,17 +108,24 @@ test("a cut that loses the failure by chance is tried with other schedules, whic
   expect(parsePlan(serialisePlan(plan))).toMatchObject({ plan: { schedule: plan.schedule } });
 });
 
-test("a plan whose whole run shows another cause gives way to an earlier one", async () => {
+test("a plan whose whole run shows another cause gives way to one that whole runs have shrunk", async () => {
   const bug: Bug = (plan, untilMs) => {
     const crash = crashOfN2(plan, untilMs);
     return crash && untilMs === undefined && sizeOf(plan) < 12 ? { ...crash, rule: "other" } : crash;
   };
   const { plan } = await shrink(busyPlan(), bug);
   expect(bug(plan, undefined)).toEqual({ endedAtMs: expect.any(Number) });
-  expect(sizeOf(plan)).toBeLessThan(sizeOf(busyPlan()));
+  expect(sizeOf(plan)).toBeLessThan(20);
 });
 
 const store = { target: "kv.ts", hash: "0123456789abcdef" };
+
+// The shrinker reads the facts of a store from the cache.
+beforeAll(() => {
+  const facts = { nodes: 3, ports: ["client"], promises: ["durable"], has: [] } as const;
+  const code = { name: store.target, path: store.target, settings: {}, code: "", sourceMap: "" };
+  keepScript(store, { ...code, target: store.target, facts, untested: [], inputs: "", sources: [] });
+});
 
 function planOfRounds(): Plan {
   const busy = busyPlan();
@@ -142,8 +150,8 @@ test("an attempt waits for the time limit of a read that hangs", async () => {
 
 test("the writes that wait in a halt are no evidence, because any others would do", async () => {
   const halts: Bug = ({ clients }) => ({ rule: "no-progress", calls: callsOf(clients).map(({ id }) => id) });
-  const { plan } = await shrink({ ...busyPlan(), store }, halts, 8, "progress");
-  expect(callsOf(plan.clients)).toHaveLength(1);
+  const { run } = await shrink({ ...busyPlan(), store }, halts, 1, "progress");
+  expect(run && failureOf(run).violation).toMatchObject({ rule: "no-progress", calls: [] });
 });
 
 test("a failure of a store that needs only the calls of its evidence loses all else in three runs", async () => {
@@ -181,7 +189,11 @@ test("a plan without its beginning keeps the faults that last, and gives each ro
   const history = (["n1", "n2"] as const).map((member, turn) => {
     return { type: "role", atMs: 900 * turn, member, role: "leader", term: turn + 1 } as const;
   });
-  const plan = withoutBeginning(putsPlan(builds, faults), { history, violation: undefined, shownMs: 1_600 }, 500);
+  const plan = withoutBeginning(
+    putsPlan(builds, faults),
+    { history, violation: undefined, shownMs: 1_600, events: new Map() },
+    500,
+  );
   expect(plan).toMatchObject({ faults: [at(0).isolate("n2"), at(400).kill("n1")], clients: [{ home: 1 }] });
 });
 
@@ -202,6 +214,7 @@ test("an interrupt that counted many calls waits only for the one at which it fi
     history,
     violation: undefined,
     shownMs: 0,
+    events: new Map(),
   });
   expect(first?.faults).toEqual([{ atMs: 700, fault: { ...fault, count: 1 } }]);
 });
@@ -222,10 +235,10 @@ test("a failed exercise loses its load, its faults and the other exercises in on
 });
 
 test.each([
-  ["leaks", 5],
+  ["leaks", 3],
   ["final-reads", 1],
-])("five attempts for the check %s make %i whole runs", async (name, count) => {
-  const { ends } = await shrink(busyPlan(), () => ({}), 5, name);
+])("three attempts for the check %s make %i whole runs", async (name, count) => {
+  const { ends } = await shrink(busyPlan(), () => ({}), 3, name);
   expect(ends.filter((untilMs) => untilMs === undefined)).toHaveLength(count);
 });
 
@@ -245,7 +258,8 @@ test("a plan as it was made has the times of its late calls, and the members of 
     { ...done, fault: "kill", atMs: 10 },
     { ...called, id: 1, atMs: 700.5 },
   ];
-  expect(asMade({ ...putsPlan(builds, [at(10).kill("leader")]), clients }, history)).toMatchObject({
+  const plan = withMadeTimes({ ...putsPlan(builds, [at(10).kill("leader")]), clients }, history);
+  expect(withMadeTargets(plan, eventsOfFaults(plan, history), ["leader"])).toMatchObject({
     faults: [at(10).kill("n2")],
     clients: [{ calls: [{ atMs: 700 }] }],
   });
@@ -265,7 +279,12 @@ test("a compaction still aims at the same write when later writes are removed", 
 
 test("the member of the violation is the first that lags in place of all faults", () => {
   const violation = { rule: "wrong-answer", text: "", calls: [1], watches: [] };
-  const plans = withLaggingMember(busyPlan(), { history: [{ ...called, id: 1 }], violation, shownMs: 0 });
+  const plans = withLaggingMember(busyPlan(), {
+    history: [{ ...called, id: 1 }],
+    violation,
+    shownMs: 0,
+    events: new Map(),
+  });
   expect(plans.map(({ faults }) => faults[0])).toEqual(["n3", "n1", "n2"].map((name) => at(700).isolate(name)));
 });
 
@@ -284,7 +303,10 @@ test("an interrupt becomes the fault that it has made, and one that has waited i
     builds,
     [5, 800].map((atMs) => ({ atMs, fault: { ...fault } })),
   );
-  expect(withTimedInterrupts(plan, history)?.faults).toEqual([at(702).kill("n2"), at(711).restart("n2")]);
+  expect(withTimedInterrupts(plan, { events: eventsOfFaults(plan, history) })?.faults).toEqual([
+    at(702).kill("n2"),
+    at(711).restart("n2"),
+  ]);
 });
 
 test("only the hazard that a failure needs stays, and only the steps of a simulated run name it", async () => {
@@ -311,59 +333,17 @@ test("only the hazard that a failure needs stays, and only the steps of a simula
   expect(firstStepIn("sim", hazardNames)).not.toContain("full disk");
 });
 
-/** 40 writes succeed while n2 is down. */
-function backlog() {
-  const calls = Array.from({ length: 40 }, (_, id) => ({ id, atMs: 200 + id, operation: put }));
-  const plan = { ...putsPlan(builds, [at(150).kill("n2"), at(900).restart("n2")]), clients: [{ ...client, calls }] };
-  const answered = {
-    type: "return",
-    client: 1,
-    outcome: "ok",
-    revision: 1,
-    raftTerm: 2,
-    answer: { op: "put" },
-  } as const;
-  const history: HistoryEvent[] = [
-    { ...done, fault: "kill", atMs: 150 },
-    ...calls.flatMap(({ id, atMs }) => [
-      { ...called, id, atMs },
-      { ...answered, id, atMs },
-    ]),
-    { ...done, fault: "restart", atMs: 900, planned: 1 },
-  ];
-  return { plan, failure: { history, violation: undefined, shownMs: undefined } };
-}
-
-test("an operation replaces a backlog: at the leader before a node returns, or at the node before its crash", () => {
-  const { plan, failure } = backlog();
-  expect(withOperationForBacklog(plan, failure, ["save"])[0]).toMatchObject({
-    faults: [at(150).kill("n2"), at(1_199).operation("leader", "save"), at(1_500).restart("n2")],
-    clients: [{ calls: Array(10).fill({ atMs: 899 }) }],
-  });
-  const saves = (ms: number) => ["n1", "n2", "n3"].map((name) => at(ms).operation(name, "save"));
-  expect(withOperationForSnapshot(plan, failure, ["save"]).map(({ faults }) => faults)).toEqual(
-    expect.arrayContaining([
-      [...saves(149), at(450).kill("n2"), at(1_200).restart("n2")],
-      [at(150).kill("n2"), ...saves(899), at(1_200).restart("n2")],
-    ]),
+test("a stall with few sleepers becomes one for each, which sleeps at any node", () => {
+  const plan = putsPlan(builds, [at(5).stall("all", { byMs: 10, forMs: 100, percent: 30 })]);
+  const history = [7, 9].map((site) => ({ ...done, fault: "stall", atMs: 20, site }));
+  expect(withMadeStalls(plan, history).faults).toMatchObject(
+    [7, 9].map((site) => ({ atMs: 5, fault: { target: "n2", firstSite: site, lastSite: site, percent: 100 } })),
   );
 });
 
-test("a round can keep the writes of the earlier rounds without their faults", () => {
-  const { plan, failure } = backlog();
-  expect(withEarlierWrites({ fromMs: 1_000, untilMs: 1_500 }, plan, failure)).toMatchObject({
-    faults: [],
-    clients: [{ calls: Array(40).fill({ atMs: 0 }) }],
-  });
-  expect(withEarlierWrites({ fromMs: 1_000, untilMs: 1_500 }, plan, failure, 3)?.clients[0]?.calls).toHaveLength(3);
-});
-
-test("a power loss becomes a kill, and a cut only if the found plan has one", () => {
-  const plan = putsPlan(builds, [at(1).powerLoss("n2"), at(9).restart("n2")]);
-  const [cut, kill] = [
-    [at(1).isolate("n2"), at(9).healNetwork()],
-    [at(1).kill("n2"), at(9).restart("n2")],
-  ];
-  expect(withMilderOutages(plan, putsPlan(builds, cut)).map(({ faults }) => faults)).toEqual([cut, kill]);
-  expect(withMilderOutages(plan, plan).map(({ faults }) => faults)).toEqual([kill]);
+test("a repair goes with its own fault, although another member is down or the next outage begins at the same time", () => {
+  const [kill, cut] = [at(1).kill("n1"), at(5).isolate("n1")];
+  const kept = [at(2).kill("n2"), at(4).restart("n2"), at(6).isolate("n2")];
+  const faults = [kill, at(3).restart("n1"), cut, at(6).healNetwork(), ...kept].sort((a, b) => a.atMs - b.atMs);
+  expect(withoutParts(putsPlan(builds, faults), new Set([kill.fault, cut.fault]))?.faults).toEqual(kept);
 });

@@ -6,25 +6,28 @@ import type { GuestNode } from "../../world/node.ts";
 
 export class Roles {
   readonly #nodes: readonly GuestNode[];
-  readonly #leads: (position: number) => Work<boolean | undefined>;
+  readonly #leads: (position: number, timeoutMs: number) => Work<boolean | undefined>;
   /** The last answer of each process. */
   readonly #answers = new WeakMap<object, boolean>();
 
   /** @param leads returns undefined if the node does not answer */
-  constructor(nodes: readonly GuestNode[], leads: (position: number) => Work<boolean | undefined>) {
+  constructor(nodes: readonly GuestNode[], leads: (position: number, timeoutMs: number) => Work<boolean | undefined>) {
     this.#nodes = nodes;
     this.#leads = leads;
   }
 
   /** Asks each node that runs. A node that does not answer keeps its last role. */
-  *learn(): Work {
-    yield* all(this.#nodes.filter(({ isRunning }) => isRunning).map((node) => this.#ask(node)));
+  *learn(timeoutMs: number): Work {
+    yield* all(this.#nodes.flatMap(({ isRunning }, position) => (isRunning ? [this.ask(position, timeoutMs)] : [])));
   }
 
-  *#ask(node: GuestNode): Work {
-    const { process } = node;
-    const leads = yield* this.#leads(this.#nodes.indexOf(node));
-    if (leads !== undefined && node.process === process && node.isRunning) this.#note(node, leads);
+  /** Returns whether that node leads, or undefined if it does not answer. */
+  *ask(position: number, timeoutMs: number): Work<boolean | undefined> {
+    const node = this.#nodes[position];
+    const process = node?.process;
+    const leads = yield* this.#leads(position, timeoutMs);
+    if (leads !== undefined && node?.isRunning && node.process === process) this.#note(node, leads);
+    return leads;
   }
 
   #note(node: GuestNode, leads: boolean): void {

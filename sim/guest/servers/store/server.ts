@@ -6,7 +6,7 @@ import { assert } from "../../../../core/index.ts";
 import { launch, type Work } from "../../../../scenarios/drive/work.ts";
 import { unreported } from "../../../../scenarios/history/operations.ts";
 import type { Plan } from "../../../../scenarios/plan/plan.ts";
-import type { RunResult } from "../../../../scenarios/run.ts";
+import type { RunResult, Snapshot } from "../../../../scenarios/run.ts";
 import { callMsOf } from "../../../../scenarios/session/final.ts";
 import { repetitionGap } from "../../../../scenarios/store/baseline.ts";
 import { retryMs } from "../../../../scenarios/store/readiness.ts";
@@ -25,6 +25,7 @@ import { nativeHashOf } from "./native-programs.ts";
 import { type NodeParts, StoreNode } from "./node.ts";
 import { projectFilesOf } from "./project-files.ts";
 import { Roles } from "./roles.ts";
+import { watchSnapshots } from "./snapshots.ts";
 import type { StoredScript } from "./store-script.ts";
 
 export interface StoreParts extends Pick<StoredScript, "target" | "facts" | "untested"> {
@@ -39,6 +40,7 @@ export class GuestStore extends StoreServer implements GuestServer {
   readonly nodes: readonly StoreNode[];
   readonly origin: GuestServer["origin"];
   readonly untested: StoreParts["untested"];
+  readonly snapshots: readonly Snapshot[];
   readonly #stage: Stage;
   readonly #project: Project | undefined;
   readonly #slowCallsMs: number[];
@@ -74,9 +76,12 @@ export class GuestStore extends StoreServer implements GuestServer {
     this.#project = parts.nodes[0]?.programs.project;
     this.#slowCallsMs = slowCallsMs;
     this.nodes = nodes;
+    this.snapshots = watchSnapshots(nodes, stage.nowMs);
     this.origin = { target, tested: testedOf(target, plan), startRevision: unreported };
     this.untested = plan.store?.baseline?.doesNotRepeat ? [...untested, repetitionGap] : untested;
-    this.#roles = facts.has.includes("isLeader") ? new Roles(nodes, (node) => this.leads(node, answerMs)) : undefined;
+    this.#roles = facts.has.includes("isLeader")
+      ? new Roles(nodes, (node, limitMs) => super.leads(node, limitMs))
+      : undefined;
   }
 
   *start(): Work<string | undefined> {
@@ -105,7 +110,13 @@ export class GuestStore extends StoreServer implements GuestServer {
   }
 
   *learnRoles(): Work {
-    if (this.#roles !== undefined) yield* this.#roles.learn();
+    if (this.#roles !== undefined) yield* this.#roles.learn(answerMs);
+  }
+
+  /** The history also gets the answers to checks. Shrinking needs them to know the leader at the beginning of a round. */
+  override leads(node: number, timeoutMs: number): Work<boolean | undefined> {
+    const isNoted = this.#stage.plan.audits?.includes("checkpoints");
+    return (isNoted && this.#roles?.ask(node, timeoutMs)) || super.leads(node, timeoutMs);
   }
 
   takeSlowCallMs(): number | undefined {

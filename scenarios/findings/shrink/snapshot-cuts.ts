@@ -1,0 +1,164 @@
+/*
+ * Cuts for failures that need many writes, no matter which. Most stores take a snapshot after a fixed number of writes.
+ * The removal of any write then moves the snapshot, and loses the failure. So an operation takes the snapshot instead.
+ */
+import type { PlannedFault } from "../../plan/faults.ts";
+import type { Plan, PlannedCall } from "../../plan/plan.ts";
+import { openingMs } from "../../plan/rounds.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
+import type { Snapshot } from "../../run.ts";
+import { faultPeriodsOf } from "../fault-periods.ts";
+import { acknowledgedWritesOf } from "../halts.ts";
+import { type FailedPlan, idsOf, loadOf, without } from "./failed-plan.ts";
+import { callIdOf, isLarge, keyOf } from "./plan-parts.ts";
+import { callsOf, withoutSpan } from "./shrink-plan.ts";
+import { delayed, leaderAt } from "./time-cuts.ts";
+
+/** An operation or a file with such a name probably belongs to a snapshot. */
+export const snapshotNames = /snap|compact|checkpoint|rewrite|flush|save/i;
+
+/** A store keeps the last few entries before its snapshot, so a node must miss more than those. */
+const backlogs = { min: 5, max: 12 };
+const snapshotMs = 300;
+const outages = ["isolate", "partition", "clogLinks", "pause", "kill", "terminate"];
+
+/** Operations that repeat some of these snapshots at their times: those of the leader, of the harmed node, or of both. */
+export function operationsFor(snapshots: readonly Snapshot[], failed: FailedPlan, name: string): PlannedFault[] {
+  const { failure, random } = failed;
+  const harmed = harmedNodeOf(failed);
+  const ofLeader = snapshots.filter(({ member, atMs }) => member === leaderAt(atMs, failure));
+  const ofHarmed = snapshots.filter(({ member }) => member === harmed);
+  const choices = [ofLeader, ofHarmed, [...new Set([...ofLeader, ...ofHarmed])]].filter(({ length }) => length > 0);
+  const [chosen = snapshots] = someOf(random, choices, 1);
+  return chosen.map(({ member, atMs }) => at(Math.floor(atMs)).operation(member, name));
+}
+
+/** Repeats the last snapshots by operations, and keeps only a few calls around each of them and around each fault. */
+export function withSnapshotsAsOperations(failed: FailedPlan, name: string): Plan | undefined {
+  const { plan, failure, random } = failed;
+  const { safetyMs } = plan.phases;
+  const isPlanned = ({ atMs }: Snapshot): boolean =>
+    plan.faults.some((it) => it.fault.fault === "operation" && it.fault.name === name && Math.abs(it.atMs - atMs) < 5);
+  const writes = writesOf(failed);
+  // The names of its files may not show the snapshots of a store, but each follows a write.
+  const guessed = someOf(random, writes, 1).flatMap(({ atMs }) =>
+    plan.members.map((it) => ({ member: it.name, atMs })),
+  );
+  const seen = (failure.snapshots ?? guessed).filter((it) => !isPlanned(it));
+  const inTime = seen.map((it) => ({ ...it, atMs: Math.min(it.atMs, safetyMs - 1) }));
+  const operations = someOf(random, operationsFor(inTime, failed, name), oneOf(random, [1, 2, 3]));
+  if (operations.length === 0) return undefined;
+  const [before, after] = [oneOf(random, [2, 4, 6, 8, 10]), oneOf(random, [0, 1, 2, 3])];
+  const kept = operations.flatMap(({ atMs: ms }) => [
+    ...writes.filter(({ atMs }) => atMs <= ms).slice(-before),
+    ...writes.filter(({ atMs }) => atMs > ms).slice(0, after),
+  ]);
+  const removable = withProbability(random, 50) ? idsOf(loadOf(failed)) : spareWritesOf(failed).map(callIdOf);
+  const keptIds = new Set(kept.map(callIdOf));
+  const rest = without(
+    failed,
+    removable.filter((id) => !keptIds.has(id)),
+  );
+  return rest && withFaults(rest, operations);
+}
+
+/** Replaces the load by a few writes at the end of an outage, after which the leader takes a snapshot. */
+export function withShortBacklog(failed: FailedPlan, name: string): Plan | undefined {
+  const { plan, failure, random } = failed;
+  const { safetyMs } = plan.phases;
+  // An outage that has missed more writes is more likely.
+  const missed = faultPeriodsOf(failure.history)
+    .filter((period) => outages.includes(period.name))
+    .flatMap(({ fromMs, toMs }) =>
+      writesOf(failed).flatMap(({ atMs }) => (fromMs <= atMs && atMs <= toMs ? toMs : [])),
+    );
+  const [repairMs] = someOf(random, missed, 1);
+  if (repairMs === undefined) return undefined;
+  const fromMs = Math.floor(Math.min(repairMs, safetyMs)) - 1;
+  const backlog = spareWritesOf(failed).slice(0, between(random, backlogs));
+  const keepsLater = withProbability(random, 30);
+  const load = loadOf(failed).filter(({ atMs }) => atMs < fromMs || !keepsLater);
+  const rest = without(failed, [...idsOf(load), ...backlog.map(callIdOf)]);
+  if (rest === undefined) return undefined;
+  const snapshot = withFaults(delayed(rest, snapshotMs, fromMs), [at(fromMs).operation("leader", name)]);
+  return withSeries(snapshot, backlog, fromMs, failed);
+}
+
+/**
+ * Many faults only let a node fall behind. This plan has none of them: it cuts off one follower, which then misses the last
+ * write of the evidence, a few others, and a snapshot.
+ */
+export function withLaggingFollower(failed: FailedPlan, name: string): Plan | undefined {
+  const { plan, failure, random } = failed;
+  const spare = spareWritesOf(failed);
+  const evidence = writesOf(failed).filter(({ id }) => !spare.some((it) => it.id === id));
+  const followers = plan.members.filter((it) => it.name !== leaderAt(0, failure));
+  const unloaded = without(failed, idsOf(loadOf(failed)));
+  const calm = unloaded && withoutSpan(unloaded, { fromMs: 0, toMs: plan.phases.safetyMs });
+  if (calm === undefined) return undefined;
+  const faults = someOf(random, followers, 1).map((it) => at(openingMs).isolate(it.name));
+  const empty = withFaults(delayed(calm, 2 * openingMs + snapshotMs), [
+    ...faults,
+    at(2 * openingMs).operation("leader", name),
+  ]);
+  // The first write may still reach the follower when the network heals.
+  const missed = spare.slice(0, between(random, backlogs)).toSpliced(2, 0, ...evidence.slice(-1));
+  return withSeries(withSeries(empty, missed, 2 * openingMs, failed), evidence.slice(0, -1), 0, failed);
+}
+
+/** The node that the violation blames, or else any. */
+export function harmedNodeOf({ plan, failure, random }: FailedPlan): string | undefined {
+  const { suspects = [] } = failure;
+  const isTrusted = suspects.length > 0 && withProbability(random, 85);
+  return someOf(random, isTrusted ? suspects : plan.members.map(({ name }) => name), 1)[0];
+}
+
+export const withFaults = (plan: Plan, faults: readonly PlannedFault[]): Plan => ({
+  ...plan,
+  faults: [...plan.faults, ...faults].sort((a, b) => a.atMs - b.atMs),
+});
+
+/** The planned writes of the fault phase that have succeeded, in the order of their answers and with their real times. */
+export function writesOf({ plan, failure }: FailedPlan): PlannedCall[] {
+  const calls = new Map(callsOf(plan.clients).map((call) => [call.id, call]));
+  return acknowledgedWritesOf(failure.history).flatMap(({ id, atMs }) => {
+    const call = calls.get(id);
+    return call !== undefined && call.atMs < plan.phases.safetyMs ? { ...call, atMs } : [];
+  });
+}
+
+/** The writes that are no evidence. Large ones come first. Those to a key of the evidence could cover the harm, and come last. */
+function spareWritesOf(failed: FailedPlan): PlannedCall[] {
+  const load = new Set(idsOf(loadOf(failed)));
+  const writes = writesOf(failed);
+  const harmed = writes.filter((call) => !load.has(callIdOf(call))).map(({ operation }) => keyOf(operation));
+  const rankOf = ({ operation }: PlannedCall): number =>
+    harmed.includes(keyOf(operation)) ? 1 : -Number(isLarge(operation));
+  return writes.filter((call) => load.has(callIdOf(call))).sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Inserts a time in which a new client makes these calls one after the other. It begins at the leader of that time. */
+export function withSeries(plan: Plan, calls: readonly PlannedCall[], atMs: number, failed: FailedPlan): Plan {
+  if (calls.length === 0) return plan;
+  const leader = leaderAt(atMs, failed.failure);
+  const later = delayed(plan, calls.length * writeMsOf(failed), atMs);
+  const writer = {
+    client: 1 + Math.max(0, ...plan.clients.map(({ client }) => client)),
+    home: Math.max(
+      0,
+      plan.members.findIndex(({ name }) => name === leader),
+    ),
+    timeoutMs: Math.max(...failed.plan.clients.map(({ timeoutMs }) => timeoutMs)),
+    failover: true,
+    calls: calls.map((call) => ({ ...call, atMs })),
+  };
+  return { ...later, clients: [...later.clients, writer] };
+}
+
+/** Somewhat more than the median time of a successful write. */
+function writeMsOf({ failure: { history } }: FailedPlan): number {
+  const returnedMs = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.atMs]] : [])));
+  const durationsMs = acknowledgedWritesOf(history).map(({ id, atMs }) => (returnedMs.get(id) ?? atMs) - atMs);
+  return 5 + Math.ceil(1.25 * (durationsMs.sort((a, b) => a - b)[durationsMs.length >> 1] ?? 0));
+}
