@@ -169,7 +169,10 @@ export class FaultEvidence {
     const rightMs = this.#calledMs.get(calls.right) ?? calledMs;
     if (crashesSince(rightMs).some((crash) => this.#wipingCrashes.includes(crash))) return listed(this.wipe);
     const since = listed(crashTextOf(crashesSince(rightMs)), ...this.#stepsBetween(rightMs, toMs));
-    const latest = this.#periods.findLast((period) => period.fromMs <= toMs && calledMs <= period.toMs + recoveryMs);
+    // The last of the final reads comes long after any fault, because they wait for the missing write.
+    const latest =
+      this.#periods.findLast((period) => period.fromMs <= toMs && calledMs <= period.toMs + recoveryMs) ??
+      this.#periods.findLast((period) => !this.isOfRecords && period.fromMs <= rightMs && rightMs <= period.toMs);
     if (since.length > 0 || latest === undefined) return since;
     const ended = isOutage(latest) ? crashTextOf(crashesSince(latest.fromMs)) : undefined;
     return [ended ?? `${calledMs <= latest.toMs ? "during" : "after"} ${kindOf(latest)}`];

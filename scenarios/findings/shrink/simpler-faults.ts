@@ -4,12 +4,12 @@
  */
 
 import { isRole } from "../../plan/fault-fields.ts";
-import type { Fault, PlannedFault } from "../../plan/faults.ts";
+import { type Fault, isRepair, type PlannedFault } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
 import type { Failure } from "./plan-parts.ts";
-import { readable, withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
+import { callsOf, readable, withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
 
 const lag = { fromMs: 700, toMs: 2_500, planMs: 3_200 };
 
@@ -55,22 +55,46 @@ export function withTimedInterrupts(plan: Plan, { events }: Pick<Failure, "event
   return readable({ ...plan, faults: made.sort((a, b) => a.atMs - b.atMs) });
 }
 
+/** Returns the faults that take the place of this one. */
+export type Replacement = (planned: PlannedFault) => readonly PlannedFault[];
+
+/** Most servers end at such an error. */
+const diskErrors = ["failSync", "failFile", "fillDisk"];
+
 /** Many bugs need only the absence of a node. With the mildest outage, all failures of such a bug end with the same cause. */
-export function asCut(fault: Fault): Fault {
-  if (fault.fault === "restart" || fault.fault === "resume") return { fault: "healNetwork" };
-  const isOutage = ["kill", "terminate", "pause", "clogLinks"].includes(fault.fault);
-  return isOutage && "target" in fault ? { fault: "isolate", target: fault.target } : fault;
-}
+export const asPartition: Replacement = (planned) => {
+  const { atMs, fault } = planned;
+  if (["restart", "resume", "mendDisk"].includes(fault.fault)) return [at(atMs).healNetwork()];
+  if (!("target" in fault) || fault.target === "all") return [planned];
+  const cut = at(atMs).isolate(fault.target);
+  if (fault.fault === "stall" && fault.where === "waiting") return [cut, at(atMs + fault.byMs).healNetwork()];
+  return ["kill", "terminate", "pause", "clogLinks", ...diskErrors].includes(fault.fault) ? [cut] : [planned];
+};
 
-/** As `asCut`, for a bug that needs a restart. */
-export function asKill(fault: Fault): Fault {
-  if (fault.fault === "terminate") return at(0).kill(fault.target).fault;
-  return "powerLoss" in fault && fault.powerLoss ? { ...fault, powerLoss: false } : fault;
-}
+/** As `asPartition`, for a bug that needs a restart. */
+export const asKill: Replacement = (planned) => {
+  const { atMs, fault } = planned;
+  if (fault.fault === "terminate") return [at(atMs).kill(fault.target)];
+  return ["powerLoss" in fault && fault.powerLoss ? { atMs, fault: { ...fault, powerLoss: false } } : planned];
+};
 
-/** Undefined if no fault changes, or if the store need not survive a new one. */
-export function withChangedFaults(plan: Plan, change: (fault: Fault) => Fault, allows: (fault: Fault) => boolean) {
-  const faults = plan.faults.map((it) => ({ ...it, fault: change(it.fault) }));
-  const changed = faults.filter(({ fault }, position) => fault !== plan.faults[position]?.fault);
-  return changed.length > 0 && changed.every(({ fault }) => allows(fault)) ? readable({ ...plan, faults }) : undefined;
+/**
+ * Undefined if no fault changes, or if the store need not survive a new one.
+ *
+ * @param isAimed moves each new fault to the time of the next call. A disk error or a stall acts only at a call, too
+ */
+export function withReplacedFaults(
+  plan: Plan,
+  replace: Replacement,
+  allows: (fault: Fault) => boolean,
+  isAimed = false,
+) {
+  const { safetyMs } = plan.phases;
+  const replaced = plan.faults.flatMap(replace);
+  const added = replaced.filter((it) => !plan.faults.includes(it) && !isRepair(it.fault));
+  if (added.length === 0 || !added.every(({ fault }) => allows(fault))) return undefined;
+  const callsMs = callsOf(plan.clients).flatMap(({ atMs }) => (atMs < safetyMs ? atMs : []));
+  const aimed = (it: PlannedFault): PlannedFault => ({ ...it, atMs: callsMs.find((ms) => ms >= it.atMs) ?? it.atMs });
+  const faults = replaced.map((it) => (isAimed && added.includes(it) ? aimed(it) : it));
+  return readable({ ...plan, faults: faults.filter(({ atMs }) => atMs < safetyMs).sort((a, b) => a.atMs - b.atMs) });
 }

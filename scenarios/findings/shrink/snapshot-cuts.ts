@@ -4,7 +4,6 @@
  */
 import type { PlannedFault } from "../../plan/faults.ts";
 import type { Plan, PlannedCall } from "../../plan/plan.ts";
-import { openingMs } from "../../plan/rounds.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import type { Snapshot } from "../../run.ts";
@@ -21,6 +20,8 @@ export const snapshotNames = /snap|compact|checkpoint|rewrite|flush|save/i;
 /** A store keeps the last few entries before its snapshot, so a node must miss more than those. */
 const backlogs = { min: 5, max: 12 };
 const snapshotMs = 300;
+/** A follower applies a write only when the next heartbeat has told it of the commit. */
+const appliedMs = 500;
 const outages = ["isolate", "partition", "clogLinks", "pause", "kill", "terminate"];
 
 /** Operations that repeat some of these snapshots at their times: those of the leader, of the harmed node, or of both. */
@@ -97,14 +98,12 @@ export function withLaggingFollower(failed: FailedPlan, name: string): Plan | un
   const unloaded = without(failed, idsOf(loadOf(failed)));
   const calm = unloaded && withoutSpan(unloaded, { fromMs: 0, toMs: plan.phases.safetyMs });
   if (calm === undefined) return undefined;
-  const faults = someOf(random, followers, 1).map((it) => at(openingMs).isolate(it.name));
-  const empty = withFaults(delayed(calm, 2 * openingMs + snapshotMs), [
-    ...faults,
-    at(2 * openingMs).operation("leader", name),
-  ]);
+  const cuts = someOf(random, followers, 1).map((it) => at(appliedMs).isolate(it.name));
+  const snapshot = at(appliedMs + 1).operation("leader", name);
+  const empty = withFaults(delayed(calm, snapshot.atMs + snapshotMs), [...cuts, snapshot]);
   // The first write may still reach the follower when the network heals.
   const missed = spare.slice(0, between(random, backlogs)).toSpliced(2, 0, ...evidence.slice(-1));
-  return withSeries(withSeries(empty, missed, 2 * openingMs, failed), evidence.slice(0, -1), 0, failed);
+  return withSeries(withSeries(empty, missed, snapshot.atMs, failed), evidence.slice(0, -1), 0, failed);
 }
 
 /** The node that the violation blames, or else any. */

@@ -7,14 +7,14 @@ import type { Plan } from "../../plan/plan.ts";
 import { type Round, roundsOf } from "../../plan/rounds.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
-import type { Cut } from "./best-cuts.ts";
+import { type Cut, readableParts } from "./best-cuts.ts";
 import { withEarlierEnd } from "./common-cuts.ts";
 import { type FailedPlan, idsOf, lateAudits, loadOf, withoutAudits } from "./failed-plan.ts";
 import { withMadeStalls, withMadeTargets, withMadeTimes } from "./made-plan.ts";
 import { callIdOf, isLarge, withoutParts } from "./plan-parts.ts";
 import { withOnly, withoutRound } from "./round-cuts.ts";
-import { withoutSpan } from "./shrink-plan.ts";
-import { asCut, asKill, withChangedFaults, withTimedInterrupts } from "./simpler-faults.ts";
+import { sizeOf, withoutSpan } from "./shrink-plan.ts";
+import { asKill, asPartition, withReplacedFaults, withTimedInterrupts } from "./simpler-faults.ts";
 import {
   harmedNodeOf,
   operationsFor,
@@ -39,7 +39,7 @@ type FailedStore = FailedPlan & StoreMeans;
 
 export function storeCuts(failed: FailedStore): Cut[] {
   const { plan, failure, allows } = failed;
-  const canCut = plan.members.length > 1 && allows(at(0).isolate("leader").fault);
+  const canCut = allows(at(0).isolate("leader").fault);
   const bySnapshot = (cut: (failed: FailedPlan, name: string) => Plan | undefined) => () =>
     snapshotOperationOf(failed).map((name) => cut(failed, name))[0];
   const killed = (it: Plan | undefined) => it && withLastKill(it, failed);
@@ -52,8 +52,17 @@ export function storeCuts(failed: FailedStore): Cut[] {
     { name: "lag", chance: canCut ? 0.06 * ofSnapshots : 0, propose: bySnapshot(withLaggingFollower) },
     { name: "kill for end", chance: 0.2, isVaried: true, propose: () => killed(withEarlierEnd(failed)) },
     { name: "targets", chance: 0.6, gain: 0.05, propose: () => withMadeTargets(plan, failure.events, ["follower"]) },
-    { name: "as cuts", chance: canCut ? 0.4 : 0, gain: 0.05, propose: () => withChangedFaults(plan, asCut, allows) },
-    { name: "as kills", chance: 0.5, gain: 0.04, propose: () => withChangedFaults(plan, asKill, allows) },
+    ...milderCuts(failed),
+  ];
+}
+
+/** They remove nothing, but they decide the cause. So a small plan gets several attempts. */
+function milderCuts({ plan, random, allows }: FailedStore): Cut[] {
+  const gain = sizeOf(plan) > readableParts ? 0.02 : 0.08;
+  const partitions = () => withReplacedFaults(plan, asPartition, allows, withProbability(random, 40));
+  return [
+    { name: "partitions", chance: 0.4, gain, isVaried: true, propose: partitions },
+    { name: "kills", chance: 0.6, gain, isVaried: true, propose: () => withReplacedFaults(plan, asKill, allows) },
   ];
 }
 
