@@ -4,7 +4,7 @@
  */
 
 import type { Violation } from "../check/verdict.ts";
-import type { CallEvent, HistoryEvent } from "../history/history.ts";
+import type { CallEvent, HistoryEvent, OperationAnswer } from "../history/history.ts";
 import { answerWrote, compareText } from "../history/operations.ts";
 import { isOfNetwork } from "../log/end-reason.ts";
 import { identityOf } from "../log/identity.ts";
@@ -92,11 +92,14 @@ export function isSameHalt(first: readonly string[], second: readonly string[]):
 export function acknowledgedWritesOf(history: readonly HistoryEvent[]): CallEvent[] {
   const calls = new Map(history.flatMap((event) => (event.type === "call" ? [[event.id, event]] : [])));
   return history.flatMap((event) => {
-    const wrote =
-      event.type === "return" && event.outcome === "ok" && (isStoreWrite(event.answer) || answerWrote(event.answer));
+    const wrote = event.type === "return" && event.outcome === "ok" && isOfWrite(event.answer);
     return (wrote && calls.get(event.id)) || [];
   });
 }
+
+/** A store does not report how many keys it has deleted. */
+const isOfWrite = (answer: OperationAnswer): boolean =>
+  answer.op === "deleteRange" ? answer.deleted !== 0 : isStoreWrite(answer) || answerWrote(answer) === true;
 
 /** A drill does not know the time of a line, so the line may be the newest. */
 const timeOf = ({ atMs = Number.POSITIVE_INFINITY }: LoggedError): number => atMs;

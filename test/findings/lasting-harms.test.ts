@@ -7,6 +7,8 @@ import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
 import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { findingsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
+import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
+import { acknowledgedWritesOf } from "../../scenarios/findings/halts.ts";
 import type { CheckedRun } from "../../scenarios/findings/store-findings.ts";
 import type { HistoryEvent, Operation, OperationAnswer } from "../../scenarios/history/history.ts";
 import { unreported } from "../../scenarios/history/operations.ts";
@@ -113,4 +115,18 @@ test("a hang without any sign is the same bug under another check, unless a node
     sameBugIn(unanswered(it), halt(), "progress: no-progress"),
   );
   expect(causes).toEqual(["final-reads: no answer", undefined]);
+});
+
+test("a delete counts as a write unless its answer says that it has deleted nothing", () => {
+  const history = [1, 0, unreported].flatMap((deleted, id) =>
+    answered(id, "n1", { op: "deleteRange", key: "k" }, { op: "deleteRange", deleted }),
+  );
+  expect(acknowledgedWritesOf(history).map(({ id }) => id)).toEqual([0, 2]);
+});
+
+test("a write that is missed long after its outage still names that outage", () => {
+  const write = answered(5_000, "n1", { op: "put", key: "k", value: "w" }, { op: "put" });
+  const read = answered(30_000, "n2", { op: "observe", condition: "state" }, { op: "observe", value: 1 });
+  const evidence = new FaultEvidence([...outage.toSpliced(4, 0, ...write), ...read]);
+  expect(evidence.ofAnswer({ right: 5_000, wrong: 30_000 })).toEqual(["after a crash of one of several members"]);
 });

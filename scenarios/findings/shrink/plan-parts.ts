@@ -13,7 +13,7 @@ import type { Snapshot } from "../../run.ts";
 import { isOfStore, isStoreWrite, storeWorkloadOf } from "../../workload/index.ts";
 import { sizeOfValue } from "../../workload/large-values.ts";
 import { operationsIn } from "../circumstances.ts";
-import { writtenRevisionsOf } from "./made-plan.ts";
+import { acknowledgedWritesOf } from "../halts.ts";
 import { readable } from "./shrink-plan.ts";
 
 /** It stays the same when other parts are removed or times change. */
@@ -132,7 +132,7 @@ export const isLarge = (operation: PlannedOperation): boolean =>
 
 /** The calls that were refused, or that only read keys. */
 function idleCallsOf(history: readonly HistoryEvent[]): Set<number> {
-  const written = writtenRevisionsOf(history);
+  const written = new Set(acknowledgedWritesOf(history).map(({ id }) => id));
   const outcomes = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.outcome]] : [])));
   const isIdle = ({ id, operation }: CallEvent): boolean =>
     operation.op === "range" ||
@@ -148,7 +148,7 @@ function idleCallsOf(history: readonly HistoryEvent[]): Set<number> {
  */
 function supportOf({ history, violation }: Failure): Set<number | undefined> {
   const calls = history.filter((it) => it.type === "call");
-  const written = writtenRevisionsOf(history);
+  const written = new Set(acknowledgedWritesOf(history).map(({ id }) => id));
   const support = calls.flatMap(({ id, login, operation }, position) => {
     if (operation.op === "compact" && operation.revision === violation?.revision) return id;
     if (violation?.calls.includes(id) !== true) return [];
