@@ -5,7 +5,7 @@
 
 import type { Violation } from "../check/verdict.ts";
 import type { CallEvent, HistoryEvent, OperationAnswer } from "../history/history.ts";
-import { answerWrote, compareText } from "../history/operations.ts";
+import { answerWrote, compareText, hasUncountedDelete } from "../history/operations.ts";
 import { isOfNetwork } from "../log/end-reason.ts";
 import { identityOf } from "../log/identity.ts";
 import { faultTable, isFaultName } from "../plan/faults.ts";
@@ -97,9 +97,8 @@ export function acknowledgedWritesOf(history: readonly HistoryEvent[]): CallEven
   });
 }
 
-/** A store does not report how many keys it has deleted. */
 const isOfWrite = (answer: OperationAnswer): boolean =>
-  answer.op === "deleteRange" ? answer.deleted !== 0 : isStoreWrite(answer) || answerWrote(answer) === true;
+  hasUncountedDelete(answer) || isStoreWrite(answer) || answerWrote(answer) === true;
 
 /** A drill does not know the time of a line, so the line may be the newest. */
 const timeOf = ({ atMs = Number.POSITIVE_INFINITY }: LoggedError): number => atMs;

@@ -1,5 +1,6 @@
 import { unreachable } from "../../core/index.ts";
 import { storeWorkloadOf } from "../workload/index.ts";
+import { unreported } from "../workload/registers/calls.ts";
 import type {
   CompareOperation,
   HistoryEvent,
@@ -10,7 +11,7 @@ import type {
   WatchReplyEvent,
 } from "./history.ts";
 
-export { unreported } from "../workload/registers/calls.ts";
+export { unreported };
 
 /** Return position of a call without a reply or with an unknown outcome. Larger than every position. */
 export const never = 0x3fff_ffff;
@@ -167,6 +168,12 @@ export const finalPositionOf = ({ clusterEvents, events }: CompactHistory): numb
   clusterEvents.find(({ event }) => event.type === "phase" && event.phase === "final")?.at ?? events.length;
 
 export const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+
+/** Whether the answer has a delete that does not say how many keys it has removed. It shows no change, but may be one. */
+export const hasUncountedDelete = (answer: OperationAnswer): boolean =>
+  answer.op === "txn"
+    ? answer.responses.some(hasUncountedDelete)
+    : answer.op === "deleteRange" && answer.deleted === unreported;
 
 /** Returns true if the answer shows a change of the store. undefined: only the state can tell, as for a revoke. */
 export function answerWrote(answer: OperationAnswer): boolean | undefined {

@@ -69,6 +69,15 @@ test.each([
   expect(verdictOf("durable", parts)).toBe(verdict);
 });
 
+test("a delete without a count may take effect after an overlapping put, also if a range reads its key", () => {
+  const none = call({ op: "range", key: "a", rangeEnd: "z" }, foundAnswer("k", undefined));
+  const histories = [
+    [overlap(remove(), put("a")), none],
+    [remove(), put("a"), none],
+  ];
+  expect(histories.map((parts) => verdictOf("linearizable", parts))).toEqual(["holds", "violated"]);
+});
+
 /** A monotonic read of the client 1. */
 function sees(value: string | undefined, end?: "unknown", member?: string): HistoryEvent[] {
   const read = { op: "range", key: "k", serializable: true, monotonic: true } as const;

@@ -4,7 +4,14 @@
  */
 
 import { answerText, opText } from "../../../history/operation-text.ts";
-import { answerWrote, type CompactHistory, mayWrite, never, type Op } from "../../../history/operations.ts";
+import {
+  answerWrote,
+  type CompactHistory,
+  hasUncountedDelete,
+  mayWrite,
+  never,
+  type Op,
+} from "../../../history/operations.ts";
 import type { CallText, LongestOrder, Violation } from "../../verdict.ts";
 import { KeyGroups } from "../key-groups.ts";
 import type { Order } from "../verify-order.ts";
@@ -141,7 +148,7 @@ function groupsOf(history: CompactHistory): Group[] {
     if (op.role !== "ordered" || op.outcome === "failed") continue;
     if (op.outcome === "unknown" && !mayWrite(op.step)) continue;
     const hint = op.revision > 0 ? op.revision : op.index;
-    const idle = op.answer !== undefined && answerWrote(op.answer) === false;
+    const idle = op.answer !== undefined && answerWrote(op.answer) === false && !hasUncountedDelete(op.answer);
     add(numbers.ofStep(op.step), op, "", { call: op.call, ret: op.ret, hint, idle });
     if (op.step.kind === "grant") {
       const lease = op.answer?.op === "leaseGrant" ? op.answer.lease : op.step.lease;
