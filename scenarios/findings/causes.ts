@@ -107,10 +107,9 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
 export function sameBugIn(other: CheckedRun, run: CheckedRun, cause: string): string | undefined {
   const wanted = findingsOf(run).find((it) => it.cause === cause);
   if (wanted === undefined) return undefined;
-  const isAlike = ({ check, violation, haltSigns, faults, isVague }: Finding): boolean => {
+  const isAlike = ({ check, violation, haltSigns, faults }: Finding): boolean => {
     const isSameSymptom = symptomOf(check, violation) === symptomOf(wanted.check, wanted.violation);
-    if (wanted.haltSigns?.length === 0)
-      return (isSameSymptom || (isVague === true && wanted.isVague === true)) && haltSigns?.length === 0;
+    if (wanted.haltSigns?.length === 0) return isSameSymptom && haltSigns?.length === 0;
     if (wanted.haltSigns !== undefined) return haltSigns !== undefined && isSameHalt(wanted.haltSigns, haltSigns);
     const hasNoOther = faults?.every((fault) => wanted.faults?.includes(fault)) === true;
     return wanted.faults !== undefined && hasNoOther && isSameSymptom;

@@ -106,17 +106,6 @@ test("the errors that a restart after the healing causes are no sign of a disagr
   );
 });
 
-test("a hang without any sign is the same bug under another check, unless a node refuses with an error", () => {
-  const unanswered = (message: string): CheckedRun => ({
-    history: outage,
-    checks: [resultOf("final-reads", [{ rule: "final-reads", text: "", calls: [], watches: [], message }], 1, "")],
-  });
-  const causes = ["no answer", "the queue is full"].map((it) =>
-    sameBugIn(unanswered(it), halt(), "progress: no-progress"),
-  );
-  expect(causes).toEqual(["final-reads: no answer", undefined]);
-});
-
 test("a delete counts as a write unless its answer says that it has deleted nothing", () => {
   const history = [1, 0, unreported].flatMap((deleted, id) =>
     answered(id, "n1", { op: "deleteRange", key: "k" }, { op: "deleteRange", deleted }),

@@ -1,6 +1,6 @@
 /*
  * Decides which smaller plan to try next, in a world whose runs are exact but slow. Each kind of cut proposes a plan, and
- * the one with the highest expected gain for its cost runs. A miss only lowers the chance of its kind, because any change
+ * the one with the highest expected gain for its cost runs. A miss only lowers the probability of its kind, because any change
  * of a plan also changes the schedule, and can lose the failure by luck.
  */
 import type { Random } from "../../../core/index.ts";
@@ -16,7 +16,7 @@ export interface Cut {
   /** Its misses count under this name, also for the later plans. */
   readonly name: string;
   /** The estimated probability that its first attempt keeps the failure. */
-  readonly chance: number;
+  readonly probability: number;
   /** Its proposals differ in more than their schedules, so one miss says less about the next. */
   readonly isVaried?: true;
   /** The gain of a cut that is worth an attempt although it removes little. It must not apply to its own result. */
@@ -30,8 +30,8 @@ export interface Cut {
 /** The plan of a cut that keeps estimates of its own. */
 export interface Proposal {
   readonly plan: Plan;
-  /** A factor for the chance of its cut. */
-  readonly chance: number;
+  /** A factor for the probability of its cut. */
+  readonly probability: number;
   onMiss(): void;
 }
 
@@ -53,6 +53,8 @@ export class BestCuts {
   readonly #smallest: SmallestPlan<Plan>;
   readonly #cutsOf: () => Cuts;
   readonly #random: Random;
+  /** A simpler fault can have more parts, but no result may be larger than the first plan. */
+  readonly #partsMax: number;
   readonly #misses = new Map<string, number>();
 
   /** @param cutsOf returns the cuts of the smallest plan so far */
@@ -60,15 +62,15 @@ export class BestCuts {
     this.#smallest = smallest;
     this.#cutsOf = cutsOf;
     this.#random = random;
+    this.#partsMax = sizeOf(smallest.plan);
   }
 
   /** Ends when no cut is worth an attempt. */
   *attempts(): Attempts<Plan> {
-    while (yield* this.#cutOnce(this.#cutsOf())) {
-      for (const [name, misses] of this.#misses) this.#misses.set(name, (1 - forgiven) * misses);
-    }
+    while (yield* this.#cutOnce(this.#cutsOf()));
   }
 
+  /** Returns true when the cuts must be made again, and false when none is worth an attempt. */
   *#cutOnce({ used, cuts }: Cuts): Attempts<Plan, boolean> {
     const smallest = this.#smallest;
     const worthwhile = sizeOf(smallest.plan) > readableParts ? gainMin.large : gainMin.readable;
@@ -83,7 +85,10 @@ export class BestCuts {
       // The same schedule keeps the failure most often, unless it is the reason for the misses.
       const needsLuck =
         !cut.isPremise && (smallest.hasTried(plan) || (misses >= 1 && withProbability(this.#random, 20)));
-      if (yield* smallest.offer(needsLuck ? rescheduled(plan, this.#random) : plan)) return true;
+      if (yield* smallest.offer(needsLuck ? rescheduled(plan, this.#random) : plan)) {
+        for (const [name, count] of this.#misses) this.#misses.set(name, (1 - forgiven) * count);
+        return true;
+      }
       this.#misses.set(cut.name, misses + 1);
       onMiss?.();
       if (cut.isPremise) return true;
@@ -93,24 +98,25 @@ export class BestCuts {
   }
 
   #bidOf(cut: Cut, used: Plan) {
-    const proposed = cut.chance > 0 ? cut.propose() : undefined;
+    const proposed = cut.probability > 0 ? cut.propose() : undefined;
     if (proposed === undefined) return undefined;
     const misses = this.#misses.get(cut.name) ?? 0;
-    const { plan, chance, onMiss } =
-      "plan" in proposed ? proposed : { plan: proposed, chance: chanceAfter(misses, cut), onMiss: undefined };
+    const { plan, probability, onMiss } =
+      "plan" in proposed ? proposed : { plan: proposed, probability: probabilityAfter(misses, cut), onMiss: undefined };
+    if (sizeOf(plan) > this.#partsMax) return undefined;
     const gain = cut.gain ?? Math.log(weightOf(used) / weightOf(plan));
-    return { cut, plan, onMiss, expectedGain: cut.chance * chance * gain, cost: costOf(plan) };
+    return { cut, plan, onMiss, expectedGain: cut.probability * probability * gain, cost: costOf(plan) };
   }
 }
 
 /** Few failures end below this weight. Without this term, the emptiest plans would seem the best attempts. */
 const usualWeight = 15;
 
-/** The factor by which these misses lower the chance of a cut. */
-const chanceAfter = (misses: number, { isVaried }: Cut): number => (1 + misses / (isVaried ? 5 : 2)) ** -3;
+/** The factor by which these misses lower the probability of a cut. */
+const probabilityAfter = (misses: number, { isVaried }: Cut): number => (1 + misses / (isVaried ? 5 : 2)) ** -3;
 
 /**
- * What shrinking minimizes. A fault counts more than a call, because the other cuts need less luck without it. The length
+ * Shrinking minimizes this weight. A fault counts more than a call, because the other cuts need less luck without it. The length
  * and the exercises are no parts, but they slow down each attempt.
  */
 export const weightOf = (plan: Plan): number =>

@@ -7,17 +7,25 @@ import { withNamedExercise, withNeededExercises } from "./exercise-cuts.ts";
 import { type FailedPlan, idsOf, without } from "./failed-plan.ts";
 import { withMadeTargets } from "./made-plan.ts";
 import { withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
-import { withLaggingMember } from "./simpler-faults.ts";
+import { withLaggingMember, withTimedInterrupts } from "./simpler-faults.ts";
 
 /** @param found the plan before shrinking, whose calls no fault has delayed */
 export function etcdCuts(failed: FailedPlan, found: Plan): Cut[] {
   const { plan, failure } = failed;
+  const plain = withNeededExercises(plan, failure);
   return [
     ...(failure.check === "exercises" ? exerciseCuts(failed) : []),
-    { name: "exercises", chance: 0.7, propose: () => withNeededExercises(plan, failure) },
+    // Interrupts, exercises and roles all react to the load, so the other cuts need more luck while they stay.
+    { name: "interrupts", probability: 0.8, gain: 0.7, propose: () => withTimedInterrupts(plan, failure) },
+    {
+      name: "exercises",
+      probability: 0.7,
+      gain: 0.6,
+      propose: () => (plan.exercises === plain.exercises ? undefined : plain),
+    },
     {
       name: "targets",
-      chance: 0.9,
+      probability: 0.9,
       gain: 1,
       propose: () => withMadeTargets(plan, failure.events, ["leader", "follower"]),
     },
@@ -30,8 +38,12 @@ function exerciseCuts(failed: FailedPlan): Cut[] {
   const unloaded = without(failed, idsOf(failed.parts.filter(({ family }) => family !== "fault")));
   const calm = unloaded && withoutSpan(unloaded, { fromMs: 0, toMs: unloaded.phases.safetyMs });
   return Object.entries({ calm, unloaded }).flatMap(([name, plan]) => [
-    { name, chance: 0.3, propose: () => plan },
-    { name: `${name} exercise`, chance: 0.3, propose: () => plan && withNamedExercise(plan, failed.failure.violation) },
+    { name, probability: 0.3, propose: () => plan },
+    {
+      name: `${name} exercise`,
+      probability: 0.3,
+      propose: () => plan && withNamedExercise(plan, failed.failure.violation),
+    },
   ]);
 }
 
@@ -40,10 +52,14 @@ function snapshotCuts({ plan, failure }: FailedPlan, found: Plan): Cut[] {
   return [
     ...[2, 6].map((entries) => ({
       name: `snapshots after ${entries}`,
-      chance: 0.5,
+      probability: 0.5,
       gain: 0.7,
       propose: () => withSnapshotsAfter(plan, entries),
     })),
-    ...withLaggingMember(found, failure).map((it, turn) => ({ name: `lag ${turn}`, chance: 0.2, propose: () => it })),
+    ...withLaggingMember(found, failure).map((it, turn) => ({
+      name: `lag ${turn}`,
+      probability: 0.2,
+      propose: () => it,
+    })),
   ];
 }

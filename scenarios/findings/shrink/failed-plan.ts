@@ -2,15 +2,17 @@
  * A failed plan as the cuts see it: without all that follows its violation, and with what its run has shown about each part.
  */
 import type { Random } from "../../../core/index.ts";
+import type { Fault } from "../../plan/faults.ts";
 import type { Plan, PlannedCall } from "../../plan/plan.ts";
 import { roundsOf } from "../../plan/rounds.ts";
+import { someOf, withProbability } from "../../random-values.ts";
 import { provesProgress } from "../../workload/index.ts";
 import { keepingExercises } from "./exercise-cuts.ts";
 import { withMadeTimes, withRevisionsKept } from "./made-plan.ts";
 import { callIdOf, type Failure, type Part, type PartId, partsOf, withoutParts } from "./plan-parts.ts";
 import { callsOf, withoutSpan } from "./shrink-plan.ts";
 
-/** What every cut begins with. */
+/** The input of every cut. */
 export interface FailedPlan {
   /** The plan of the run. The history numbers the faults by their positions in it. */
   readonly whole: Plan;
@@ -20,6 +22,13 @@ export interface FailedPlan {
   readonly parts: readonly Part[];
   readonly failure: Failure;
   readonly random: Random;
+}
+
+/** The failed plan of a store file, with the faults that a cut may add. */
+export interface FailedStore extends FailedPlan {
+  readonly operations: readonly string[];
+  /** Whether the store promises to survive the fault. */
+  readonly allows: (fault: Fault) => boolean;
 }
 
 /** The fault phase goes on for this time after the violation. */
@@ -49,6 +58,13 @@ export const loadOf = ({ parts }: FailedPlan): Part[] =>
   parts.filter(({ family, role }) => family === "call" && role !== "evidence" && role !== "support");
 
 export const idsOf = (parts: readonly Part[]): PartId[] => parts.map(({ id }) => id);
+
+/** The node that the violation blames, or else any. */
+export function harmedNodeOf({ plan, failure, random }: FailedPlan): string | undefined {
+  const { suspects = [] } = failure;
+  const isTrusted = suspects.length > 0 && withProbability(random, 85);
+  return someOf(random, isTrusted ? suspects : plan.members.map(({ name }) => name), 1)[0];
+}
 
 /** These audits follow the final reads, so the run before them is the same without them. */
 export const lateAudits = ["restarts", "idle"];

@@ -13,7 +13,7 @@ import type { Part, PartId } from "./plan-parts.ts";
 export interface Removal {
   readonly ids: ReadonlySet<PartId>;
   /** The probability that the failure needs none of them. */
-  readonly chance: number;
+  readonly probability: number;
   onMiss(): void;
 }
 
@@ -49,12 +49,12 @@ export class LikelyCuts {
       .map((part) => ({ part, rank: part.odds * (1 + this.#random.below(100) / 50) }))
       .sort((a, b) => a.rank - b.rank)
       .map(({ part }) => part);
-    let [best, chance] = [{ parts: 0, chance: 0 }, 1];
+    let [best, probability] = [{ parts: 0, probability: 0 }, 1];
     for (const [position, { odds }] of sorted.entries()) {
-      chance /= 1 + odds;
-      if ((position + 1) * chance > best.parts * best.chance) best = { parts: position + 1, chance };
+      probability /= 1 + odds;
+      if ((position + 1) * probability > best.parts * best.probability) best = { parts: position + 1, probability };
     }
-    return best.parts === 0 ? undefined : this.#removalOf(sorted.slice(0, best.parts), best.chance);
+    return best.parts === 0 ? undefined : this.#removalOf(sorted.slice(0, best.parts), best.probability);
   }
 
   /** As `among`, for a whole group, such as all reads or the calls of one client. */
@@ -70,7 +70,7 @@ export class LikelyCuts {
         const against = group.reduce((product, { odds }) => product * (1 + odds), 1);
         return this.#removalOf(group, against ** -0.8);
       })
-      .sort((a, b) => b.ids.size * b.chance - a.ids.size * a.chance)[0];
+      .sort((a, b) => b.ids.size * b.probability - a.ids.size * a.probability)[0];
   }
 
   #estimatesOf(parts: readonly Part[]): Estimate[] {
@@ -81,15 +81,15 @@ export class LikelyCuts {
     });
   }
 
-  #removalOf(parts: readonly Estimate[], chance: number): Removal {
+  #removalOf(parts: readonly Estimate[], probability: number): Removal {
     const onMiss = (): void => {
       for (const { id, odds } of parts) {
         // Bayes' rule: without the need for this part, the miss needs another of these parts, or bad luck.
-        const chanceOfOthers = Math.min(1, chance * (1 + odds));
-        this.#blame.set(id, (this.#blame.get(id) ?? 1) / (1 - luck * chanceOfOthers));
+        const probabilityOfOthers = Math.min(1, probability * (1 + odds));
+        this.#blame.set(id, (this.#blame.get(id) ?? 1) / (1 - luck * probabilityOfOthers));
       }
     };
-    return { ids: new Set(parts.map(({ id }) => id)), chance, onMiss };
+    return { ids: new Set(parts.map(({ id }) => id)), probability, onMiss };
   }
 }
 

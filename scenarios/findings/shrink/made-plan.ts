@@ -8,7 +8,6 @@ import { answerWrote } from "../../history/operations.ts";
 import type { Fault, PlannedFault } from "../../plan/faults.ts";
 import type { Plan, PlannedCall, PlannedClient } from "../../plan/plan.ts";
 import { roundsOf } from "../../plan/rounds.ts";
-import { callsOf } from "./shrink-plan.ts";
 
 /** Gives each call the time at which the run has made it. That seldom changes the run. */
 export function withMadeTimes(plan: Plan, history: readonly HistoryEvent[]): Plan {
@@ -82,7 +81,7 @@ export const isSleepOf = (fault: Fault, { site = 0 }: FaultEvent): boolean =>
   fault.fault === "stall" && fault.firstSite <= site && site <= fault.lastSite;
 
 /** The revision that each successful write has made, by the id of its call. */
-export const writtenRevisionsOf = (history: readonly HistoryEvent[]): Map<number, number> =>
+const writtenRevisionsOf = (history: readonly HistoryEvent[]): Map<number, number> =>
   new Map(
     history.flatMap((it) =>
       it.type === "return" && it.outcome === "ok" && answerWrote(it.answer) ? [[it.id, it.revision]] : [],
@@ -118,32 +117,4 @@ export function withRevisionsKept(plan: Plan, history: readonly HistoryEvent[]):
       it.startRevision ? { ...it, startRevision: Math.max(1, renumbered(it.startRevision - 1) + 1) } : it,
     ),
   };
-}
-
-/** Merges the clients that behave alike and begin at the same member, unless their calls overlap in the history. */
-export function withAlikeClientsMerged(plan: Plan, history: readonly HistoryEvent[]): Plan | undefined {
-  const returnedMs = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.atMs]] : [])));
-  const beginsBeforeEnd = (one: PlannedCall, other: PlannedCall): boolean => one.atMs < (returnedMs.get(other.id) ?? 0);
-  const kindOf = ({ home, user, followsLog }: PlannedClient): string => `${home} ${user} ${followsLog}`;
-  const canTake = (taker: PlannedClient, giver: PlannedClient): boolean =>
-    kindOf(taker) === kindOf(giver) &&
-    !taker.calls.some((a) => giver.calls.some((b) => beginsBeforeEnd(a, b) && beginsBeforeEnd(b, a)));
-  const clients: PlannedClient[] = [];
-  const firstNumber = 1 + Math.max(0, ...plan.watches.map(({ client }) => client));
-  for (const giver of plan.clients.flatMap((client) => byMember(client, plan, history))) {
-    const taker = clients.find((it) => canTake(it, giver));
-    if (taker === undefined) clients.push({ ...giver, client: firstNumber + clients.length });
-    else clients[clients.indexOf(taker)] = { ...taker, calls: callsOf([taker, giver]) };
-  }
-  return clients.length < plan.clients.length ? { ...plan, clients } : undefined;
-}
-
-/** Splits a client of a store into one for each member that it has called. They never move on, so merging misleads none. */
-function byMember(client: PlannedClient, { members, store }: Plan, history: readonly HistoryEvent[]): PlannedClient[] {
-  if (store === undefined || client.followsLog) return [client];
-  const called = new Map(history.flatMap((it) => (it.type === "call" ? [[it.id, it.member]] : [])));
-  return members.flatMap(({ name }, home) => {
-    const calls = client.calls.filter(({ id }) => (called.has(id) ? called.get(id) === name : home === client.home));
-    return calls.length === 0 ? [] : { ...client, home, failover: false, calls };
-  });
 }

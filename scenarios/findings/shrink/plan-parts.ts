@@ -47,7 +47,9 @@ export interface Failure {
   readonly check?: string | undefined;
   /** The nodes that the violation points to. */
   readonly suspects?: readonly string[];
-  /** Those of a store. Absent: its files have shown none. */
+  /** The nodes that take calls. The `home` of a client is a position among them. Absent: all members. */
+  readonly calledNames?: readonly string[] | undefined;
+  /** The snapshots of a store. Absent: its files have shown none. */
   readonly snapshots?: readonly Snapshot[] | undefined;
   /** A member of etcd has installed a snapshot. */
   readonly hasInstalledSnapshot?: boolean;
@@ -56,6 +58,10 @@ export interface Failure {
 }
 
 export const callIdOf = ({ id }: Pick<PlannedCall, "id">): PartId => `call ${id}`;
+
+/** The names that the `home` of a client can select. */
+export const homesOf = ({ members }: Plan, { calledNames }: Pick<Failure, "calledNames"> = {}): readonly string[] =>
+  calledNames ?? members.map(({ name }) => name);
 
 export function partsOf(plan: Plan, failure: Failure): Part[] {
   return [...faultParts(plan, failure), ...callParts(plan, failure), ...watchParts(plan, failure)];
@@ -126,7 +132,7 @@ function callParts({ clients, store }: Plan, failure: Failure): Part[] {
   });
 }
 
-/** Whether it writes more than a page. Each workload has its values in other fields. */
+/** Whether it writes more than half a page. Each workload has its values in other fields. */
 export const isLarge = (operation: PlannedOperation): boolean =>
   Object.values(operation).some((value) => typeof value === "string" && sizeOfValue(value) > pageBytes / 2);
 
@@ -212,7 +218,7 @@ export function withoutParts(plan: Plan, ids: ReadonlySet<PartId>): Plan | undef
 }
 
 /** The faults of its kind since the last repair that has certainly ended them. */
-function faultsEndedBy({ atMs, fault: repair }: PlannedFault, faults: readonly PlannedFault[]): PlannedFault[] {
+export function faultsEndedBy({ atMs, fault: repair }: PlannedFault, faults: readonly PlannedFault[]): PlannedFault[] {
   if (!isRepair(repair)) return [];
   // A fault with the same time comes after the repair if it follows it in the plan.
   const position = faults.findIndex(({ fault }) => fault === repair);
@@ -221,7 +227,11 @@ function faultsEndedBy({ atMs, fault: repair }: PlannedFault, faults: readonly P
     (fault.fault === repair.fault || fault.fault === "healAll") && ["all", targetOf(repair)].includes(targetOf(fault));
   const sinceMs = Math.max(-1, ...earlier.filter((it) => it.atMs < atMs && covers(it)).map((it) => it.atMs));
   return earlier.filter(
-    (it) => it.atMs >= sinceMs && repairOf(it.fault)?.fault === repair.fault && !namesOthers(it.fault, repair),
+    (it) =>
+      it.atMs >= sinceMs &&
+      !isRepair(it.fault) &&
+      repairOf(it.fault)?.fault === repair.fault &&
+      !namesOthers(it.fault, repair),
   );
 }
 

@@ -7,7 +7,7 @@ import type { Plan } from "../../plan/plan.ts";
 import { openingMs, type Round, roundsOf } from "../../plan/rounds.ts";
 import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
 import { readable, withoutSpan } from "./shrink-plan.ts";
-import { leaderAt, withSwapped } from "./time-cuts.ts";
+import { leaderAt, withSwappedLeaders } from "./time-cuts.ts";
 
 /** The rounds that may suffice, the most likely first: the failing one, that of the first evidence, and the last two. */
 export function suspectedRounds(plan: Plan, failure: Failure): Round[] {
@@ -34,9 +34,8 @@ export function withOnly({ fromMs, untilMs }: Round, plan: Plan, failure?: Failu
  * @param failure of a simulated run. The leader before the round then takes the place of the leader after it
  */
 export function withoutRound({ fromMs, untilMs }: Round, plan: Plan, failure?: Failure): Plan | undefined {
-  const leaders = [fromMs, untilMs].map((ms) => failure && leaderAt(ms, failure));
   const span = { fromMs: Math.min(untilMs, Math.max(openingMs, fromMs + 1)), toMs: untilMs + 1 };
-  return withoutSpan(withSwapped(plan, leaders, untilMs), span);
+  return withoutSpan(failure ? withSwappedLeaders(plan, failure, [fromMs, untilMs], untilMs) : plan, span);
 }
 
 /** Real nodes elect another leader in each run. So a fault that has hit the leader gets that role, and repairs reach all. */

@@ -129,7 +129,7 @@ function* shortenFaultPhase(smallest: SmallestPlan<Plan>): Attempts<Plan> {
 }
 
 /** Keeps the first half of the fault phase with its calls, unless less than a second would remain. */
-export function firstHalf(plan: Plan): Plan | undefined {
+function firstHalf(plan: Plan): Plan | undefined {
   const { safetyMs } = plan.phases;
   return safetyMs < 2_000 ? undefined : withoutSpan(plan, { fromMs: safetyMs >> 1, toMs: safetyMs });
 }
@@ -162,7 +162,7 @@ export function* simplifyLinks(smallest: SmallestPlan<Plan>): Attempts<Plan> {
 }
 
 /** Gives the calls of a client to another client of the same user. */
-export function* mergeClients(smallest: SmallestPlan<Plan>): Attempts<Plan> {
+function* mergeClients(smallest: SmallestPlan<Plan>): Attempts<Plan> {
   for (let position = smallest.plan.clients.length - 1; position >= 0; position--) {
     const { plan } = smallest;
     const [giver, others] = [plan.clients.slice(position, position + 1), plan.clients.toSpliced(position, 1)];

@@ -8,7 +8,7 @@ import { type Fault, isRepair, type PlannedFault } from "../../plan/faults.ts";
 import { faultsOfInterrupt } from "../../plan/interrupt-faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
-import type { Failure } from "./plan-parts.ts";
+import { type Failure, faultsEndedBy } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan, withSnapshotsAfter } from "./shrink-plan.ts";
 
 const lag = { fromMs: 700, toMs: 2_500, planMs: 3_200 };
@@ -56,19 +56,23 @@ export function withTimedInterrupts(plan: Plan, { events }: Pick<Failure, "event
 }
 
 /** Returns the faults that take the place of this one. */
-export type Replacement = (planned: PlannedFault) => readonly PlannedFault[];
+export type Replacement = (planned: PlannedFault, all: readonly PlannedFault[]) => readonly PlannedFault[];
 
 /** Most servers end at such an error. */
 const diskErrors = ["failSync", "failFile", "fillDisk"];
 
 /** Many bugs need only the absence of a node. With the mildest outage, all failures of such a bug end with the same cause. */
-export const asPartition: Replacement = (planned) => {
+export const asPartition: Replacement = (planned, all) => {
   const { atMs, fault } = planned;
-  if (["restart", "resume", "mendDisk"].includes(fault.fault)) return [at(atMs).healNetwork()];
+  if (isRepair(fault)) {
+    const stay = faultsEndedBy(planned, all).map((it) => asPartition(it, all).includes(it));
+    if (!stay.includes(false)) return [planned];
+    return [...(stay.includes(true) && fault.fault !== "healNetwork" ? [planned] : []), at(atMs).healNetwork()];
+  }
   if (!("target" in fault) || fault.target === "all") return [planned];
-  const cut = at(atMs).isolate(fault.target);
-  if (fault.fault === "stall" && fault.where === "waiting") return [cut, at(atMs + fault.byMs).healNetwork()];
-  return ["kill", "terminate", "pause", "clogLinks", ...diskErrors].includes(fault.fault) ? [cut] : [planned];
+  const partition = at(atMs).isolate(fault.target);
+  if (fault.fault === "stall" && fault.where === "waiting") return [partition, at(atMs + fault.byMs).healNetwork()];
+  return ["kill", "terminate", "pause", "clogLinks", ...diskErrors].includes(fault.fault) ? [partition] : [planned];
 };
 
 /** As `asPartition`, for a bug that needs a restart. */
@@ -90,7 +94,7 @@ export function withReplacedFaults(
   isAimed = false,
 ) {
   const { safetyMs } = plan.phases;
-  const replaced = plan.faults.flatMap(replace);
+  const replaced = plan.faults.flatMap((it) => replace(it, plan.faults));
   const added = replaced.filter((it) => !plan.faults.includes(it) && !isRepair(it.fault));
   if (added.length === 0 || !added.every(({ fault }) => allows(fault))) return undefined;
   const callsMs = callsOf(plan.clients).flatMap(({ atMs }) => (atMs < safetyMs ? atMs : []));

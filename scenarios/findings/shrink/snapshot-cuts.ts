@@ -3,16 +3,16 @@
  * The removal of any write then moves the snapshot, and loses the failure. So an operation takes the snapshot instead.
  */
 import type { PlannedFault } from "../../plan/faults.ts";
-import type { Plan, PlannedCall } from "../../plan/plan.ts";
+import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, withProbability } from "../../random-values.ts";
 import type { Snapshot } from "../../run.ts";
 import { faultPeriodsOf } from "../fault-periods.ts";
-import { acknowledgedWritesOf } from "../halts.ts";
-import { type FailedPlan, idsOf, loadOf, without } from "./failed-plan.ts";
-import { callIdOf, isLarge, keyOf } from "./plan-parts.ts";
-import { callsOf, withoutSpan } from "./shrink-plan.ts";
-import { delayed, leaderAt } from "./time-cuts.ts";
+import { type FailedPlan, type FailedStore, harmedNodeOf, idsOf, loadOf, without } from "./failed-plan.ts";
+import { callIdOf } from "./plan-parts.ts";
+import { withoutSpan } from "./shrink-plan.ts";
+import { delayed, leaderAt, withFaults } from "./time-cuts.ts";
+import { spareWritesOf, withSeries, writesOf } from "./write-series.ts";
 
 /** An operation or a file with such a name probably belongs to a snapshot. */
 export const snapshotNames = /snap|compact|checkpoint|rewrite|flush|save/i;
@@ -23,6 +23,14 @@ const snapshotMs = 300;
 /** A follower applies a write only when the next heartbeat has told it of the commit. */
 const appliedMs = 500;
 const outages = ["isolate", "partition", "clogLinks", "pause", "kill", "terminate"];
+
+/** Returns one operation that may take a snapshot, or none. A name such as saveConfig only makes it more likely. */
+export function snapshotOperationOf({ operations, allows, random }: FailedStore): string[] {
+  const allowed = operations.filter((name) => allows(at(0).operation("leader", name).fault));
+  const named = allowed.filter((name) => snapshotNames.test(name));
+  const isCertain = named.some((name) => /snapshot|compact|checkpoint/i.test(name));
+  return someOf(random, isCertain ? named : [...named, ...allowed], 1);
+}
 
 /** Operations that repeat some of these snapshots at their times: those of the leader, of the harmed node, or of both. */
 export function operationsFor(snapshots: readonly Snapshot[], failed: FailedPlan, name: string): PlannedFault[] {
@@ -87,7 +95,7 @@ export function withShortBacklog(failed: FailedPlan, name: string): Plan | undef
 }
 
 /**
- * Many faults only let a node fall behind. This plan has none of them: it cuts off one follower, which then misses the last
+ * Many faults only let a node fall behind. This plan has none of them: it isolates one follower, which then misses the last
  * write of the evidence, a few others, and a snapshot.
  */
 export function withLaggingFollower(failed: FailedPlan, name: string): Plan | undefined {
@@ -98,66 +106,10 @@ export function withLaggingFollower(failed: FailedPlan, name: string): Plan | un
   const unloaded = without(failed, idsOf(loadOf(failed)));
   const calm = unloaded && withoutSpan(unloaded, { fromMs: 0, toMs: plan.phases.safetyMs });
   if (calm === undefined) return undefined;
-  const cuts = someOf(random, followers, 1).map((it) => at(appliedMs).isolate(it.name));
+  const partitions = someOf(random, followers, 1).map((it) => at(appliedMs).isolate(it.name));
   const snapshot = at(appliedMs + 1).operation("leader", name);
-  const empty = withFaults(delayed(calm, snapshot.atMs + snapshotMs), [...cuts, snapshot]);
+  const empty = withFaults(delayed(calm, snapshot.atMs + snapshotMs), [...partitions, snapshot]);
   // The first write may still reach the follower when the network heals.
   const missed = spare.slice(0, between(random, backlogs)).toSpliced(2, 0, ...evidence.slice(-1));
   return withSeries(withSeries(empty, missed, snapshot.atMs, failed), evidence.slice(0, -1), 0, failed);
-}
-
-/** The node that the violation blames, or else any. */
-export function harmedNodeOf({ plan, failure, random }: FailedPlan): string | undefined {
-  const { suspects = [] } = failure;
-  const isTrusted = suspects.length > 0 && withProbability(random, 85);
-  return someOf(random, isTrusted ? suspects : plan.members.map(({ name }) => name), 1)[0];
-}
-
-export const withFaults = (plan: Plan, faults: readonly PlannedFault[]): Plan => ({
-  ...plan,
-  faults: [...plan.faults, ...faults].sort((a, b) => a.atMs - b.atMs),
-});
-
-/** The planned writes of the fault phase that have succeeded, in the order of their answers and with their real times. */
-export function writesOf({ plan, failure }: FailedPlan): PlannedCall[] {
-  const calls = new Map(callsOf(plan.clients).map((call) => [call.id, call]));
-  return acknowledgedWritesOf(failure.history).flatMap(({ id, atMs }) => {
-    const call = calls.get(id);
-    return call !== undefined && call.atMs < plan.phases.safetyMs ? { ...call, atMs } : [];
-  });
-}
-
-/** The writes that are no evidence. Large ones come first. Those to a key of the evidence could cover the harm, and come last. */
-function spareWritesOf(failed: FailedPlan): PlannedCall[] {
-  const load = new Set(idsOf(loadOf(failed)));
-  const writes = writesOf(failed);
-  const harmed = writes.filter((call) => !load.has(callIdOf(call))).map(({ operation }) => keyOf(operation));
-  const rankOf = ({ operation }: PlannedCall): number =>
-    harmed.includes(keyOf(operation)) ? 1 : -Number(isLarge(operation));
-  return writes.filter((call) => load.has(callIdOf(call))).sort((a, b) => rankOf(a) - rankOf(b));
-}
-
-/** Inserts a time in which a new client makes these calls one after the other. It begins at the leader of that time. */
-export function withSeries(plan: Plan, calls: readonly PlannedCall[], atMs: number, failed: FailedPlan): Plan {
-  if (calls.length === 0) return plan;
-  const leader = leaderAt(atMs, failed.failure);
-  const later = delayed(plan, calls.length * writeMsOf(failed), atMs);
-  const writer = {
-    client: 1 + Math.max(0, ...plan.clients.map(({ client }) => client)),
-    home: Math.max(
-      0,
-      plan.members.findIndex(({ name }) => name === leader),
-    ),
-    timeoutMs: Math.max(...failed.plan.clients.map(({ timeoutMs }) => timeoutMs)),
-    failover: true,
-    calls: calls.map((call) => ({ ...call, atMs })),
-  };
-  return { ...later, clients: [...later.clients, writer] };
-}
-
-/** Somewhat more than the median time of a successful write. */
-function writeMsOf({ failure: { history } }: FailedPlan): number {
-  const returnedMs = new Map(history.flatMap((it) => (it.type === "return" ? [[it.id, it.atMs]] : [])));
-  const durationsMs = acknowledgedWritesOf(history).map(({ id, atMs }) => (returnedMs.get(id) ?? atMs) - atMs);
-  return 5 + Math.ceil(1.25 * (durationsMs.sort((a, b) => a - b)[durationsMs.length >> 1] ?? 0));
 }

@@ -7,10 +7,10 @@ import type { PlannedFault } from "../../plan/faults.ts";
 import { repairOf } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { withRevisionsKept } from "./made-plan.ts";
-import { evidenceTimesOf, type Failure } from "./plan-parts.ts";
+import { evidenceTimesOf, type Failure, homesOf } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
 
-/** It covers several heartbeats, because many servers draw a new election timeout at each. */
+/** It covers several heartbeats, because many servers choose a new election timeout at each. */
 const shiftMsMax = 500;
 
 /**
@@ -27,6 +27,12 @@ function plannedTimesOf({ faults, watches, clients, phases: { safetyMs } }: Plan
   const timesMs = [...faults, ...watches, ...callsOf(clients)].map(({ atMs }) => Math.min(atMs, safetyMs));
   return [...new Set([...timesMs, safetyMs])].sort((a, b) => a - b);
 }
+
+/** Adds the faults, each after those that have the same time. */
+export const withFaults = (plan: Plan, faults: readonly PlannedFault[]): Plan => ({
+  ...plan,
+  faults: [...plan.faults, ...faults].sort((a, b) => a.atMs - b.atMs),
+});
 
 /** Delays the healing, and all that is planned for `fromMs` or later. */
 export function delayed(plan: Plan, byMs: number, fromMs = 0): Plan {
@@ -68,16 +74,13 @@ export function withoutBeginning(plan: Plan, failure: Failure, leadMs: number): 
   const clients = rest.clients.flatMap((client) => {
     const [first] = client.calls;
     if (first === undefined) return [];
-    const home = plan.members.findIndex(({ name }) => name === memberOf.get(first.id));
+    const member = memberOf.get(first.id);
+    const home = member === undefined ? -1 : homesOf(plan, failure).indexOf(member);
     return home < 0 ? client : { ...client, home };
   });
   const faults = [...lasting, ...rest.faults].sort((a, b) => a.atMs - b.atMs);
-  return readable(
-    withSwapped(withRevisionsKept({ ...rest, clients, faults }, failure.history), [
-      leaderAt(0, failure),
-      leaderAt(toMs, failure),
-    ]),
-  );
+  const kept = withRevisionsKept({ ...rest, clients, faults }, failure.history);
+  return readable(withSwappedLeaders(kept, failure, [0, toMs]));
 }
 
 function lastsUntil(planned: PlannedFault, untilMs: number, { faults }: Plan): boolean {
@@ -93,14 +96,15 @@ function lastsUntil(planned: PlannedFault, untilMs: number, { faults }: Plan): b
 export const leaderAt = (ms: number, { history }: Failure): string | undefined =>
   history.filter((it) => it.type === "role").findLast((it) => it.role === "leader" && it.atMs <= ms)?.member;
 
-/** Lets two members change places in the faults, clients and watches that begin at `fromMs` or later. */
-export function withSwapped(plan: Plan, [one, other]: readonly (string | undefined)[], fromMs = 0): Plan {
+/** Lets the leaders of two times change places in the faults, clients and watches that begin at `fromMs` or later. */
+export function withSwappedLeaders(plan: Plan, failure: Failure, timesMs: readonly [number, number], fromMs = 0): Plan {
+  const [one, other] = timesMs.map((ms) => leaderAt(ms, failure));
   if (one === undefined || other === undefined || one === other) return plan;
-  const names = plan.members.map(({ name }) => name);
+  const names = homesOf(plan, failure);
   const swap = <Value>(name: Value) => (name === one ? other : name === other ? one : name);
   const moved = <Homed extends { readonly home: number }>(it: Homed, atMs = 0): Homed => {
-    const name = names[it.home];
-    return name === undefined || atMs < fromMs ? it : { ...it, home: names.indexOf(swap(name)) };
+    const home = names.findIndex((name) => name === swap(names[it.home % names.length]));
+    return home < 0 || atMs < fromMs ? it : { ...it, home };
   };
   // Faults name members in many fields.
   const aimed = (it: PlannedFault): PlannedFault => JSON.parse(JSON.stringify(it), (_, value: unknown) => swap(value));

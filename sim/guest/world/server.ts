@@ -25,9 +25,9 @@ export interface ServerKind<Made extends GuestServer = GuestServer> {
 
 export interface GuestServer extends Server {
   /** One for each member of the plan. */
-  /** Those that the nodes have begun so far. Absent: the server does not know. */
-  readonly snapshots?: RunResult["snapshots"];
   readonly nodes: readonly GuestNode[];
+  /** The snapshots that the nodes have begun so far. Absent: the server does not know them. */
+  readonly snapshots?: RunResult["snapshots"];
   readonly origin: Pick<Origin, "target" | "startRevision"> & { readonly tested: Tested };
   /** Absent: the faults that need the server's API are skipped. */
   readonly operator?: Operator;

@@ -9,12 +9,12 @@ import type { Random } from "../../../core/index.ts";
 import { findsHangs } from "../../../scenarios/check/verdict.ts";
 import { isInspection } from "../../../scenarios/drive/checks/table.ts";
 import { BestCuts, type Cut, type Cuts, weightOf } from "../../../scenarios/findings/shrink/best-cuts.ts";
-import { commonCuts } from "../../../scenarios/findings/shrink/common-cuts.ts";
 import { etcdCuts } from "../../../scenarios/findings/shrink/etcd-cuts.ts";
 import { fewerExercises } from "../../../scenarios/findings/shrink/exercise-cuts.ts";
 import { type FailedPlan, failedPlanOf } from "../../../scenarios/findings/shrink/failed-plan.ts";
 import { failureOf } from "../../../scenarios/findings/shrink/first-sign.ts";
 import { LikelyCuts } from "../../../scenarios/findings/shrink/likely-cuts.ts";
+import { partCuts } from "../../../scenarios/findings/shrink/part-cuts.ts";
 import type { Failure } from "../../../scenarios/findings/shrink/plan-parts.ts";
 import {
   lowerThresholds,
@@ -30,7 +30,7 @@ import type { Fault, FaultOf } from "../../../scenarios/plan/faults.ts";
 import type { Plan, PlannedStore } from "../../../scenarios/plan/plan.ts";
 import { roundsOf } from "../../../scenarios/plan/rounds.ts";
 import type { RunResult } from "../../../scenarios/run.ts";
-import type { StoreFacts } from "../../../scenarios/store/facts.ts";
+import { type StoreFacts, takesCalls } from "../../../scenarios/store/facts.ts";
 import { isPromised } from "../../../scenarios/store/search/repertoire.ts";
 import { conditions } from "../../../scenarios/workload/conditions/conditions.ts";
 import { SimRandom } from "../../random.ts";
@@ -123,8 +123,11 @@ class GuestShrinking {
 
   readonly #failure = (): Failure => {
     const { plan } = this.#smallest;
+    if (this.#last?.plan === plan) return this.#last.failure;
+    const store = this.#store;
+    const calledNames = store && plan.members.flatMap(({ name }, node) => (takesCalls(store, node) ? name : []));
     // The run has only a copy of the plan if another thread has made it.
-    if (this.#last?.plan !== plan) this.#last = { plan, failure: failureOf({ ...this.#failedRun(), plan }) };
+    this.#last = { plan, failure: { ...failureOf({ ...this.#failedRun(), plan }), calledNames } };
     return this.#last.failure;
   };
 
@@ -134,7 +137,7 @@ class GuestShrinking {
     const means = store && { operations: store.operations ?? [], allows: (it: Fault) => isPromised(it, store) };
     const own = means ? storeCuts({ ...failed, ...means }) : etcdCuts(failed, this.#found);
     likely.forget();
-    return { used: failed.plan, cuts: [this.#restCut(failed), ...own, ...commonCuts(failed, likely)] };
+    return { used: failed.plan, cuts: [this.#restCut(failed), ...own, ...partCuts(failed, likely)] };
   };
 
   /** All other cuts also remove the rest, so this one mostly tests that they may. */
@@ -143,7 +146,7 @@ class GuestShrinking {
       this.#restMisses.set(whole, 1 + (this.#restMisses.get(whole) ?? 0));
     };
     const gain = Math.log(weightOf(whole) / weightOf(plan));
-    return { name: "rest", chance: 0.7, gain, isPremise: true, propose: () => ({ plan, chance: 1, onMiss }) };
+    return { name: "rest", probability: 0.7, gain, isPremise: true, propose: () => ({ plan, probability: 1, onMiss }) };
   }
 }
 

@@ -3,8 +3,16 @@
  */
 import { describe, expect, test } from "vitest";
 import { resultOf } from "../../../scenarios/check/verdict.ts";
+import { type FailedStore, failedPlanOf } from "../../../scenarios/findings/shrink/failed-plan.ts";
+import { failureOf } from "../../../scenarios/findings/shrink/first-sign.ts";
 import { callsOf, sizeOf } from "../../../scenarios/findings/shrink/shrink-plan.ts";
+import { asPartition, withReplacedFaults } from "../../../scenarios/findings/shrink/simpler-faults.ts";
 import { SmallestPlan } from "../../../scenarios/findings/shrink/smallest-plan.ts";
+import {
+  snapshotOperationOf,
+  withLaggingFollower,
+  withShortBacklog,
+} from "../../../scenarios/findings/shrink/snapshot-cuts.ts";
 import type { HistoryEvent } from "../../../scenarios/history/history.ts";
 import type { Fault, PlannedFault } from "../../../scenarios/plan/faults.ts";
 import type { Plan } from "../../../scenarios/plan/plan.ts";
@@ -14,6 +22,7 @@ import { at } from "../../../scenarios/plan/timeline.ts";
 import type { RunResult, Snapshot } from "../../../scenarios/run.ts";
 import type { StoreFacts } from "../../../scenarios/store/facts.ts";
 import { shrinkOnGuests } from "../../../sim/guest/world/shrink.ts";
+import { SimRandom } from "../../../sim/random.ts";
 import { putsPlan } from "./puts-plan.ts";
 
 const writesPerSnapshot = 30;
@@ -140,6 +149,11 @@ describe.each([1, 2, 3])("with the seed %i", (seed) => {
     expect(namesOf(plan)).toEqual(["pause", "operation"]);
   });
 
+  test("no attempt has an operation if the store file excepts them", () => {
+    const { tried } = shrink(seed, powerLoss, needsSnapshot, { ...facts, except: { operation: "too slow" } });
+    expect(tried.flatMap(namesOf)).not.toContain("operation");
+  });
+
   test("a harm that only a restart three rounds later reveals ends in one round", () => {
     const bug: Bug = (plan) => timeOf(plan, ["kill"], timeOf(plan, ["fillDisk"])) < Infinity;
     const { plan } = shrink(seed, [at(550).fillDisk("n2"), at(950).mendDisk("n2"), ...powerLoss], bug);
@@ -154,4 +168,55 @@ test("the shrinking of a failure that every change loses comes to an end", () =>
     return JSON.stringify(plan) === found;
   };
   expect(JSON.stringify(shrink(1, powerLoss, bug).plan)).toBe(found);
+});
+
+/** The input of a single cut, for a power loss of n2 during which the leader takes a snapshot. */
+function failedStore(operations = ["snapshot"]): FailedStore {
+  const base = putsPlan([], [at(550).powerLoss("n2"), at(3_550).restart("n2")]);
+  const plan = {
+    ...base,
+    store: { target: "kv.ts", hash: "0123456789abcdef" },
+    phases: { ...base.phases, safetyMs: 4_000 },
+  };
+  const failure = failureOf(runOf(plan, needsSnapshot));
+  return { ...failedPlanOf(plan, failure, new SimRandom(1), 0), operations, allows: () => true };
+}
+
+test.each([
+  [withShortBacklog, ["kill", "operation", "restart"]],
+  [withLaggingFollower, ["isolate", "operation"]],
+])("%o puts a few writes between an outage and a snapshot", (cut, names) => {
+  const plan = cut(failedStore(), "snapshot") ?? expect.unreachable();
+  const [outageMs = 0, snapshotMs = 0] = plan.faults.map(({ atMs }) => atMs);
+  const missed = callsOf(plan.clients).filter(({ atMs }) => outageMs < atMs && atMs < snapshotMs);
+  expect(namesOf(plan)).toEqual(names);
+  expect(missed.length).toBeGreaterThanOrEqual(5);
+  expect(sizeOf(plan)).toBeLessThanOrEqual(20);
+});
+
+test("a series of writes begins at the leader, also if only some nodes take calls", () => {
+  const failed = failedStore();
+  const failure = { ...failed.failure, calledNames: ["n3", "n1"] };
+  expect(withShortBacklog({ ...failed, failure }, "snapshot")?.clients.at(-1)?.home).toBe(1);
+});
+
+test.each([
+  [["move", "snapshot"], ["snapshot"]],
+  [
+    ["saveConfig", "trim"],
+    ["saveConfig", "trim"],
+  ],
+])("of the operations %j, shrinking tries %j for a snapshot", (operations, tried) => {
+  const failed = failedStore(operations);
+  expect(new Set(Array.from({ length: 30 }).flatMap(() => snapshotOperationOf(failed)))).toEqual(new Set(tried));
+});
+
+test("a partition replaces only the repairs of the faults that it replaces", () => {
+  const slow = [at(1).slowDisk("n1", 5), at(2).mendDisk("n1")];
+  const plan = putsPlan([], [...slow, at(3).fillDisk("n2"), at(4).mendDisk("n2")]);
+  expect(withReplacedFaults(plan, asPartition, () => true)?.faults).toEqual([
+    ...slow,
+    at(3).isolate("n2"),
+    at(4).healNetwork(),
+  ]);
 });

@@ -123,7 +123,7 @@ const store = { target: "kv.ts", hash: "0123456789abcdef" };
 // The shrinker reads the facts of a store from the cache.
 beforeAll(() => {
   const facts = { nodes: 3, ports: ["client"], promises: ["durable"], has: [] } as const;
-  const code = { name: store.target, path: store.target, settings: {}, code: "", sourceMap: "" };
+  const code = { name: store.target, path: store.target, settings: [], code: "", sourceMap: "" };
   keepScript(store, { ...code, target: store.target, facts, untested: [], inputs: "", sources: [] });
 });
 
@@ -333,7 +333,7 @@ test("only the hazard that a failure needs stays, and only the steps of a simula
   expect(firstStepIn("sim", hazardNames)).not.toContain("full disk");
 });
 
-test("a stall with few sleepers becomes one for each, which sleeps at any node", () => {
+test("a stall with few sleepers becomes a certain stall for each of them", () => {
   const plan = putsPlan(builds, [at(5).stall("all", { byMs: 10, forMs: 100, percent: 30 })]);
   const history = [7, 9].map((site) => ({ ...done, fault: "stall", atMs: 20, site }));
   expect(withMadeStalls(plan, history).faults).toMatchObject(
