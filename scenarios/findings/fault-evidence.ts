@@ -179,6 +179,9 @@ export class FaultEvidence {
   }
 }
 
+/** Equal for causes that differ only in whether their fault has ended just before the harm. */
+export const withoutTiming = (cause: string): string => cause.replaceAll(" during ", " after ");
+
 const listed = (...words: readonly (string | undefined)[]): string[] =>
   [...new Set(words)].filter((it) => it !== undefined);
 

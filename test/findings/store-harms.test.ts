@@ -479,3 +479,42 @@ test("a long line is cut between words", () => {
   }
   expect(shortened("x".repeat(200), 100)).toBe(`${"x".repeat(60)} … ${"x".repeat(35)}`);
 });
+
+/** A run of a campaign whose first cause has shrunk to `after`. */
+function shrunkRun(history: ReturnType<typeof store>, after: string, mechanism?: string) {
+  const { checks, findings } = history.end();
+  const causes = findings.map((it) => ({ ...runCauseOf({ checks }, it), ...(mechanism && { mechanism }) }));
+  const shrinking = { parts: 5, partsBefore: 9, cause: { before: findings[0]?.cause ?? expect.unreachable(), after } };
+  const origin = {
+    scenario: "s",
+    seed: 1,
+    world: "sim",
+    target: "./s.ts",
+    wallMs: 1,
+    operations: 2,
+    tool: "1",
+  } as const;
+  return { summary: { ...origin, verdict: "violated", checks, causes, shrinking }, directory: undefined } as const;
+}
+
+test.each([
+  ["during a cut", 1],
+  ["after a cut", 1],
+  ["after a pause", 2],
+])("losses of two mechanisms that shrink to one during a cut and one %s are %i entries", (words, entries) => {
+  const runs = [
+    shrunkRun(store().keeps().loses().killOne(), "durable: lost-write during a cut", "one"),
+    shrunkRun(store().keeps().loses().killAll(), `durable: lost-write ${words}`, "other"),
+  ];
+  expect(causesOf(runs)).toHaveLength(entries);
+});
+
+test("a second loss of a shrunk run stands beside its first, unless another run shows it first", () => {
+  const second = "durable: lost-write after a power loss of all members";
+  const both = shrunkRun(
+    store().keeps().cut().loses().heal().keeps().keeps().loses().killAll(),
+    "durable: lost-write during a cut",
+  );
+  expect(causesOf([both])).toMatchObject([{ harms: [`${second} (s 1)`] }]);
+  expect(causesOf([both, shrunkRun(store().keeps().loses().killAll(), second)])).toHaveLength(2);
+});
