@@ -1,7 +1,7 @@
 /*
  * Short searches of the example `raft-kv`, and of its copies with a planted mistake. `.ci/run` runs this file.
  *
- * The example is not free of bugs: searches find three in its library, and two have kept plans here. The sixth run of the
+ * The example is not free of bugs: searches find four in its library, and three have kept plans here. The sixth run of the
  * search meets one, as raft-kv-snapshot-loop.json does. The runs that hold only show that the findings below come from the
  * planted mistakes, and that ordinary faults raise no false alarm.
  */
@@ -98,6 +98,15 @@ describe.skipIf(noGo)(`a search of the example${noGo ? ` (${noGo})` : ""}`, { ti
     const flags = ["--target", join(raftKvFolder, "kv.ts"), "--out", temporaryFolder()];
     const { code, stderr } = await printedBy(() => run(["replay", plan, ...flags]));
     expect([code, stderr]).toEqual([1, expect.stringMatching(/no.progress.*netPipeline/is)]);
+  });
+
+  test("a kept plan shows the writes that its library's heartbeat loses", async ({ skip }) => {
+    const plan = join(import.meta.dirname, "raft-kv-heartbeat.json");
+    const flags = ["--target", join(raftKvFolder, "kv.ts"), "--out", temporaryFolder()];
+    const { code, stderr } = await printedBy(() => run(["replay", plan, ...flags]));
+    const build = /kv, build (\w+)/.exec(stderr)?.[1] ?? expect.unreachable(stderr);
+    skip(!readFileSync(plan, "utf8").includes(build), "the race needs the recorded build, which is that of Go 1.26.8");
+    expect([code, stderr]).toEqual([1, expect.stringContaining("durable: lost-write during a pause")]);
   });
 
   test.for<[Mistake, RegExp]>([
