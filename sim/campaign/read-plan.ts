@@ -3,10 +3,11 @@
  */
 
 import { existsSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { UsageError } from "../../reports/exit-code.ts";
 import { readPlanFile } from "../../reports/files/plan-file.ts";
 import { readJsonFile } from "../../reports/files/text-file.ts";
+import { testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { isOwnTarget, nativeMemberTarget } from "../../scenarios/history/tested.ts";
 import { type AnyPlan, isStepPlan } from "../../scenarios/plan/any-plan.ts";
 import { missingWorkloadOf, type RecordedRun } from "../../scenarios/plan/plan.ts";
@@ -51,6 +52,13 @@ export function noteOnDrill(path: string, simulated: AnyPlan): string | undefine
   const members = isOwnTarget(target) ? `--target ${nativeMemberTarget}` : "--target";
   const onCore = isGuestPlan(simulated) ? "" : `, on Faultline's core; to simulate its own members, add ${members}`;
   return `this only simulated the plan of a run on real processes${onCore}; to repeat that run: ${repeatPlan}`;
+}
+
+/** Shrinking also removes the calls with which other checks get their evidence. Undefined unless the run lacks only that. */
+export function noteOnShrunk(path: string, run: RunResult<AnyPlan>): string | undefined {
+  const whole = join(dirname(path), "plan.json");
+  if (basename(path) !== "shrunk.json" || !testedTooLittle(run) || !existsSync(whole)) return undefined;
+  return `no check is violated now, but this shrunk plan has too few calls for a verdict; to confirm a fix, replay ${whole}`;
 }
 
 /** If the run has several findings, puts the one first that the report in or beside this path explains. */

@@ -20,7 +20,7 @@ import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { differencesOf, runFurtherSchedules } from "../campaign/other-system.ts";
 import { traceOnThread } from "../campaign/pool.ts";
-import { noteOnDigest, noteOnDrill, readPlan, withRecordedCause } from "../campaign/read-plan.ts";
+import { noteOnDigest, noteOnDrill, noteOnShrunk, readPlan, withRecordedCause } from "../campaign/read-plan.ts";
 import { SlowRuns } from "../campaign/slow-runs.ts";
 import type { TraceTask } from "../campaign/worker.ts";
 import { traceLineOf } from "../guest/scope.ts";
@@ -139,7 +139,9 @@ async function replay(path: string, flags: Flags): Promise<number> {
   // A further schedule has another digest by design, and `--verify` changes that of Faultline's core.
   const isComparable = flags.target === undefined && ran.seed === plan.seed && (isGuestPlan(plan) || !flags.verify);
   const difference = isComparable ? noteOnDigest(path, result) : undefined;
-  const notes = [agreement?.detail, noteOnDrill(path, plan), difference].filter((note) => note !== undefined);
+  const notes = [agreement?.detail, noteOnDrill(path, plan), difference, noteOnShrunk(path, result)].filter(
+    (note) => note !== undefined,
+  );
   const usual = join(flags.out, `${runNameOf(result)}-replay`);
   // The report of this replay must not replace the files that it has read.
   const directory = isWithin(path, usual) ? `${usual}-2` : usual;

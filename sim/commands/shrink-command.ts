@@ -3,7 +3,7 @@
  * same rule. It writes the plan next to the run.
  */
 
-import { existsSync, rmSync, statSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Option } from "commander";
 import { counted } from "../../core/text.ts";
@@ -13,7 +13,7 @@ import { newCommand, Progress, runVerb, wholeNumber } from "../../reports/cli/co
 import { flag, simulatedTargets, targetFlag } from "../../reports/cli/flags.ts";
 import { exitCodes, UsageError } from "../../reports/exit-code.ts";
 import { linesOfRun } from "../../reports/explain/verdict.ts";
-import { isSameFile, replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
+import { replaceTextFile, requireOutputFile } from "../../reports/files/output.ts";
 import { rewriteReport } from "../../reports/files/rewrite-report.ts";
 import { RunDirectory, recordedPlanOf, summaryOf, writeShrunk } from "../../reports/files/run-directory.ts";
 import { simulatorScript } from "../../reports/page/scripts.ts";
@@ -23,6 +23,7 @@ import { serialisePlan } from "../../scenarios/plan/plan-format.ts";
 import { withAbortSignal } from "../campaign/abort-signal.ts";
 import { withPresentBuilds, withRecordedBuilds } from "../campaign/guest-targets.ts";
 import { noteOnDrill, readPlan, recordedDigest, withRecordedCause } from "../campaign/read-plan.ts";
+import { showingCauseOf } from "../campaign/shrink-failure.ts";
 import { isGuestPlan } from "../guest/world/target.ts";
 import { scopeOf } from "../scope-of-plan.ts";
 import { defaultShrinking, guestShrinkRunsDefault, replayLine, shrunkRunOf, worldLineOf } from "./write-run-command.ts";
@@ -42,7 +43,7 @@ const secondsDefault = 60;
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline shrink")
     .description(
-      "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. If you give shrunk.json itself, the old file is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
+      "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. In the directory of a run, it continues from shrunk.json. An old shrunk.json is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
     .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
@@ -64,12 +65,14 @@ export function run(argv: readonly string[]): Promise<number> {
 
 const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 
+const planAt = async (path: string, { build, target }: Flags): Promise<AnyPlan> =>
+  build === "recorded" ? withRecordedBuilds(readPlan(path)) : withPresentBuilds(readPlan(path), target);
+
 async function shrink(path: string, flags: Flags): Promise<number> {
   // The unchanged plan would replace a shrunk one.
   const empty = flags.shrinkS === 0 ? "--shrink-s" : flags.shrinkRuns === 0 ? "--shrink-runs" : undefined;
   if (empty !== undefined) throw new UsageError(`${empty} 0 shrinks nothing: give more, or use faultline replay`);
-  const given = readPlan(path);
-  const plan = flags.build === "recorded" ? withRecordedBuilds(given) : await withPresentBuilds(given, flags.target);
+  const plan = await planAt(path, flags);
   process.stderr.write(`${worldLineOf(plan)}\n`);
   const mode = { verify: false, invariants: flags.withoutInvariants !== true };
   const progress = new Progress();
@@ -84,15 +87,17 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const isDirectory = statSync(path).isDirectory();
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
   requireOutputFile("the result", file);
-  if (isSameFile(path, file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), serialisePlan(plan));
+  if (existsSync(file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), readFileSync(file, "utf8"));
   // The report of a drill, or of other code, may describe another failure.
   const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
   const summary = summaryOf({ ...failed, repeat: replayLine(path, mode, flags.target) });
   progress.print(linesOfFound({ summary, directory: isRepeated ? path : undefined }));
+  const earlier = isRepeated && existsSync(file) ? await planAt(file, flags) : undefined;
+  const from = earlier && showingCauseOf(failed, await scopeOf(earlier).run(earlier, mode));
   const budget = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
   const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress };
   const { shrunk, tries, isInterrupted } = await withAbortSignal(async (signal) => ({
-    ...(await shrunkRunOf(failed, file, { ...how, signal })),
+    ...(await shrunkRunOf(failed, file, { ...how, signal }, from)),
     isInterrupted: signal.aborted,
   }));
   if (isInterrupted && existsSync(file) && sizeOf(readPlan(file)) <= sizeOf(shrunk.plan)) {
@@ -115,6 +120,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const { shrinking: _told, ...told } = shrunk;
   const lines = [
     `${counted(partsBefore, "part")} before, ${partsAfter} after ${counted(tries, "try", "tries")}; still ${failure}`,
+    ...(isInterrupted ? ["interrupted; this is the smallest plan so far"] : []),
     `plan     ${file}`,
     ...(isDirectory && !isRepeated
       ? [`the page in ${path} stays, because it shows another run; the replay of this plan writes its own`]

@@ -91,16 +91,22 @@ export async function explainRun(path: string, run: RunResult<AnyPlan>, how: Shr
  * Returns the run of the smallest plan found that fails for the same cause, and the number of runs that this took.
  *
  * @param file where the caller will store that plan
+ * @param from the run of a plan that an earlier shrinking has left
  */
 export async function shrunkRunOf(
   failed: RunResult<AnyPlan>,
   file: string,
   how: Shrinking,
+  from?: RunResult<AnyPlan>,
 ): Promise<{ readonly shrunk: RunResult<AnyPlan>; readonly tries: number }> {
   const { mode, budget, progress, signal, pool, repeat = replayLine(file, mode) } = how;
   const scope = scopeOf(failed.plan);
   const partsBefore = scope.sizeOf(failed.plan);
-  const { plan, tries, run } = await shrinkFailure(failed, {
+  const {
+    plan,
+    tries,
+    run = from,
+  } = await shrinkFailure(from ?? failed, {
     mode,
     pool,
     signal,

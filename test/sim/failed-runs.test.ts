@@ -72,6 +72,14 @@ test("an interrupted shrink command writes its plan, unless an earlier one has f
   expect(await shrunkIn({ "shrunk.json": small })).toEqual([130, small]);
 });
 
+test("the replay of a shrunk plan that tests too little points to the whole plan", async () => {
+  const plan = serialisePlan({ ...quietPlan([]), checks: ["watch"], requires: ["watch"] });
+  const folder = temporaryFolder({ "plan.json": plan, "shrunk.json": plan });
+  const replay = (name: string) => printedBy(() => run(["replay", join(folder, name), "--out", folder]));
+  expect((await replay("shrunk.json")).stderr).toContain(`to confirm a fix, replay ${join(folder, "plan.json")}`);
+  expect((await replay("plan.json")).stderr).not.toContain("to confirm a fix");
+});
+
 test("a budget in runs ends the shrinking after so many", async () => {
   const file = join(temporaryFolder({ "plan.json": serialisePlan(stalledRun(1).plan) }), "plan.json");
   const { stdout } = await printedBy(() => run(["shrink", file, "--shrink-runs", "3", "--json"]));

@@ -74,6 +74,20 @@ test("a failed run names its file, and replay, shrink and report work without th
   expect((await printedBy(() => run(["replay", join(directory, "shrunk.json"), "--out", folder]))).code).toBe(1);
 });
 
+test("shrink continues from the shrunk plan of a run, and keeps a copy of it", async () => {
+  const { folder, sim } = projectWith(failingScenario);
+  await sim();
+  const directory = join(folder, "mine-1");
+  const shrink = async (runs: string) =>
+    JSON.parse((await printedBy(() => run(["shrink", directory, "--json", "--shrink-runs", runs]))).stdout);
+  const first = await shrink("100");
+  const text = readFileSync(first.plan, "utf8");
+  const second = await shrink("1");
+  expect(second.partsBefore).toBe(first.partsBefore);
+  expect(second.partsAfter).toBeLessThanOrEqual(first.partsAfter);
+  expect(readFileSync(join(directory, "shrunk-before.json"), "utf8")).toBe(text);
+});
+
 test("shards of a file can be merged from different directories, but not after the file has changed", async () => {
   const [first, second] = [projectWith(scenarioText()), projectWith(scenarioText())];
   const merge = () => printedBy(() => run(["merge", first.folder, second.folder, "--out", first.folder]));

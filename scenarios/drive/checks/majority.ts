@@ -234,7 +234,7 @@ function violationOf({ nodes, sinceMs, paused }: Period, error: string, world: A
   const suspects = `so ${followers.join(" or ")} does not help the leader ${leader} to commit`;
   const pause = paused.length === 0 ? "" : ` while this check paused ${paused.join(" and ")}, ${suspects}`;
   const period = `from ${Math.round(sinceMs)} ms on, but took no write for ${world.boundMs} ms${pause}`;
-  const text = `${nodes.join(", ")} were connected and free of faults ${period}; the last error: ${error}`;
+  const text = `${nodes.join(", ")} ${followers.length > 0 ? "were connected and" : "was"} free of faults ${period}; the last error: ${error}`;
   return {
     rule: "majority-stuck",
     text,
