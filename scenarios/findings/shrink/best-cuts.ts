@@ -17,8 +17,8 @@ export interface Cut {
   readonly name: string;
   /** The estimated probability that its first attempt keeps the failure. */
   readonly probability: number;
-  /** Its proposals differ in more than their schedules, so one miss says less about the next. */
-  readonly isVaried?: true;
+  /** So many misses divide its probability by eight. A cut whose proposals differ more gets more. Default: 2. */
+  readonly patience?: number;
   /** The gain of a cut that is worth an attempt although it removes little. It must not apply to its own result. */
   readonly gain?: number;
   /** The other cuts assume that this one keeps the failure. After its miss, they are made again. */
@@ -113,7 +113,7 @@ export class BestCuts {
 const usualWeight = 15;
 
 /** The factor by which these misses lower the probability of a cut. */
-const probabilityAfter = (misses: number, { isVaried }: Cut): number => (1 + misses / (isVaried ? 5 : 2)) ** -3;
+const probabilityAfter = (misses: number, { patience = 2 }: Cut): number => (1 + misses / patience) ** -3;
 
 /**
  * Shrinking minimizes this weight. A fault counts more than a call, because the other cuts need less luck without it. The length

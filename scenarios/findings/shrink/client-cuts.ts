@@ -28,7 +28,7 @@ export function clientCuts({ plan, failure, random }: FailedPlan): Cut[] {
       propose: () => withAlikeClientsMerged(plan, { ...failure, history: [] }),
     },
     { name: "all clients", probability: 0.2 * share, propose: () => merged(plan.clients.length) },
-    { name: "two clients", probability: 0.7 * share, isVaried: true, propose: () => merged(2) },
+    { name: "two clients", probability: 0.7 * share, patience: 5, propose: () => merged(2) },
   ];
 }
 

@@ -94,11 +94,13 @@ function usedPartOf(plan: Plan, parts: readonly Part[], failure: Failure, furthe
   );
   const early = keepingExercises(plan, (_, list) => list === "during" || failure.needsLateExercises === true);
   const isEarly = lastMs < safetyMs && furtherMs === 0;
+  // A failed checkpoint ends the fault phase, so no later fault can be needed.
+  const reachedMs = Math.min(safetyMs, (failure.reachedMs ?? safetyMs) + 1);
   const used = withoutParts(withoutAudits(early, failure, isEarly ? lateAudits : []), new Set(idsOf(unused)));
   return (
     used &&
     withoutSpan(used, {
-      fromMs: Math.min(safetyMs, Math.min(roundEndMs, endMs + aftermathMs) + furtherMs),
+      fromMs: Math.min(reachedMs, Math.min(roundEndMs, endMs + aftermathMs) + furtherMs),
       toMs: safetyMs,
     })
   );

@@ -44,7 +44,7 @@ export function partCuts(failed: FailedPlan, likely: LikelyCuts): Cut[] {
     { name: "late audits", probability: 0.7, gain: 0.3, propose: audits(lateAudits) },
     { name: "majority", probability: 0.5, gain: 0.03, propose: audits(["majority"]) },
     { name: "idle time", probability: 0.6, propose: () => withoutIdleTime(plan) },
-    { name: "end", probability: showsLate(failed) ? 0.2 : 0.03, isVaried: true, propose: () => withEarlierEnd(failed) },
+    { name: "end", probability: showsLate(failed) ? 0.2 : 0.03, patience: 5, propose: () => withEarlierEnd(failed) },
   ];
 }
 

@@ -12,7 +12,7 @@ import { callIdOf, isLarge, withoutParts } from "./plan-parts.ts";
 import { withOnly } from "./round-cuts.ts";
 import { withTimedInterrupts } from "./simpler-faults.ts";
 import { operationsFor, snapshotOperationOf } from "./snapshot-cuts.ts";
-import { delayed, withFaults } from "./time-cuts.ts";
+import { delayed, rescheduled, withFaults } from "./time-cuts.ts";
 import { withSeries, writesOf } from "./write-series.ts";
 
 /** Keeps only that time of the plan, with a random choice of what replaces the rest. */
@@ -30,7 +30,7 @@ export function withRoundAlone(round: Round, failed: FailedStore): Plan | undefi
   const rest = withoutParts(withFaults(made, operations), new Set(writes.map(callIdOf)));
   const only = rest && withOnly(round, rest, withProbability(random, 85) ? failure : undefined);
   if (only === undefined) return undefined;
-  const filled = withSeries(only, writes, 0, failed);
+  const filled = rescheduled(withSeries(only, writes, 0, failed), random);
   const revealed = withProbability(random, round.untilMs < plan.phases.safetyMs ? 70 : 30)
     ? withLastKill(filled, failed)
     : undefined;

@@ -34,12 +34,12 @@ export function storeCuts(failed: FailedStore): Cut[] {
     {
       name: "snapshots",
       probability: 0.35 * ofSnapshots,
-      isVaried: true,
+      patience: 8,
       propose: bySnapshot(withSnapshotsAsOperations),
     },
-    { name: "backlog", probability: 0.25 * ofSnapshots, isVaried: true, propose: bySnapshot(withShortBacklog) },
+    { name: "backlog", probability: 0.25 * ofSnapshots, patience: 8, propose: bySnapshot(withShortBacklog) },
     { name: "lag", probability: mayIsolate ? 0.06 * ofSnapshots : 0, propose: bySnapshot(withLaggingFollower) },
-    { name: "kill for end", probability: 0.2, isVaried: true, propose: () => killed(withEarlierEnd(failed)) },
+    { name: "kill for end", probability: 0.2, patience: 5, propose: () => killed(withEarlierEnd(failed)) },
     {
       name: "targets",
       probability: 0.6,
@@ -56,14 +56,17 @@ function milderCuts({ plan, random, allows }: FailedStore): Cut[] {
   const gain = sizeOf(plan) > readableParts ? 0.02 : 0.08;
   const partitions = () => withReplacedFaults(plan, asPartition, allows, withProbability(random, 40));
   return [
-    { name: "partitions", probability: 0.4, gain, isVaried: true, propose: partitions },
-    { name: "kills", probability: 0.6, gain, isVaried: true, propose: () => withReplacedFaults(plan, asKill, allows) },
+    { name: "partitions", probability: 0.4, gain, patience: 5, propose: partitions },
+    { name: "kills", probability: 0.6, gain, patience: 5, propose: () => withReplacedFaults(plan, asKill, allows) },
   ];
 }
 
 function roundCuts(failed: FailedStore): Cut[] {
   const { plan, failure } = failed;
-  const rounds = roundsOf(plan);
+  // The used part can end with the checkpoint of the failing round.
+  const rounds = roundsOf(plan).filter(
+    ({ fromMs }) => fromMs < Math.min(failure.shownMs ?? Infinity, failure.reachedMs ?? Infinity),
+  );
   const shares = sharesOfHarm(rounds, failed);
   return rounds.flatMap((round, position): Cut[] => {
     const isLast = position === rounds.length - 1;
@@ -77,11 +80,11 @@ function roundCuts(failed: FailedStore): Cut[] {
       return (early && withLastKill(early, failed)) ?? early;
     };
     return [
-      { name: `only ${name}`, probability, isVaried: true, propose: () => withRoundAlone(round, failed) },
+      { name: `only ${name}`, probability, patience: 14, propose: () => withRoundAlone(round, failed) },
       {
         name: `pair to ${name}`,
         probability: position > 1 ? 0.4 * share + 0.2 * before : 0,
-        isVaried: true,
+        patience: 8,
         propose: () => withRoundAlone(pair, failed),
       },
       { name: `up to ${name}`, probability: isLast ? 0 : 0.6 * soFar, propose: prefix },

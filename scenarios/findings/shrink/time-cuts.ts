@@ -10,15 +10,15 @@ import { withRevisionsKept } from "./made-plan.ts";
 import { evidenceTimesOf, type Failure, homesOf } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
 
-/** It covers several heartbeats, because many servers choose a new election timeout at each. */
-const shiftMsMax = 500;
+/** It covers many heartbeats, because many servers choose a new election timeout at each. */
+const shiftMsMax = 1_500;
 
 /**
  * The plan with another schedule: its calls and faults move against the heartbeats and other timers, and restarts and
  * power losses get other random numbers.
  */
 export function rescheduled(plan: Plan, random: Random): Plan {
-  const firstMs = Math.min(shiftMsMax >> 1, ...plannedTimesOf(plan));
+  const firstMs = Math.min(shiftMsMax, ...plannedTimesOf(plan));
   return { ...delayed(plan, random.below(shiftMsMax) - firstMs), schedule: 1 + random.below(1_000) };
 }
 
