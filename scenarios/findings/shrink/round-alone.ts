@@ -2,11 +2,20 @@
  * Lets a round of a simulated store fail without the others. The earlier rounds mostly only give it some data, and the later
  * ones only reveal its harm by a restart. So a few writes and one kill take their place.
  */
+import type { Random } from "../../../core/index.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type Round, roundsOf } from "../../plan/rounds.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, withProbability } from "../../random-values.ts";
-import { type FailedStore, harmedNodeOf, idsOf, lateAudits, loadOf, withoutAudits } from "./failed-plan.ts";
+import {
+  type FailedPlan,
+  type FailedStore,
+  harmedNodeOf,
+  idsOf,
+  lateAudits,
+  loadOf,
+  withoutAudits,
+} from "./failed-plan.ts";
 import { withMadeStalls, withMadeTargets, withMadeTimes } from "./made-plan.ts";
 import { callIdOf, isLarge, withoutParts } from "./plan-parts.ts";
 import { withOnly } from "./round-cuts.ts";
@@ -30,8 +39,9 @@ export function withRoundAlone(round: Round, failed: FailedStore): Plan | undefi
   const rest = withoutParts(withFaults(made, operations), new Set(writes.map(callIdOf)));
   const only = rest && withOnly(round, rest, withProbability(random, 85) ? failure : undefined);
   if (only === undefined) return undefined;
-  const filled = rescheduled(withSeries(only, writes, 0, failed), random);
-  const revealed = withProbability(random, round.untilMs < plan.phases.safetyMs ? 70 : 30)
+  const varied = withProbability(random, 50) ? withOtherSleepers(only, random) : only;
+  const filled = rescheduled(withSeries(varied, writes, 0, failed), random);
+  const revealed = withProbability(random, round.untilMs < plan.phases.safetyMs || showsAfterRestarts(failed) ? 70 : 30)
     ? withLastKill(filled, failed)
     : undefined;
   // The check `majority` finds out which node leads at each checkpoint, and later cuts need to know that.
@@ -41,6 +51,15 @@ export function withRoundAlone(round: Round, failed: FailedStore): Plan | undefi
     roundsOf(only).length > 1 ? lateAudits : ["majority", ...lateAudits],
   );
 }
+
+/** A stall chooses its sleepers by its node and its length. Without this, all attempts at another node get the same wrong ones. */
+const withOtherSleepers = (plan: Plan, random: Random): Plan => ({
+  ...plan,
+  faults: plan.faults.map(({ atMs, fault }) => ({
+    atMs,
+    fault: fault.fault === "stall" ? { ...fault, byMs: Math.max(1, fault.byMs - random.below(8)) } : fault,
+  })),
+});
 
 /**
  * Returns the writes of the evidence, the large ones, and the last others.
@@ -60,6 +79,12 @@ function earlierWritesOf({ fromMs }: Round, failed: FailedStore, keepsCount: boo
     (call, position) => position >= writes.length - count || !load.has(callIdOf(call)) || isLarge(call.operation),
   );
 }
+
+/** Whether the check `restarts` has killed a node before the violation showed. The harm may then be of any round. */
+export const showsAfterRestarts = ({ whole, failure: { history, shownMs = Infinity } }: FailedPlan): boolean =>
+  history.some(
+    (it) => it.type === "fault" && it.fault === "kill" && whole.phases.safetyMs < it.atMs && it.atMs < shownMs,
+  );
 
 /** Kills the harmed node at the end. Undefined if that node has never ended in the run, which then needed no restart. */
 export function withLastKill(plan: Plan, failed: FailedStore): Plan | undefined {

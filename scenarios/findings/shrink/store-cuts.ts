@@ -9,7 +9,7 @@ import { type Cut, readableParts } from "./best-cuts.ts";
 import type { FailedPlan, FailedStore } from "./failed-plan.ts";
 import { withMadeTargets } from "./made-plan.ts";
 import { withEarlierEnd } from "./part-cuts.ts";
-import { withLastKill, withRoundAlone } from "./round-alone.ts";
+import { showsAfterRestarts, withLastKill, withRoundAlone } from "./round-alone.ts";
 import { withoutRound } from "./round-cuts.ts";
 import { sizeOf, withoutSpan } from "./shrink-plan.ts";
 import { asKill, asPartition, withReplacedFaults, withTimedInterrupts } from "./simpler-faults.ts";
@@ -98,12 +98,14 @@ function roundCuts(failed: FailedStore): Cut[] {
 }
 
 /** For each round, the probability that it does the harm. That is mostly the round which shows it, or that of its evidence. */
-function sharesOfHarm(rounds: readonly Round[], { parts, failure }: FailedPlan): number[] {
+function sharesOfHarm(rounds: readonly Round[], failed: FailedPlan): number[] {
+  const { parts, failure } = failed;
+  const earlierWeight = showsAfterRestarts(failed) ? 0.7 : 0.12;
   const evidence = parts.filter(({ role }) => role === "evidence" || role === "support");
   const timesMs = [...evidence.map(({ atMs }) => atMs), failure.haltedMs ?? 0];
   const weights = rounds.map(({ fromMs, untilMs }, position) => {
     const later = rounds.length - 1 - position;
-    return (later === 0 ? 1 : 0.12 / later) + Number(timesMs.some((ms) => fromMs < ms && ms <= untilMs));
+    return (later === 0 ? 1 : earlierWeight / later) + Number(timesMs.some((ms) => fromMs < ms && ms <= untilMs));
   });
   return weights.map((weight) => weight / weights.reduce((sum, it) => sum + it, 0));
 }
