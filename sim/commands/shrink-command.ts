@@ -43,7 +43,7 @@ const secondsDefault = 60;
 export function run(argv: readonly string[]): Promise<number> {
   const program = newCommand("faultline shrink")
     .description(
-      "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. In the directory of a run, it continues from shrunk.json. An old shrunk.json is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
+      "Looks for the smallest plan that still fails in the same way, and writes it to shrunk.json next to the given plan. In the directory of a run that still repeats exactly, it continues from shrunk.json. An old shrunk.json is kept as shrunk-before.json. Ctrl-C keeps the smallest plan so far.",
     )
     .argument("<path>", "the directory of a failed run, or a plan file")
     .addOption(flag("--shrink-s", `(default: ${secondsDefault})`))
@@ -87,7 +87,6 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const isDirectory = statSync(path).isDirectory();
   const file = join(isDirectory ? path : dirname(path), "shrunk.json");
   requireOutputFile("the result", file);
-  if (existsSync(file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), readFileSync(file, "utf8"));
   // The report of a drill, or of other code, may describe another failure.
   const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
   const summary = summaryOf({ ...failed, repeat: replayLine(path, mode, flags.target) });
@@ -104,6 +103,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     process.stderr.write(`interrupted before a smaller plan was found; ${file} stays as it is\n`);
     return exitCodes.interrupted;
   }
+  if (existsSync(file)) replaceTextFile(join(dirname(file), "shrunk-before.json"), readFileSync(file, "utf8"));
   if (isRepeated) {
     writeShrunk(path, shrunk);
     rmSync(join(path, "members"), { recursive: true, force: true });

@@ -518,3 +518,12 @@ test("a second loss of a shrunk run stands beside its first, unless another run 
   expect(causesOf([both])).toMatchObject([{ harms: [`${second} (s 1)`] }]);
   expect(causesOf([both, shrunkRun(store().keeps().loses().killAll(), second)])).toHaveLength(2);
 });
+
+test("a run that shrinks from the cause of one bug to that of another does not merge the two bugs", () => {
+  const causes = ["durable: lost-write after a power loss of all members", "durable: lost-write during a cut"] as const;
+  const runs = [
+    shrunkRun(store().keeps().loses().killAll(), causes[0], "a wipe"),
+    shrunkRun(store().keeps().loses().killAll(), causes[1]),
+  ];
+  expect(causesOf(runs).map(({ key }) => key)).toEqual(causes);
+});

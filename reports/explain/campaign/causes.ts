@@ -3,15 +3,12 @@
  */
 import {
   causeOf,
-  groupOfCause,
   harmsOf,
   shrunkCauseOf,
   toldCausesOf,
   withViolationFirst,
 } from "../../../scenarios/findings/causes.ts";
-import { withoutTiming } from "../../../scenarios/findings/fault-evidence.ts";
 import { countsAsFault } from "../../../scenarios/findings/fault-tally.ts";
-import { storeChecks } from "../../../scenarios/findings/store-findings.ts";
 import { commandsCheck } from "../../../scenarios/folder/run/command-check.ts";
 import { ranCommands } from "../../../scenarios/history/tested.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
@@ -19,6 +16,7 @@ import { amountText, countText } from "../../html.ts";
 import { type ExplainedSummary, firstViolationOf } from "../explanation.ts";
 import { groupBy } from "../groups.ts";
 import { linesOfFinding, linesOfHarms } from "../verdict.ts";
+import { groupsAfterShrinking } from "./shrunk-groups.ts";
 
 /** A run of a campaign. */
 export interface ListedRun {
@@ -65,7 +63,7 @@ export function causesOf(
   excuses?: ReadonlyMap<RunSummary, string>,
   { isSeparate = false } = {},
 ): Cause[] {
-  const groupOfTold = groupsAfterShrinking(runs);
+  const groupOfTold = groupsAfterShrinking(runs.map(({ summary }) => summary));
   const found = runs.flatMap((run): Found | Found[] => {
     const { summary } = run;
     if (summary.verdict === "holds") return [];
@@ -86,38 +84,6 @@ export function causesOf(
   return causes.sort(
     (a, b) => rank(a) - rank(b) || Number(b.needsNoFault) - Number(a.needsNoFault) || b.runs.length - a.runs.length,
   );
-}
-
-/** Returns the group of each cause. Causes that have shrunk to the same harm by the same fault have the same group. */
-function groupsAfterShrinking(runs: readonly ListedRun[]): (cause: RunCause) => string {
-  const joined = new Map<string, string>();
-  const rootOf = (group: string): string => {
-    const next = joined.get(group);
-    return next === undefined ? group : rootOf(next);
-  };
-  const join = (group: string, other: string): void => {
-    if (rootOf(group) !== rootOf(other)) joined.set(rootOf(group), rootOf(other));
-  };
-  const summaries = runs.map(({ summary }) => summary);
-  for (const summary of summaries.filter(({ shrinking }) => shrinking !== undefined)) {
-    for (const first of summary.causes?.slice(0, 1) ?? []) {
-      const after = shrunkCauseOf(first.cause, summary);
-      for (const group of [groupOfCause(first), after]) join(group, withoutTiming(after));
-    }
-  }
-  // A frequent bug harms each round of a run, near another fault each time. Only the first cause of a run is shrunk.
-  const firsts = summaries.flatMap(({ causes = [] }) => causes.slice(0, 1).map(groupOfCause));
-  const hasOwnRun = (cause: RunCause): boolean => firsts.some((it) => rootOf(it) === rootOf(groupOfCause(cause)));
-  for (const { causes = [], checks } of summaries.filter(({ shrinking }) => shrinking !== undefined)) {
-    const symptomOf = ({ check, position }: RunCause) =>
-      causeOf({ checks: withViolationFirst(checks, check, position) });
-    const ofData = causes.filter(({ check, mechanism }) => storeChecks.includes(check) && mechanism === undefined);
-    for (const cause of ofData.filter((it) => !hasOwnRun(it))) {
-      const alike = causes.filter((it) => symptomOf(it) === symptomOf(cause));
-      join(cause.cause, groupOfCause(alike.find(hasOwnRun) ?? alike[0] ?? cause));
-    }
-  }
-  return (cause) => rootOf(groupOfCause(cause));
 }
 
 function toldTogether(group: readonly Found[]): Cause {

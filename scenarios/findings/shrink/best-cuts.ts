@@ -17,7 +17,7 @@ export interface Cut {
   readonly name: string;
   /** The estimated probability that its first attempt keeps the failure. */
   readonly probability: number;
-  /** So many misses divide its probability by eight. A cut whose proposals differ more gets more. Default: 2. */
+  /** The number of misses that divides the probability by eight. It is higher if the proposals differ more. Default: 2. */
   readonly patience?: number;
   /** The gain of a cut that is worth an attempt although it removes little. It must not apply to its own result. */
   readonly gain?: number;
@@ -116,7 +116,7 @@ const usualWeight = 15;
 const probabilityAfter = (misses: number, { patience = 2 }: Cut): number => (1 + misses / patience) ** -3;
 
 /**
- * Shrinking minimizes this weight. A fault counts more than a call, because the other cuts need less luck without it. The length
+ * Shrinking minimizes this weight. A fault counts more than a call, because the other cuts miss less often without it. The length
  * and the exercises are no parts, but they slow down each attempt.
  */
 export const weightOf = (plan: Plan): number =>

@@ -52,7 +52,7 @@ export function withRoundAlone(round: Round, failed: FailedStore): Plan | undefi
   );
 }
 
-/** A stall chooses its sleepers by its node and its length. Without this, all attempts at another node get the same wrong ones. */
+/** Lets each stall choose other sleepers. The choice depends on the node and on `byMs`, and the round may run at another node. */
 const withOtherSleepers = (plan: Plan, random: Random): Plan => ({
   ...plan,
   faults: plan.faults.map(({ atMs, fault }) => ({

@@ -20,7 +20,7 @@ import {
   withSnapshotsAsOperations,
 } from "./snapshot-cuts.ts";
 
-/** Returns the cuts that a store gets besides those of `partCuts`. */
+/** Returns the cuts that a store gets in addition to those of `partCuts`. */
 export function storeCuts(failed: FailedStore): Cut[] {
   const { plan, failure, allows } = failed;
   const mayIsolate = allows(at(0).isolate("leader").fault);

@@ -10,7 +10,7 @@ import { withRevisionsKept } from "./made-plan.ts";
 import { evidenceTimesOf, type Failure, homesOf } from "./plan-parts.ts";
 import { callsOf, readable, withoutSpan } from "./shrink-plan.ts";
 
-/** It covers many heartbeats, because many servers choose a new election timeout at each. */
+/** The shift covers many heartbeats, because many servers choose a new election timeout at each. */
 const shiftMsMax = 1_500;
 
 /**

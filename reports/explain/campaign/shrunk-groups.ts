@@ -1,0 +1,37 @@
+/*
+ * Decides which causes a campaign reports as one bug. A large run names the nearest fault, which its bug may not need, so
+ * the cause of a shrunk run is the better evidence. The groups change no verdict, and each cause needs its own excuse.
+ */
+import { causeOf, groupOfCause, shrunkCauseOf, withViolationFirst } from "../../../scenarios/findings/causes.ts";
+import { withoutTiming } from "../../../scenarios/findings/fault-evidence.ts";
+import { storeChecks } from "../../../scenarios/findings/store-findings.ts";
+import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
+
+/** Returns the group of each cause of these runs. Two shrunk runs share a group only if they have shrunk to the same cause. */
+export function groupsAfterShrinking(runs: readonly RunSummary[]): (cause: RunCause) => string {
+  const shrunk = runs.filter(({ shrinking }) => shrinking !== undefined);
+  const ofShrunk = new Map(
+    shrunk.flatMap((run) => firstCauseOf(run).map((it) => [it, withoutTiming(shrunkCauseOf(it.cause, run))] as const)),
+  );
+  const moved = new Map([...ofShrunk].map(([cause, group]) => [groupOfCause(cause), group]));
+  const shrunkGroupOf = (cause: RunCause): string | undefined =>
+    ofShrunk.get(cause) ??
+    moved.get(groupOfCause(cause)) ??
+    [...ofShrunk.values()].find((group) => group === withoutTiming(cause.cause));
+  // One bug can lose a write in each round, and each loss names another fault. Only the first cause of a run is shrunk.
+  const firsts = new Set(runs.flatMap(firstCauseOf).map(groupOfCause));
+  for (const run of shrunk) {
+    const ofData = run.causes?.filter(({ check, mechanism }) => storeChecks.includes(check) && !mechanism) ?? [];
+    for (const cause of ofData.filter((it) => !firsts.has(it.cause) && shrunkGroupOf(it) === undefined)) {
+      const symptom = symptomOf(cause, run);
+      const [group] = run.causes?.flatMap((it) => (symptomOf(it, run) === symptom && shrunkGroupOf(it)) || []) ?? [];
+      moved.set(cause.cause, group ?? `unshrunk ${symptom}`);
+    }
+  }
+  return (cause) => shrunkGroupOf(cause) ?? groupOfCause(cause);
+}
+
+const firstCauseOf = ({ causes = [] }: RunSummary): RunCause[] => causes.slice(0, 1);
+
+const symptomOf = ({ check, position }: RunCause, { checks }: RunSummary): string | undefined =>
+  causeOf({ checks: withViolationFirst(checks, check, position) });
