@@ -49,6 +49,7 @@ const gainMin = { readable: 0.004, large: 0.001 };
 /** A smaller plan has another schedule, so each success forgives this share of the earlier misses. */
 const forgiven = 0.15;
 
+/** Keeps the misses of each kind of cut for one shrinking. */
 export class BestCuts {
   readonly #smallest: SmallestPlan<Plan>;
   readonly #cutsOf: () => Cuts;

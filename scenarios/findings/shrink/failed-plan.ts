@@ -97,11 +97,6 @@ function usedPartOf(plan: Plan, parts: readonly Part[], failure: Failure, furthe
   // A failed checkpoint ends the fault phase, so no later fault can be needed.
   const reachedMs = Math.min(safetyMs, (failure.reachedMs ?? safetyMs) + 1);
   const used = withoutParts(withoutAudits(early, failure, isEarly ? lateAudits : []), new Set(idsOf(unused)));
-  return (
-    used &&
-    withoutSpan(used, {
-      fromMs: Math.min(reachedMs, Math.min(roundEndMs, endMs + aftermathMs) + furtherMs),
-      toMs: safetyMs,
-    })
-  );
+  const fromMs = Math.min(reachedMs, Math.min(roundEndMs, endMs + aftermathMs) + furtherMs);
+  return used && withoutSpan(used, { fromMs, toMs: safetyMs });
 }

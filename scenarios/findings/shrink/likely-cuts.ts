@@ -29,6 +29,7 @@ const oddsOfRoles = { evidence: 9, support: 1, unused: 0.02 };
 /** Without its repair a fault lasts longer, which changes more than its removal. */
 const oddsOfRepair = 1;
 
+/** Keeps the odds of the parts for one shrinking. */
 export class LikelyCuts {
   readonly #random: Random;
   /** The factor by which misses have raised the odds of each part. */

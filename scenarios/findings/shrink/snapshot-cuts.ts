@@ -43,7 +43,7 @@ export function operationsFor(snapshots: readonly Snapshot[], failed: FailedPlan
   return chosen.map(({ member, atMs }) => at(Math.floor(atMs)).operation(member, name));
 }
 
-/** Repeats the last snapshots by operations, and keeps only a few calls around each of them and around each fault. */
+/** Repeats up to three snapshots by operations, and keeps only a few successful writes around each of them. */
 export function withSnapshotsAsOperations(failed: FailedPlan, name: string): Plan | undefined {
   const { plan, failure, random } = failed;
   const { safetyMs } = plan.phases;
@@ -55,7 +55,7 @@ export function withSnapshotsAsOperations(failed: FailedPlan, name: string): Pla
     plan.members.map((it) => ({ member: it.name, atMs })),
   );
   const seen = (failure.snapshots ?? guessed).filter((it) => !isPlanned(it));
-  const inTime = seen.map((it) => ({ ...it, atMs: Math.min(it.atMs, safetyMs - 1) }));
+  const inTime = seen.map((it) => ({ ...it, atMs: Math.max(0, Math.min(it.atMs, safetyMs - 1)) }));
   const operations = someOf(random, operationsFor(inTime, failed, name), oneOf(random, [1, 2, 3]));
   if (operations.length === 0) return undefined;
   const [before, after] = [oneOf(random, [2, 4, 6, 8, 10]), oneOf(random, [0, 1, 2, 3])];
@@ -76,15 +76,14 @@ export function withSnapshotsAsOperations(failed: FailedPlan, name: string): Pla
 export function withShortBacklog(failed: FailedPlan, name: string): Plan | undefined {
   const { plan, failure, random } = failed;
   const { safetyMs } = plan.phases;
+  const writes = writesOf(failed);
   // An outage that has missed more writes is more likely.
   const missed = faultPeriodsOf(failure.history)
     .filter((period) => outages.includes(period.name))
-    .flatMap(({ fromMs, toMs }) =>
-      writesOf(failed).flatMap(({ atMs }) => (fromMs <= atMs && atMs <= toMs ? toMs : [])),
-    );
+    .flatMap(({ fromMs, toMs }) => writes.flatMap(({ atMs }) => (fromMs <= atMs && atMs <= toMs ? toMs : [])));
   const [repairMs] = someOf(random, missed, 1);
   if (repairMs === undefined) return undefined;
-  const fromMs = Math.floor(Math.min(repairMs, safetyMs)) - 1;
+  const fromMs = Math.max(0, Math.floor(Math.min(repairMs, safetyMs)) - 1);
   const backlog = spareWritesOf(failed).slice(0, between(random, backlogs));
   const keepsLater = withProbability(random, 30);
   const load = loadOf(failed).filter(({ atMs }) => atMs < fromMs || !keepsLater);
