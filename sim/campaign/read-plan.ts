@@ -54,7 +54,7 @@ export function noteOnDrill(path: string, simulated: AnyPlan): string | undefine
   return `this only simulated the plan of a run on real processes${onCore}; to repeat that run: ${repeatPlan}`;
 }
 
-/** Shrinking also removes the calls with which other checks get their evidence. Undefined unless the run lacks only that. */
+/** Returns advice if the replay of a shrunk plan has tested too little. Shrinking removes calls that other checks need. */
 export function noteOnShrunk(path: string, run: RunResult<AnyPlan>): string | undefined {
   const whole = join(dirname(path), "plan.json");
   if (basename(path) !== "shrunk.json" || !testedTooLittle(run) || !existsSync(whole)) return undefined;

@@ -15,7 +15,7 @@ export function etcdCuts(failed: FailedPlan, found: Plan): Cut[] {
   const plain = withNeededExercises(plan, failure);
   return [
     ...(failure.check === "exercises" ? exerciseCuts(failed) : []),
-    // Interrupts, exercises and roles all react to the load, so the other cuts need more luck while they stay.
+    // Interrupts, exercises and roles all react to the load, so the other cuts miss more often while they stay.
     { name: "interrupts", probability: 0.8, gain: 0.7, propose: () => withTimedInterrupts(plan, failure) },
     {
       name: "exercises",

@@ -41,7 +41,7 @@ export function failureOf(run: RunResult): Failure {
     suspects: violation === undefined ? [] : suspectsOf(violation, history),
     snapshots: run.snapshots?.map((it) => ({ ...it, atMs: clock.plannedMsOf(it.atMs) })),
     hasInstalledSnapshot: (run.situations?.snapshotInstalled ?? 0) > 0,
-    // They follow the history, so they can only fail themselves, leak, or end a member.
+    // Late exercises run after the history. They can only fail their own check, leak, or crash a member.
     needsLateExercises:
       ["exercises", "leaks", "idle"].includes(check?.name ?? "") ||
       (check?.name === "members-stay-up" && (shownMs ?? Infinity) > run.plan.phases.safetyMs),

@@ -46,7 +46,7 @@ export function withMadeTargets(
 /** A stall with more sleepers stays as it is, because each would become a part. */
 const sleepersMax = 4;
 
-/** Replaces a stall by one for each of its sleepers. It would choose other ones at another node. */
+/** Replaces a stall by one for each of its sleepers. At another node, the original stall would choose other sleepers. */
 export function withMadeStalls(plan: Plan, history: readonly HistoryEvent[]): Plan {
   const events = history.filter((it) => it.type === "fault");
   const faults = plan.faults.flatMap(({ atMs, fault }): PlannedFault[] => {

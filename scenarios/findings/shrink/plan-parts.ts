@@ -237,6 +237,6 @@ export function faultsEndedBy({ atMs, fault: repair }: PlannedFault, faults: rea
 
 const targetOf = (fault: Fault): string => ("target" in fault ? fault.target : "all");
 
-/** Whether they certainly concern two different members. */
+/** Whether the faults certainly concern two different members. */
 const namesOthers = (...faults: readonly Fault[]): boolean =>
   new Set(faults.map(targetOf).filter((target) => target !== "all" && !isRole(target))).size > 1;

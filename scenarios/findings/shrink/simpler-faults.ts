@@ -61,7 +61,7 @@ export type Replacement = (planned: PlannedFault, all: readonly PlannedFault[]) 
 /** Most servers end at such an error. */
 const diskErrors = ["failSync", "failFile", "fillDisk"];
 
-/** Many bugs need only the absence of a node. With the mildest outage, all failures of such a bug end with the same cause. */
+/** Many bugs need only the absence of a node. With the mildest outage, more failures of such a bug end with the same cause. */
 export const asPartition: Replacement = (planned, all) => {
   const { atMs, fault } = planned;
   if (isRepair(fault)) {

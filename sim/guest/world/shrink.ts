@@ -140,7 +140,7 @@ class GuestShrinking {
     return { used: failed.plan, cuts: [this.#restCut(failed), ...own, ...partCuts(failed, likely)] };
   };
 
-  /** All other cuts also remove the rest, so this one mostly tests that they may. */
+  /** Removes the parts after the violation. All other cuts assume that the failure does not need them. */
   #restCut({ whole, plan }: FailedPlan): Cut {
     const onMiss = (): void => {
       this.#restMisses.set(whole, 1 + (this.#restMisses.get(whole) ?? 0));

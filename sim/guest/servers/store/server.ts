@@ -113,7 +113,7 @@ export class GuestStore extends StoreServer implements GuestServer {
     if (this.#roles !== undefined) yield* this.#roles.learn(answerMs);
   }
 
-  /** The history also gets the answers to checks. Shrinking needs them to know the leader at the beginning of a round. */
+  /** Also records the role when a check asks for it. Shrinking needs to know the leader at the beginning of a round. */
   override leads(node: number, timeoutMs: number): Work<boolean | undefined> {
     const isNoted = this.#stage.plan.audits?.includes("checkpoints");
     return (isNoted && this.#roles?.ask(node, timeoutMs)) || super.leads(node, timeoutMs);
