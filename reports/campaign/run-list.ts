@@ -4,13 +4,12 @@
  */
 import { assert } from "../../core/index.ts";
 import {
-  causeOf,
   findingsOf,
   focusedOn,
   groupOfCause,
+  symptomOfCause,
   symptomsOf,
   toldCausesOf,
-  withViolationFirst,
 } from "../../scenarios/findings/causes.ts";
 import { knownCausesOf, testedTooLittle } from "../../scenarios/findings/judgement.ts";
 import { simulatesOwnCore } from "../../scenarios/history/tested.ts";
@@ -155,8 +154,8 @@ export class RunList {
   }
 
   /** If a rule breaks without any fault, the faults before its later violations are no evidence for other bugs. */
-  #joinedWithTrial(cause: RunCause, { checks }: Pick<Run, "checks">): RunCause {
-    const symptom = causeOf({ checks: withViolationFirst(checks, cause.check, cause.position) });
+  #joinedWithTrial(cause: RunCause, run: Pick<Run, "checks">): RunCause {
+    const symptom = symptomOfCause(cause, run);
     const needsNoFault = symptom !== undefined && symptomsOf(this.#trial).includes(symptom);
     return needsNoFault ? { ...cause, mechanism: `${symptom}${withoutFaults}` } : cause;
   }

@@ -43,6 +43,10 @@ export function causeOf({ checks }: Checked): string | undefined {
 export const symptomsOf = ({ checks }: Checked): string[] =>
   checks.flatMap(({ name, violations }) => violations.map((violation) => symptomOf(name, violation)));
 
+/** One cause of a run, without its circumstance. */
+export const symptomOfCause = ({ check, position }: RunCause, { checks }: Checked): string | undefined =>
+  causeOf({ checks: withViolationFirst(checks, check, position) });
+
 export const causeTextOf = ({ check, violation, circumstance }: Evidence): string =>
   `${symptomOf(check, violation)} ${circumstance}`.trimEnd();
 
@@ -158,11 +162,11 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
-  const { signs } = haltEvidenceOf(run.history, violation);
-  const former = formerHaltEvidenceOf(run.history, violation).signs;
+  const { signs, ofNodes } = haltEvidenceOf(run.history, violation);
+  const former = formerHaltEvidenceOf(run.history, violation).ofNodes;
   return {
     ...ofFaults,
-    ...(signs !== undefined && { signs, circumstance: `(${signs})`, faults: undefined }),
+    ...(signs !== undefined && { signs, circumstance: `(${ofNodes})`, faults: undefined }),
     formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }

@@ -519,6 +519,18 @@ test("a second loss of a shrunk run stands beside its first, unless another run 
   expect(causesOf([both, shrunkRun(store().keeps().loses().killAll(), second)])).toHaveLength(2);
 });
 
+test("an unshrunk stale read stands beside a shrunk one of another run", () => {
+  const [lost, stale] = ["durable: lost-write during a cut", "linearizable: stale-read during a cut"];
+  const runs = [
+    shrunkRun(store().keeps().cut().loses().heal().keeps().put("a").put("b").pause().get("a").finds("b"), lost),
+    shrunkRun(store().put("a").put("b").cut().get("a").finds("b"), stale),
+  ];
+  expect(causesOf(runs)).toMatchObject([
+    { key: stale, harms: ["linearizable: stale-read during a pause (s 1)"] },
+    { key: lost, harms: [] },
+  ]);
+});
+
 test("a run that shrinks from the cause of one bug to that of another does not merge the two bugs", () => {
   const causes = ["durable: lost-write after a power loss of all members", "durable: lost-write during a cut"] as const;
   const runs = [

@@ -2,7 +2,7 @@
  * Decides which causes a campaign reports as one bug. A large run names the nearest fault, which its bug may not need, so
  * the cause of a shrunk run is the better evidence. The groups change no verdict, and each cause needs its own excuse.
  */
-import { causeOf, groupOfCause, shrunkCauseOf, withViolationFirst } from "../../../scenarios/findings/causes.ts";
+import { groupOfCause, shrunkCauseOf, symptomOfCause } from "../../../scenarios/findings/causes.ts";
 import { withoutTiming } from "../../../scenarios/findings/fault-evidence.ts";
 import { storeChecks } from "../../../scenarios/findings/store-findings.ts";
 import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
@@ -20,11 +20,13 @@ export function groupsAfterShrinking(runs: readonly RunSummary[]): (cause: RunCa
     [...ofShrunk.values()].find((group) => group === withoutTiming(cause.cause));
   // One bug can lose a write in each round, and each loss names another fault. Only the first cause of a run is shrunk.
   const firsts = new Set(runs.flatMap(firstCauseOf).map(groupOfCause));
-  for (const run of shrunk) {
+  const groupsWith = (symptom: string | undefined, run: RunSummary): string[] =>
+    run.causes?.flatMap((it) => (symptomOfCause(it, run) === symptom && shrunkGroupOf(it)) || []) ?? [];
+  for (const run of shrunk.length === 0 ? [] : runs) {
     const ofData = run.causes?.filter(({ check, mechanism }) => storeChecks.includes(check) && !mechanism) ?? [];
     for (const cause of ofData.filter((it) => !firsts.has(it.cause) && shrunkGroupOf(it) === undefined)) {
-      const symptom = symptomOf(cause, run);
-      const [group] = run.causes?.flatMap((it) => (symptomOf(it, run) === symptom && shrunkGroupOf(it)) || []) ?? [];
+      const symptom = symptomOfCause(cause, run);
+      const [group] = [run, ...shrunk].flatMap((each) => groupsWith(symptom, each));
       moved.set(cause.cause, group ?? `unshrunk ${symptom}`);
     }
   }
@@ -32,6 +34,3 @@ export function groupsAfterShrinking(runs: readonly RunSummary[]): (cause: RunCa
 }
 
 const firstCauseOf = ({ causes = [] }: RunSummary): RunCause[] => causes.slice(0, 1);
-
-const symptomOf = ({ check, position }: RunCause, { checks }: RunSummary): string | undefined =>
-  causeOf({ checks: withViolationFirst(checks, check, position) });
