@@ -68,6 +68,17 @@ const sizeOf = (plan: AnyPlan): number => scopeOf(plan).sizeOf(plan);
 const planAt = async (path: string, { build, target }: Flags): Promise<AnyPlan> =>
   build === "recorded" ? withRecordedBuilds(readPlan(path)) : withPresentBuilds(readPlan(path), target);
 
+/** Returns the size of the plan that an earlier shrinking has left. Undefined if the file is absent or damaged. */
+function sizeOfEarlier(file: string): number | undefined {
+  try {
+    return existsSync(file) ? sizeOf(readPlan(file)) : undefined;
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    process.stderr.write(`${error.message}\nshrinking starts again, and keeps that file as shrunk-before.json\n`);
+    return undefined;
+  }
+}
+
 async function shrink(path: string, flags: Flags): Promise<number> {
   // The unchanged plan would replace a shrunk one.
   const empty = flags.shrinkS === 0 ? "--shrink-s" : flags.shrinkRuns === 0 ? "--shrink-runs" : undefined;
@@ -91,7 +102,8 @@ async function shrink(path: string, flags: Flags): Promise<number> {
   const isRepeated = isDirectory && recordedDigest(path) === failed.digest;
   const summary = summaryOf({ ...failed, repeat: replayLine(path, mode, flags.target) });
   progress.print(linesOfFound({ summary, directory: isRepeated ? path : undefined }));
-  const earlier = isRepeated && existsSync(file) ? await planAt(file, flags) : undefined;
+  const sizeBefore = sizeOfEarlier(file);
+  const earlier = isRepeated && sizeBefore !== undefined ? await planAt(file, flags) : undefined;
   const from = earlier && showingCauseOf(failed, await scopeOf(earlier).run(earlier, mode));
   const budget = budgetOf({ seconds: flags.budgetS ?? flags.shrinkS, runs: flags.shrinkRuns });
   const how = { mode, budget: budget ?? defaultShrinking(isGuestPlan(plan), secondsDefault), progress };
@@ -99,7 +111,7 @@ async function shrink(path: string, flags: Flags): Promise<number> {
     ...(await shrunkRunOf(failed, file, { ...how, signal }, from)),
     isInterrupted: signal.aborted,
   }));
-  if (isInterrupted && existsSync(file) && sizeOf(readPlan(file)) <= sizeOf(shrunk.plan)) {
+  if (isInterrupted && sizeBefore !== undefined && sizeBefore <= sizeOf(shrunk.plan)) {
     process.stderr.write(`interrupted before a smaller plan was found; ${file} stays as it is\n`);
     return exitCodes.interrupted;
   }

@@ -88,6 +88,18 @@ test("shrink continues from the shrunk plan of a run, and keeps a copy of it", a
   expect(readFileSync(join(directory, "shrunk-before.json"), "utf8")).toBe(text);
 });
 
+test("shrink starts again if the shrunk plan of a run is damaged, and keeps a copy of it", async () => {
+  const { folder, sim } = projectWith(failingScenario);
+  await sim();
+  const directory = join(folder, "mine-1");
+  writeFileSync(join(directory, "shrunk.json"), '{"format":');
+  expect(await printedBy(() => run(["shrink", directory]))).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("shrinking starts again"),
+  });
+  expect(readFileSync(join(directory, "shrunk-before.json"), "utf8")).toBe('{"format":');
+});
+
 test("shards of a file can be merged from different directories, but not after the file has changed", async () => {
   const [first, second] = [projectWith(scenarioText()), projectWith(scenarioText())];
   const merge = () => printedBy(() => run(["merge", first.folder, second.folder, "--out", first.folder]));
