@@ -66,12 +66,16 @@ export interface CallSteps {
   end(error: DiskError | TreeError | undefined): void;
 }
 
-/** The kind of a file by its path below the data directory, for etcd, Faultline's member and SQLite. */
+/** The words with which servers name their snapshots, and the operations that take one. */
+export const snapshotNames = /snap|compact|checkpoint|rewrite|flush|save|dump|\.rdb/i;
+
+/** The kind of a file by its path below the data directory. It is a guess, except for etcd, Faultline's member and SQLite. */
 export function fileKindOf(path: string): FileCall["file"] {
   if (/\/wal(\.tmp)?(\/|$)|-wal$/.test(path)) return "log";
   if (/\/snap\/(db|db-\d+\/data\.mdb)$/.test(path)) return "backend";
   if (path.endsWith("/lock.mdb")) return "other";
   if (/\/snap(\/|$)/.test(path)) return "snapshot";
+  if (snapshotNames.test(path)) return "snapshot";
   return path.endsWith(".db") ? "backend" : "other";
 }
 

@@ -27,7 +27,7 @@ import { statusText } from "./exit.ts";
 import { type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
 import { FaultLog, type LogWorld } from "./fault-log.ts";
 import { Faults, type TableWorld } from "./faults.ts";
-import { News } from "./logs/news.ts";
+import { News, waitsForNews } from "./logs/news.ts";
 import type { NodeLogs } from "./logs/node-logs.ts";
 import type { Machines } from "./machines.ts";
 import { type PlanOutcome, PlanRunner, type PlanWorld } from "./plan-runner.ts";
@@ -190,7 +190,7 @@ export class Run {
     const faults = this.log.expect(plan);
     const beside = this.#server.besideLoad?.(this.makeFault, 0);
     this.#beside = beside;
-    if (plan.clients.some(({ followsLog }) => followsLog)) this.#followLogs();
+    if (waitsForNews(plan)) this.#followLogs();
     const { ownLoad } = this.#server;
     const outcome = yield* ownLoad
       ? this.#driveOwn(ownLoad.drive(this, faults))
@@ -337,7 +337,9 @@ export class Run {
     const [{ logs, nowMs }, news] = [this.#world, new News()];
     if (logs === undefined) return;
     logs.onLine = (node, line) => {
-      if (news.isNew(node, line, nowMs())) this.#runner?.noticeNews(node);
+      if (!news.isNew(node, line, nowMs())) return;
+      this.#runner?.noticeNews(node);
+      this.table?.notice("newsLogged", { member: node });
     };
   }
 

@@ -3,11 +3,9 @@
  * whose values follow from the shapes of its fields. So a new fault takes part without further code, unless it is listed.
  */
 import { assert, type Random } from "../../core/index.ts";
-import { diskTraps } from "../drive/interrupts.ts";
 import type { Ability } from "../plan/abilities.ts";
 import { type FaultField, milliseconds, type PromisedFault } from "../plan/fault-fields.ts";
 import { type Fault, type FaultName, faultNames, faultShape, faultTable, repairOf } from "../plan/faults.ts";
-import { type CriticalMoment, isDiskMoment, momentNames } from "../plan/moments.ts";
 import type { WorldProfile } from "../plan/profile.ts";
 import type { GenerationContext } from "../plan/scenario.ts";
 import { at } from "../plan/timeline.ts";
@@ -32,9 +30,7 @@ export interface ClassRow {
 export type ClassRows = { readonly [name: string]: ClassRow };
 
 /** The moments of the disk that need no knowledge of a server's files. */
-export const fileSteps: readonly CriticalMoment[] = momentNames.filter(
-  (moment) => isDiskMoment(moment) && diskTraps[moment].file === "any",
-);
+export const fileSteps = ["renameStarted", "renamed", "fileRemoved", "directorySyncStarted", "synced"] as const;
 
 const ofMembership =
   "it depends on earlier changes; the search strategies changing-members and leaving-members plan it";

@@ -34,6 +34,8 @@ const diskMoments = {
   fileRemoved: "has removed a file",
   directorySyncStarted: "starts a sync of a directory",
   synced: "has synced a file",
+  snapshotSyncStarted: "starts a sync of a snapshot",
+  snapshotChanged: "has created, synced, renamed or removed a file of a snapshot",
 } as const;
 
 /** A drill makes these requests itself, for the fault `defragment`. */
@@ -63,8 +65,14 @@ const hostMoments = {
   goroutineStalled: "has a goroutine that begins to stall",
 } as const;
 
+/** Each world that reads the logs sees this, whatever the server is. */
+const newsMoments = {
+  newsLogged: "logs a line unlike those of its last second",
+} as const;
+
 export const criticalMoments = {
   ...logMoments,
+  ...newsMoments,
   ...diskMoments,
   ...requestMoments,
   ...innerMoments,

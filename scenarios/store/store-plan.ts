@@ -19,7 +19,14 @@ import { isPromised } from "./search/repertoire.ts";
 import { storeFaults } from "./search/store-scenario.ts";
 
 /** The other moments need etcd's log or files. */
-const moments: readonly CriticalMoment[] = [...fileSteps, "hostCalled", "goroutineStalled"];
+const moments: readonly CriticalMoment[] = [
+  ...fileSteps,
+  "snapshotSyncStarted",
+  "snapshotChanged",
+  "newsLogged",
+  "hostCalled",
+  "goroutineStalled",
+];
 
 /** The same seed gives the same stream. */
 export type RandomOf = (seed: string) => Random;
@@ -36,7 +43,7 @@ export function planOnStore(
   pace: Pace = profiles.real.pace,
 ): Plan | { readonly problem: string } {
   const names = memberNames(store.nodes);
-  const faults = plan.faults.flatMap((it) => faultOn(it.fault, store, plan.seed).map((fault) => ({ ...it, fault })));
+  const faults = plan.faults.flatMap((it) => faultOn(it.fault, store, plan).map((fault) => ({ ...it, fault })));
   const [before, after] = [plan.faults, faults].map((all) => all.some(({ fault }) => !isRepair(fault)));
   // A search may generate only faults that the file excludes one by one. Its other runs stand in for such a run.
   if (before && !after && plan.scenario !== storeFaults.name) {
@@ -76,14 +83,14 @@ export function planOnStore(
   };
 }
 
-function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
+function faultOn(fault: Fault, store: StoreFacts, plan: Pick<Plan, "scenario" | "seed">): Fault[] {
   if (!isPromised(fault, store) || (fault.fault === "interrupt" && !moments.includes(fault.after))) return [];
   const names = memberNames(store.nodes);
   const nodeOf = (target: string): string => {
     const role = ["leader", "follower"].indexOf(target);
     const isKnownRole = role >= 0 && store.nodes > 1 && store.has.includes("isLeader");
     if (target === "all" || target === "self" || isKnownRole) return target;
-    return names[(role >= 0 ? seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
+    return names[(role >= 0 ? plan.seed + role : Number(target.slice(1)) - 1) % names.length] ?? target;
   };
   if ("from" in fault) return [{ ...fault, from: nodeOf(fault.from), to: nodeOf(fault.to) }];
   if (fault.fault === "interrupt") {
@@ -96,12 +103,14 @@ function faultOn(fault: Fault, store: StoreFacts, seed: number): Fault[] {
   }
   // Many servers report their closed listener as an error, so only a file with `stopMs` promises an orderly end.
   if (fault.fault === "shutDown" && store.limits?.stopMs === undefined)
-    return faultOn({ fault: "terminate", target: fault.target }, store, seed);
+    return faultOn({ fault: "terminate", target: fault.target }, store, plan);
   const changes = {
     ...("target" in fault && { target: nodeOf(fault.target) }),
     ...("powerLoss" in fault && !survives(store, "powerLoss") && { powerLoss: false }),
     ...(fault.fault === "shutDown" && { withinMs: Math.max(fault.withinMs, store.limits?.stopMs ?? 0) }),
-    ...("file" in fault && { file: "any" as const }),
+    // Any other scenario means the files of etcd.
+    ...("file" in fault &&
+      (fault.file !== "snapshot" || plan.scenario !== storeFaults.name) && { file: "any" as const }),
   };
   return [{ ...fault, ...changes }];
 }

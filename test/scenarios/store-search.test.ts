@@ -161,6 +161,30 @@ describe("the plans of a store", () => {
     expect(faultsOf(simulated)).toContainEqual(expect.objectContaining({ after: "synced", by: "failDisk" }));
   });
 
+  test("slow down only the snapshots of a node, whereas another scenario slows down all its files", () => {
+    const filesOf = (plans: readonly Plan[]) => new Set(faultsOf(plans).flatMap((it) => ("file" in it ? it.file : [])));
+    expect(filesOf(simulated)).toEqual(new Set(["any", "snapshot"]));
+    expect(filesOf(simulated.map((plan) => fitted({ ...plan, scenario: "mine" }, facts)))).toEqual(new Set(["any"]));
+  });
+
+  test("end some rounds with all repairs and one outage, during which the others must take a write", () => {
+    const lastOutages = mixedOf(simulated).flatMap(({ faults }) =>
+      faults.filter(({ atMs, fault }, position) => {
+        const [before, repair, next] = [-1, 1, 2].map((offset) => faults[position + offset]);
+        const followsRepairs = !isRepair(fault) && before?.atMs === atMs && before.fault.fault === "restart";
+        return followsRepairs && repair?.atMs === atMs + 3_500 && next?.fault.fault === "healAll";
+      }),
+    );
+    expect(lastOutages.length).toBeGreaterThan(simulated.length / 2);
+  });
+
+  test("prefer the operation whose name suggests a snapshot", () => {
+    const faults = faultsOf(plansOf(30, { operations: ["move", "takeSnapshot"] }));
+    const countOf = (name: string): number =>
+      faults.filter((it) => it.fault === "operation" && it.name === name).length;
+    expect(countOf("takeSnapshot")).toBeGreaterThan(1.3 * countOf("move"));
+  });
+
   test("limit their calls in a world without limits, however long its runs are", () => {
     for (const { clients } of plansOf(2, { failoverMs: 60_000 }, profiles.real))
       expect(clients.flatMap(({ calls }) => calls).length).toBeLessThan(3_000);

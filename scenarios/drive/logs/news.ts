@@ -3,9 +3,15 @@
  * seldom, whereas it repeats the lines of requests and of retries.
  */
 import { wordsOf } from "../../log/identity.ts";
+import type { Plan } from "../../plan/plan.ts";
 
 /** A line is new if its node has not logged the same words within this time. */
 const newAfterMs = 1_000;
+
+/** Whether a client or an interrupt of the plan waits for such a line. */
+export const waitsForNews = ({ clients, faults }: Plan): boolean =>
+  clients.some(({ followsLog }) => followsLog) ||
+  faults.some(({ fault }) => fault.fault === "interrupt" && fault.after === "newsLogged");
 
 export class News {
   /** By node and words. */

@@ -2,6 +2,7 @@
  * Cuts for failures that need many writes, no matter which. Most stores take a snapshot after a fixed number of writes.
  * The removal of any write then moves the snapshot, and loses the failure. So an operation takes the snapshot instead.
  */
+import { snapshotNames } from "../../disk/call-faults.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { at } from "../../plan/timeline.ts";
@@ -13,9 +14,6 @@ import { callIdOf } from "./plan-parts.ts";
 import { withoutSpan } from "./shrink-plan.ts";
 import { delayed, leaderAt, withFaults } from "./time-cuts.ts";
 import { spareWritesOf, withSeries, writesOf } from "./write-series.ts";
-
-/** An operation or a file with such a name probably belongs to a snapshot. */
-export const snapshotNames = /snap|compact|checkpoint|rewrite|flush|save/i;
 
 /** A store keeps the last few entries before its snapshot, so a node must miss more than those. */
 const backlogs = { min: 5, max: 12 };

@@ -2,32 +2,44 @@
  * The faults that a round can add to its outage, each with the calls that it needs.
  */
 import { pageBytes } from "../../disk/pages.ts";
-import { fileSteps } from "../../generate/fault-classes.ts";
 import { briefStalls, rareStalls, sleepers, stallMsMax } from "../../generate/host-faults.ts";
 import { anyMember, anyTarget } from "../../generate/swarm.ts";
+import { gets } from "../../generate/workload/register.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import { isCrash } from "./repertoire.ts";
-import { atEachNode, atTarget, away, type Part, type Scene, type Step, several, writesAround } from "./scene.ts";
+import {
+  atEachNode,
+  atTarget,
+  away,
+  failoverOutageMs,
+  type Part,
+  type Scene,
+  type Step,
+  several,
+  writesAround,
+} from "./scene.ts";
 import { largeWrites, newKeys, writes } from "./store-load.ts";
 
 /** By the name that `features` of a plan has. */
 export const faultParts = {
   operations: { percent: 55, stepsOf: operations },
   secondOutage: { percent: 35, stepsOf: secondOutage },
-  handovers: { percent: 25, stepsOf: handovers },
-  outageAtFileStep: { percent: 30, stepsOf: outageAtFileStep },
-  diskError: { percent: 15, stepsOf: diskError },
+  handovers: { percent: 30, percentWithBacklog: 15, stepsOf: handovers },
+  lastOutage: { percent: 25, isClosing: true, stepsOf: lastOutage },
+  shiftingLinks: { percent: 20, stepsOf: shiftingLinks },
+  diskError: { percent: 20, stepsOf: diskError },
   anyFault: { percent: 10, stepsOf: (it) => anyFault({ ...it, ...episodeFrom(anyMomentMs(it), it) }) },
-  lateRestart: { percent: 25, stepsOf: lateRestart },
+  lateRestart: { percent: 20, percentWithBacklog: 40, stepsOf: lateRestart },
   sleepers: { percent: 30, stepsOf: sleepThroughOutage },
   briefStalls: { percent: 25, stepsOf: (it) => throughout(briefStalls, it) },
   rareStalls: { percent: 10, stepsOf: (it) => throughout(rareStalls, it) },
   stalledReturn: { percent: 20, stepsOf: stalledReturn },
-  laggingConnections: { percent: 12, stepsOf: laggingConnections },
+  laggingConnections: { percent: 15, stepsOf: laggingConnections },
   slowLinks: { percent: 20, stepsOf: slowLinks },
   slowDisks: { percent: 20, stepsOf: slowDisks },
+  stalledDisk: { percent: 15, stepsOf: stalledDisk },
   fullDisk: { percent: 10, stepsOf: fullDisk },
 } as const satisfies { readonly [name: string]: Part };
 
@@ -40,14 +52,16 @@ export function anyFault(scene: Scene): Step[] {
 /** The victim, for a fault that takes only one node. */
 const oneVictim = (scene: Scene): string => (scene.victim === "all" ? anyMember(scene) : scene.victim);
 
-/** Soon after the outage begins, anywhere within it, at its end, or while the victim catches up. */
-const anyMomentMs = ({ random, fromMs, untilMs, unitMs }: Scene): number =>
-  oneOf(random, [
-    fromMs + upTo(random, unitMs, 8),
-    between(random, { min: fromMs, max: untilMs }),
+/** Soon after the outage begins or its backlog ends, anywhere within the outage, at its end, or while the victim catches up. */
+function anyMomentMs({ random, freeMs, fromMs, untilMs, unitMs }: Scene): number {
+  const firstMs = Math.max(fromMs, freeMs);
+  return oneOf(random, [
+    firstMs + upTo(random, unitMs, 8),
+    between(random, { min: firstMs, max: untilMs }),
     untilMs,
     untilMs + upTo(random, unitMs, 8),
   ]);
+}
 
 const episodeFrom = (fromMs: number, { random, unitMs }: Scene) => ({
   fromMs,
@@ -57,9 +71,9 @@ const episodeFrom = (fromMs: number, { random, unitMs }: Scene) => ({
 /** A second call of an operation meets what the first has left. An outage may follow while it is half done. */
 function operations(scene: Scene): Step[] {
   const { random, fromMs, unitMs } = scene;
-  return someOf(random, scene.operations, oneOf(random, [1, 1, 2])).flatMap((name) => {
-    const target = oneOf(random, [oneVictim(scene), oneVictim(scene), anyMember(scene), "leader"]);
-    const timesMs = several(oneOf(random, [1, 2, 4]), () =>
+  return someOf(random, scene.operations, oneOf(random, [1, 2, 3])).flatMap((name) => {
+    const target = oneOf(random, [oneVictim(scene), oneVictim(scene), ...someOf(random, scene.members, 2), "leader"]);
+    const timesMs = several(oneOf(random, [1, 2, 3]), () =>
       withProbability(random, 30) ? fromMs - upTo(random, unitMs >> 3) : anyMomentMs(scene),
     );
     const meeting = someOf(random, timesMs, random.below(2)).flatMap((ms) => writesAround(scene, ms));
@@ -103,23 +117,60 @@ function handovers(scene: Scene): Step[] {
   }).flat();
 }
 
-/** The first changes of files after an outage begins belong to an election. Those after its end belong to a catch-up. */
-function outageAtFileStep({ random, outages, fromMs, untilMs, unitMs }: Scene): Step[] {
-  const ms = oneOf(random, [fromMs + (unitMs >> 2), untilMs]);
-  const after = oneOf(random, ["synced", ...someOf(random, fileSteps, 1)]);
-  const how = { after, count: upTo(random, after === "synced" ? 8 : 3), forMs: upTo(random, 2 * unitMs, 4) };
-  const interrupts = someOf(random, [...outages, ...outages.filter(isCrash)], 1).map((by) =>
-    at(ms).interrupt({ ...how, by }),
-  );
-  return [...interrupts, { waitsUntilMs: ms + (unitMs >> 1) + how.forMs }];
+/**
+ * All other faults end just as one node goes. The remaining nodes must recover without it, from whatever state the round has
+ * left. With all nodes back, the healthiest one could lead and cure the others.
+ */
+function lastOutage(scene: Scene): Step[] {
+  const { random, outages, members, untilMs: fromMs, unitMs, allows } = scene;
+  const ways = members.length < 3 ? [] : outages.filter((by) => by !== "clogLinks");
+  const repairs = [
+    at(fromMs).healNetwork(),
+    ...members.map((name) => at(fromMs).mendDisk(name)),
+    at(fromMs).restart("all"),
+  ];
+  const target = anyTarget({ ...scene, aim: undefined });
+  return someOf(random, ways, 1).flatMap((by) => [
+    ...repairs.filter(({ fault }) => allows(fault)),
+    ...away(scene, { by, target }, { fromMs, untilMs: fromMs + failoverOutageMs(unitMs) }),
+  ]);
+}
+
+/**
+ * From the victim's return on, other links are cut or very slow in each turn, each in one direction. A node then hears two
+ * candidates or two leaders, and gets answers that a later term has made obsolete.
+ */
+function shiftingLinks(scene: Scene): Step[] {
+  const { random, members, unitMs, allows } = scene;
+  const links = members.flatMap((from) => members.flatMap((to) => (from === to ? [] : { from, to })));
+  let nextMs = scene.untilMs;
+  return several(between(random, { min: 1, max: 4 }), () => {
+    const fromMs = nextMs;
+    nextMs += between(random, { min: unitMs >> 1, max: (3 * unitMs) >> 1 });
+    const faults = someOf(random, links, Math.min(8, links.length >> 1)).map((link) => {
+      const delay = at(fromMs).delayLink({
+        ...link,
+        delayMs: between(random, { min: unitMs >> 2, max: (3 * unitMs) >> 1 }),
+      });
+      return allows(delay.fault) && withProbability(random, 70) ? delay : at(fromMs).cutOneWay(link);
+    });
+    const calls = {
+      fromMs,
+      untilMs: nextMs - upTo(random, unitMs >> 2),
+      calls: 2,
+      keys: 1,
+      sources: [gets(1), writes(1)],
+    };
+    return faults.length === 0 ? [] : [...faults, ...atEachNode(scene, calls), at(nextMs).healNetwork()];
+  }).flat();
 }
 
 /** One call fails: that of a plain write, or a later step of an election, a snapshot or a catch-up. */
 function diskError(scene: Scene): Step[] {
-  const { random, beginMs, unitMs } = scene;
-  const ms = oneOf(random, [beginMs + 4, anyMomentMs(scene)]);
+  const { random, freeMs, unitMs } = scene;
+  const ms = oneOf(random, [freeMs + 4, anyMomentMs(scene)]);
   const error = oneOf(random, [
-    at(ms).failFile(oneVictim(scene), { call: oneOf(random, ["any", "sync"]) }),
+    at(ms).failFile(oneOf(random, [oneVictim(scene), "leader"]), { call: oneOf(random, ["any", "sync"]) }),
     at(ms).interrupt({ after: "synced", by: "failDisk", count: upTo(random, 6), forMs: unitMs }),
   ]);
   return [error, ...writesAround(scene, ms), { waitsUntilMs: ms + (unitMs >> 1) }];
@@ -195,4 +246,12 @@ function slowLinks({ random, beginMs, untilMs, unitMs }: Scene): Step[] {
 /** Other faults and calls then fall between the steps of a write. */
 function slowDisks({ random, members, beginMs, unitMs }: Scene): Step[] {
   return members.map((name) => at(beginMs).slowDisk(name, upTo(random, Math.min(200, unitMs >> 4), 8)));
+}
+
+/** One disk lags so far that the other nodes commit without it, and a role can change during one sync. */
+function stalledDisk(scene: Scene): Step[] {
+  const { random, freeMs, unitMs } = scene;
+  const ms = oneOf(random, [freeMs, anyMomentMs(scene)]);
+  const how = { call: "sync", byMs: upTo(random, 2 * unitMs, 1 + (unitMs >> 3)) } as const;
+  return [at(ms).slowFile(oneOf(random, [oneVictim(scene), "leader"]), how), { waitsUntilMs: ms + unitMs }];
 }

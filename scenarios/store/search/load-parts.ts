@@ -5,18 +5,19 @@
 import { gets } from "../../generate/workload/register.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import { atEachNode, atTarget, type Part, type Scene, type Step, several } from "./scene.ts";
+import { atEachNode, atTarget, type Part, type Scene, type Step, several, snapshotOperationsOf } from "./scene.ts";
 import { largeWrites, newKeys, passingKeys, writes } from "./store-load.ts";
 
 /** By the name that `features` of a plan has. */
 export const loadParts = {
   eachSide: { percent: 80, stepsOf: eachSide },
   commits: { percent: 60, stepsOf: commits },
-  backlog: { percent: 35, stepsOf: backlog },
+  backlog: { percent: 45, stepsOf: backlog },
   burst: { percent: 10, stepsOf: burst },
   largeValues: { percent: 6, stepsOf: largeValues },
   missedDelete: { percent: 40, stepsOf: missedDelete },
   readsAtReturn: { percent: 30, stepsOf: readsAtReturn },
+  lastReads: { percent: 30, isClosing: true, stepsOf: lastReads },
   readsAfterNews: { percent: 15, stepsOf: readsAfterNews },
   steadyLoad: { percent: 1, stepsOf: steadyLoad },
 } as const satisfies { readonly [name: string]: Part };
@@ -46,15 +47,25 @@ function commits({ random, fromMs, sources }: Scene): Step[] {
  */
 function backlog(scene: Scene): Step[] {
   const { random, victim, members, operations, beginMs, fromMs, untilMs, unitMs } = scene;
-  const [calls, sources] = [oneOf(random, [4, 8, 14]), [writes(12), newKeys(1)]];
-  const electedMs = fromMs + Math.min(unitMs, (untilMs - fromMs) >> 1);
+  const named = snapshotOperationsOf(scene);
+  const takesSnapshot = named.length > 0 && withProbability(random, 75);
+  const cuts = takesSnapshot ? someOf(random, named, 1) : someOf(random, operations, random.below(2));
+  const calls = oneOf(random, takesSnapshot ? [4, 8, 14] : [8, 14, 20]);
+  const sources = [writes(12), newKeys(1)];
+  const electedMs = fromMs + Math.min(unitMs, untilMs - fromMs);
   const firstMs = victim === "all" || members.length === 1 ? beginMs : electedMs;
   const cutMs = between(random, { min: (electedMs + untilMs) >> 1, max: untilMs });
   const caughtUpMs = untilMs + upTo(random, 2 * unitMs, unitMs >> 2);
   return [
     ...several(3, () => ({ fromMs: firstMs, calls, sources, ...besideVictim(scene) })),
-    ...someOf(random, operations, random.below(2)).map((name) => at(cutMs).operation("leader", name)),
-    { fromMs: untilMs, untilMs: caughtUpMs, calls: oneOf(random, [2, 4, 2 * calls]), sources, ...besideVictim(scene) },
+    ...cuts.map((name) => at(cutMs).operation("leader", name)),
+    {
+      fromMs: untilMs - upTo(random, unitMs >> 2),
+      untilMs: caughtUpMs,
+      calls: oneOf(random, [2, 4, 2 * calls]),
+      sources,
+      ...besideVictim(scene),
+    },
   ];
 }
 
@@ -102,6 +113,12 @@ function readsAtReturn(scene: Scene): Step[] {
     ...someOf(random, atEachNode(scene, write), 2),
     ...atEachNode(scene, { ...one, fromMs: readMs, sources: [gets(1)] }),
   ];
+}
+
+/** The other parts can also leave a node with an old state, for example one that an operation has removed. */
+function lastReads(scene: Scene): Step[] {
+  const { random, untilMs, unitMs } = scene;
+  return readsAtReturn({ ...scene, untilMs: untilMs + oneOf(random, [0, unitMs >> 1]) });
 }
 
 /** Reads just after a node has logged a change. A new leader, for example, may answer wrongly for a few milliseconds. */

@@ -1,5 +1,5 @@
 /*
- * The rounds of a run. Each has one outage, chooses each further part independently, and ends at a checkpoint. So any two
+ * The rounds of a run. Each has one outage, chooses each further part at random, and ends at a checkpoint. So any two
  * parts can meet, and each round begins with a healthy cluster.
  */
 import type { Outage } from "../../generate/outages.ts";
@@ -10,10 +10,11 @@ import { between, someOf, upTo, withProbability } from "../../random-values.ts";
 import { anyFault, faultParts } from "./fault-parts.ts";
 import { loadParts } from "./load-parts.ts";
 import { isCrash } from "./repertoire.ts";
-import { away, type Scene, type Stage, type Step, several } from "./scene.ts";
+import { away, failoverOutageMs, type Part, type Scene, type Stage, type Step, several } from "./scene.ts";
+import { stepParts } from "./step-parts.ts";
 import type { Volley } from "./volleys.ts";
 
-const parts = { ...faultParts, ...loadParts };
+const parts = { ...faultParts, ...stepParts, ...loadParts };
 type PartName = keyof typeof parts;
 
 /** All parts, in the order in which a round adds them. */
@@ -41,18 +42,30 @@ export function anyChoice(stage: Stage): Choice {
   const [by] = someOf(random, outages, withProbability(random, 80) ? 1 : 0);
   const hitsAll = by !== undefined && isCrash(by) && withProbability(random, 20);
   const victim = hitsAll ? "all" : withProbability(random, 35) ? "leader" : anyMember(stage);
-  const chosen = partNames.filter((name) => withProbability(random, parts[name].percent));
+  const chosen = anyParts(stage);
   const [briefMs, usualMs] = [
     upTo(random, unitMs, unitMs >> 5),
     between(random, { min: unitMs >> 1, max: 3 * unitMs }),
   ];
-  const neededMs = chosen.includes("backlog") ? usualMs + unitMs : withProbability(random, 20) ? briefMs : usualMs;
+  const neededMs = chosen.includes("backlog")
+    ? (usualMs + 3 * unitMs) >> 1
+    : withProbability(random, 20)
+      ? briefMs
+      : usualMs;
   // A few outages outlast the long timers of a server, such as those of its sessions.
   const waitMs = withProbability(random, 2) ? upTo(random, pace.waitsMsMax, 2_000) : 0;
   return { by, victim, lengthMs: (hitsAll ? briefMs : neededMs) + waitMs, parts: chosen };
 }
 
-/** Cuts off, pauses, shuts down and kills the leader. Each outage is so long that `majority` demands a write during it. */
+function anyParts({ random }: Stage): PartName[] {
+  const hasBacklog = withProbability(random, parts.backlog.percent);
+  return partNames.filter((name) => {
+    const { percent, percentWithBacklog = percent }: Part = parts[name];
+    return name === "backlog" ? hasBacklog : withProbability(random, hasBacklog ? percentWithBacklog : percent);
+  });
+}
+
+/** Cuts off, pauses, shuts down and kills the leader. */
 export function failovers({ outages, unitMs }: Stage): Choice[] {
   const ways = (["isolate", "pause", "terminate", "kill"] as const).filter((by) => outages.includes(by));
   const reads = ["steadyLoad", "readsAtReturn", "readsAfterNews"] as const;
@@ -61,7 +74,7 @@ export function failovers({ outages, unitMs }: Stage): Choice[] {
   return ways.map((by) => ({
     by,
     victim: "leader",
-    lengthMs: (7 * unitMs) >> 1,
+    lengthMs: failoverOutageMs(unitMs),
     parts: [
       ...reads,
       ...(by === large ? (["largeValues"] as const) : []),
@@ -108,14 +121,24 @@ function roundOf({ by, victim, lengthMs, parts: chosen }: Choice, stage: Stage, 
   const { random, members, unitMs, pace, allows } = stage;
   const fromMs = beginMs + Math.max(leadMsMin, unitMs >> 2);
   const aim = members.includes(victim) ? victim : undefined;
-  const scene: Scene = { ...stage, aim, victim, beginMs, fromMs, untilMs: fromMs + lengthMs };
+  const sparesBacklog =
+    chosen.includes("backlog") && victim !== "all" && members.length > 1 && withProbability(random, 80);
+  const freeMs = sparesBacklog ? fromMs + ((3 * unitMs) >> 1) : beginMs;
+  const scene: Scene = { ...stage, aim, victim, beginMs, freeMs, fromMs, untilMs: fromMs + lengthMs };
   // In real time, calls cost little, and faults come too late for calls that are aimed at them.
   const names = new Set<PartName>(pace.plansDelays ? chosen : [...chosen, "steadyLoad"]);
-  const added = [...names].map((name) => parts[name].stepsOf({ ...scene, random: random.fork(name) }));
-  const steps = [
+  const stepsOf = (isClosing: boolean, untilMs: number): Step[] =>
+    [...names]
+      .filter((name) => "isClosing" in parts[name] === isClosing)
+      .map((name) => parts[name].stepsOf({ ...scene, untilMs, random: random.fork(name) }))
+      .filter((own) => own.every((step) => !("fault" in step) || allows(step.fault)))
+      .flat();
+  const main = [
     ...(by === undefined ? anyFault(scene) : away(scene, { by, target: victim }, scene)),
-    ...added.filter((own) => own.every((step) => !("fault" in step) || allows(step.fault))).flat(),
+    ...stepsOf(false, scene.untilMs),
   ];
+  const lastFaultMs = Math.max(scene.untilMs, ...main.filter((step) => "fault" in step).map(lastMsOf));
+  const steps = [...main, ...stepsOf(true, lastFaultMs)];
   // The healing also undoes operations, so some rounds first give the nodes time to act on them.
   const restMs = withProbability(random, 20) ? 2 * unitMs : unitMs >> 3;
   return {

@@ -1,6 +1,7 @@
 /*
  * What the parts of one round know of it. They all aim at its outage, and know nothing of each other.
  */
+import { snapshotNames } from "../../disk/call-faults.ts";
 import { type Outage, outageOf } from "../../generate/outages.ts";
 import type { Episode } from "../../generate/sequence.ts";
 import type { OperationSource } from "../../generate/workload/source.ts";
@@ -24,6 +25,8 @@ export interface Stage extends GenerationContext, Repertoire {
 export interface Scene extends Stage, Episode {
   /** The cluster is healthy from then until the outage. */
   readonly beginMs: number;
+  /** The parts disturb further nodes only from then on, because a backlog needs a majority. */
+  readonly freeMs: number;
   /** A name, "leader" or "all". */
   readonly victim: string;
 }
@@ -40,11 +43,22 @@ export type Step = PlannedFault | Volley | Wait;
 export interface Part {
   /** The share of the rounds that have it. */
   readonly percent: number;
+  /** Its share among the rounds with a backlog, which have most of the snapshots. Absent: the same. */
+  readonly percentWithBacklog?: number;
+  /** It follows the other parts, so its `untilMs` is the time of their last fault or repair. */
+  readonly isClosing?: true;
   readonly stepsOf: (scene: Scene) => readonly Step[];
 }
 
 /** Calls `make` so many times. */
 export const several = <Item>(count: number, make: () => Item): Item[] => Array.from({ length: count }, make);
+
+/** The operations whose names suggest that they take a snapshot. */
+export const snapshotOperationsOf = ({ operations }: Stage): string[] =>
+  operations.filter((name) => snapshotNames.test(name));
+
+/** The check `majority` demands a write during an outage of this length. */
+export const failoverOutageMs = (unitMs: number): number => (7 * unitMs) >> 1;
 
 /** A copy of the volley for each node. Its client stays there, and so sees what a node answers while it is cut off. */
 export const atEachNode = ({ members }: Stage, volley: Volley): Volley[] =>

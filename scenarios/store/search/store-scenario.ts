@@ -84,9 +84,9 @@ function outlineOf(variant: Random, { varied = {} }: StoreFacts) {
 function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, repertoire: Repertoire): Variant {
   const { turn, settings } = outlineOf(random, store);
   const shape = { ...oneOf(random, loadShapes), valueBytes: oneOf(random, [0, 0, 1_000]) };
-  // A restart cures what is wrong in a process, and costs time. Therefore almost half of the runs have no crash as an outage.
+  // A restart cures what is wrong in a process, and costs time. Therefore a quarter of the runs have no crash as an outage.
   const gentle = repertoire.outages.filter((by) => !isCrash(by));
-  const isGentle = turn === kinds.mixed && gentle.includes("isolate") && withProbability(random, 45);
+  const isGentle = turn === kinds.mixed && gentle.includes("isolate") && withProbability(random, 25);
   const stage: Stage = {
     ...repertoire,
     ...(isGentle && { outages: gentle }),

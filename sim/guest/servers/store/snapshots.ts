@@ -2,7 +2,7 @@
  * Guesses from the names of their files when the nodes of a store take snapshots. Only shrinking uses the guess, so a wrong
  * one costs attempts, but changes no verdict.
  */
-import { snapshotNames } from "../../../../scenarios/findings/shrink/snapshot-cuts.ts";
+import { snapshotNames } from "../../../../scenarios/disk/call-faults.ts";
 import type { Snapshot } from "../../../../scenarios/run.ts";
 import type { GuestNode } from "../../world/node.ts";
 

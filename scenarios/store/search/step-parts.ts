@@ -1,0 +1,112 @@
+/*
+ * The faults that a round aims at single steps of a node. A fault at a random time rarely meets a step of a few milliseconds.
+ * So these parts either wait for the step, or make it last long.
+ */
+import { fileSteps } from "../../generate/fault-classes.ts";
+import { anyMember } from "../../generate/swarm.ts";
+import type { Interrupt, PlannedFault } from "../../plan/faults.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { isCrash } from "./repertoire.ts";
+import { type Part, type Scene, type Step, several, snapshotOperationsOf, writesAround } from "./scene.ts";
+
+/** By the name that `features` of a plan has. */
+export const stepParts = {
+  outageAtFileStep: { percent: 30, stepsOf: outageAtFileStep },
+  outageAtNews: { percent: 25, stepsOf: outageAtNews },
+  outageAtSnapshot: { percent: 15, percentWithBacklog: 50, stepsOf: outageAtSnapshot },
+  tornSnapshot: { percent: 15, percentWithBacklog: 25, stepsOf: tornSnapshot },
+  failedSnapshot: { percent: 5, percentWithBacklog: 15, stepsOf: failedSnapshot },
+  slowSnapshots: { percent: 10, percentWithBacklog: 35, stepsOf: slowSnapshots },
+  snapshotsAtReturn: { percent: 5, percentWithBacklog: 35, stepsOf: snapshotsAtReturn },
+} as const satisfies { readonly [name: string]: Part };
+
+type Moment = Pick<Interrupt, "after" | "count" | "delayMs">;
+
+/** The first steps after an outage begins belong to an election. Those after its end belong to a catch-up. */
+const electionOrReturnMs = ({ random, freeMs, fromMs, untilMs, unitMs }: Scene): number =>
+  oneOf(random, [Math.max(freeMs, fromMs + (unitMs >> 2)), untilMs]);
+
+/** Until the victim returns, nodes write their own snapshots. The next one is probably that which the victim receives. */
+const snapshotMs = ({ random, freeMs, untilMs }: Scene): number => oneOf(random, [freeMs, untilMs]);
+
+/** The healing ends each wait for a step, so the round leaves time for the step and for some of its consequences. */
+const awaited = (faults: readonly PlannedFault[], { unitMs }: Scene): Step[] =>
+  faults.flatMap((it) => [it, { waitsUntilMs: it.atMs + unitMs }]);
+
+/** Mostly hits the node that takes the step. A crash has its effect at once, but another outage must outlast a timeout. */
+function outageAt(ms: number, moment: Moment, scene: Scene): Step[] {
+  const { random, outages, unitMs } = scene;
+  const target = withProbability(random, 80) ? "self" : "leader";
+  const interrupts = someOf(random, [...outages, ...outages.filter(isCrash)], 1).map((by) => {
+    const forMs = isCrash(by) ? upTo(random, unitMs, 4) : between(random, { min: unitMs >> 1, max: 2 * unitMs });
+    return at(ms).interrupt({ ...moment, by, target, forMs });
+  });
+  return awaited(interrupts, scene);
+}
+
+function outageAtFileStep(scene: Scene): Step[] {
+  const { random } = scene;
+  const after = oneOf(random, ["synced", oneOf(random, fileSteps)]);
+  return outageAt(
+    electionOrReturnMs(scene),
+    { after, count: upTo(random, after === "synced" ? 8 : 3), delayMs: 0 },
+    scene,
+  );
+}
+
+/** Many steps change no file. A node may log one before it sends its messages, so the outage may wait for those. */
+function outageAtNews(scene: Scene): Step[] {
+  const { random } = scene;
+  const moment = {
+    after: "newsLogged",
+    count: upTo(random, 16),
+    delayMs: oneOf(random, [0, upTo(random, 32)]),
+  } as const;
+  return outageAt(electionOrReturnMs(scene), moment, scene);
+}
+
+/** With a delay, the outage meets the steps that follow a snapshot, such as the cut of the log and the next append. */
+function outageAtSnapshot(scene: Scene): Step[] {
+  const { random, unitMs } = scene;
+  const delayMs = withProbability(random, 30) ? upTo(random, unitMs >> 2) : 0;
+  return outageAt(snapshotMs(scene), { after: "snapshotChanged", count: 1 + random.below(6), delayMs }, scene);
+}
+
+/** Few power losses tear a file, so several nodes lose power. They mostly take their snapshots at the same entry. */
+function tornSnapshot(scene: Scene): Step[] {
+  const { random, outages, unitMs } = scene;
+  const [ms, forMs] = [snapshotMs(scene), upTo(random, unitMs >> 2, 4)];
+  const losses = several(outages.includes("powerLoss") ? 3 : 0, () =>
+    at(ms).interrupt({ after: "snapshotSyncStarted", by: "powerLoss", count: 1 + random.below(4), forMs }),
+  );
+  return awaited(losses, scene);
+}
+
+function failedSnapshot(scene: Scene): Step[] {
+  const { random, unitMs } = scene;
+  const how = { after: "snapshotChanged", count: 1 + random.below(6), forMs: unitMs >> 1 } as const;
+  return awaited([at(snapshotMs(scene)).interrupt({ ...how, by: "failDisk" })], scene);
+}
+
+/** Each snapshot takes as long as that of a large state, while the log keeps its pace. */
+function slowSnapshots(scene: Scene): Step[] {
+  const { random, members, untilMs, unitMs } = scene;
+  const ms = snapshotMs(scene);
+  const how = { call: oneOf(random, ["sync", "rename"]), file: "snapshot" } as const;
+  return [
+    ...members.map((name) => at(ms).slowFile(name, { ...how, byMs: upTo(random, 2 * unitMs, 1 + (unitMs >> 3)) })),
+    { waitsUntilMs: untilMs + unitMs },
+  ];
+}
+
+/** A new snapshot competes with the one that the victim needs, at its sender or at the victim itself. */
+function snapshotsAtReturn(scene: Scene): Step[] {
+  const { random, untilMs, unitMs } = scene;
+  return someOf(random, snapshotOperationsOf(scene), 1).flatMap((name) =>
+    [anyMember(scene), "leader"].flatMap((target) => {
+      const ms = untilMs + upTo(random, unitMs >> 1, 2);
+      return [...writesAround(scene, ms - 16), at(ms).operation(target, name)];
+    }),
+  );
+}
