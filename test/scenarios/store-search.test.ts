@@ -175,7 +175,7 @@ describe("the plans of a store", () => {
         return followsRepairs && repair?.atMs === atMs + 3_500 && next?.fault.fault === "healAll";
       }),
     );
-    expect(lastOutages.length).toBeGreaterThan(simulated.length / 2);
+    expect(lastOutages.length).toBeGreaterThan(simulated.length / 4);
   });
 
   test("prefer the operation whose name suggests a snapshot", () => {

@@ -10,10 +10,13 @@ import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import { isCrash } from "./repertoire.ts";
 import {
+  anyMomentMs,
   atEachNode,
   atTarget,
   away,
+  episodeFrom,
   failoverOutageMs,
+  oneVictim,
   type Part,
   type Scene,
   type Step,
@@ -24,7 +27,6 @@ import { largeWrites, newKeys, writes } from "./store-load.ts";
 
 /** By the name that `features` of a plan has. */
 export const faultParts = {
-  operations: { percent: 55, stepsOf: operations },
   secondOutage: { percent: 35, stepsOf: secondOutage },
   handovers: { percent: 30, percentWithBacklog: 15, stepsOf: handovers },
   lastOutage: { percent: 25, isClosing: true, stepsOf: lastOutage },
@@ -47,42 +49,6 @@ export const faultParts = {
 export function anyFault(scene: Scene): Step[] {
   const faults = someOf(scene.random, scene.classes, 1).flatMap((it) => it.generate(scene, scene));
   return [...faults, ...writesAround(scene, scene.fromMs)];
-}
-
-/** The victim, for a fault that takes only one node. */
-const oneVictim = (scene: Scene): string => (scene.victim === "all" ? anyMember(scene) : scene.victim);
-
-/** Soon after the outage begins or its backlog ends, anywhere within the outage, at its end, or while the victim catches up. */
-function anyMomentMs({ random, freeMs, fromMs, untilMs, unitMs }: Scene): number {
-  const firstMs = Math.max(fromMs, freeMs);
-  return oneOf(random, [
-    firstMs + upTo(random, unitMs, 8),
-    between(random, { min: firstMs, max: untilMs }),
-    untilMs,
-    untilMs + upTo(random, unitMs, 8),
-  ]);
-}
-
-const episodeFrom = (fromMs: number, { random, unitMs }: Scene) => ({
-  fromMs,
-  untilMs: fromMs + oneOf(random, [upTo(random, unitMs, 8), between(random, { min: unitMs >> 1, max: 2 * unitMs })]),
-});
-
-/** A second call of an operation meets what the first has left. An outage may follow while it is half done. */
-function operations(scene: Scene): Step[] {
-  const { random, fromMs, unitMs } = scene;
-  return someOf(random, scene.operations, oneOf(random, [1, 2, 3])).flatMap((name) => {
-    const target = oneOf(random, [oneVictim(scene), oneVictim(scene), ...someOf(random, scene.members, 2), "leader"]);
-    const timesMs = several(oneOf(random, [1, 2, 3]), () =>
-      withProbability(random, 30) ? fromMs - upTo(random, unitMs >> 3) : anyMomentMs(scene),
-    );
-    const meeting = someOf(random, timesMs, random.below(2)).flatMap((ms) => writesAround(scene, ms));
-    const episode = episodeFrom(Math.max(...timesMs) + upTo(random, unitMs >> 2, 2), scene);
-    const next = someOf(random, scene.outages, withProbability(random, 30) ? 1 : 0).flatMap((by) =>
-      away(scene, { by, target: oneOf(random, [target, target, "leader"]) }, episode),
-    );
-    return [...timesMs.map((ms) => at(ms).operation(target, name)), ...meeting, ...next];
-  });
 }
 
 function secondOutage(scene: Scene): Step[] {
@@ -130,10 +96,17 @@ function lastOutage(scene: Scene): Step[] {
     at(fromMs).restart("all"),
   ];
   const target = anyTarget({ ...scene, aim: undefined });
-  return someOf(random, ways, 1).flatMap((by) => [
-    ...repairs.filter(({ fault }) => allows(fault)),
-    ...away(scene, { by, target }, { fromMs, untilMs: fromMs + failoverOutageMs(unitMs) }),
-  ]);
+  return someOf(random, ways, 1).flatMap((by) => {
+    // Slow links let the first election end in a split vote. Their repair would also end an isolation.
+    const slow = at(fromMs).slowLinks("all", { delayMs: unitMs >> 2 });
+    const splitsVote = by !== "isolate" && allows(slow.fault) && withProbability(random, 50);
+    const calmMs = splitsVote ? fromMs + 2 * unitMs : fromMs;
+    return [
+      ...repairs.filter(({ fault }) => allows(fault)),
+      ...away(scene, { by, target }, { fromMs, untilMs: calmMs + failoverOutageMs(unitMs) }),
+      ...(splitsVote ? [slow, at(calmMs).healNetwork()] : []),
+    ];
+  });
 }
 
 /**

@@ -9,12 +9,13 @@ import { at } from "../../plan/timeline.ts";
 import { between, someOf, upTo, withProbability } from "../../random-values.ts";
 import { anyFault, faultParts } from "./fault-parts.ts";
 import { loadParts } from "./load-parts.ts";
+import { operationParts } from "./operation-parts.ts";
 import { isCrash } from "./repertoire.ts";
 import { away, failoverOutageMs, type Part, type Scene, type Stage, type Step, several } from "./scene.ts";
 import { stepParts } from "./step-parts.ts";
 import type { Volley } from "./volleys.ts";
 
-const parts = { ...faultParts, ...stepParts, ...loadParts };
+const parts = { ...operationParts, ...faultParts, ...stepParts, ...loadParts };
 type PartName = keyof typeof parts;
 
 /** All parts, in the order in which a round adds them. */

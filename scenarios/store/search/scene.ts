@@ -4,10 +4,12 @@
 import { snapshotNames } from "../../disk/call-faults.ts";
 import { type Outage, outageOf } from "../../generate/outages.ts";
 import type { Episode } from "../../generate/sequence.ts";
+import { anyMember } from "../../generate/swarm.ts";
 import type { OperationSource } from "../../generate/workload/source.ts";
 import { isRole } from "../../plan/fault-fields.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
+import { between, oneOf, upTo } from "../../random-values.ts";
 import type { Repertoire } from "./repertoire.ts";
 import { newKeys, writes } from "./store-load.ts";
 import type { Volley } from "./volleys.ts";
@@ -52,6 +54,26 @@ export interface Part {
 
 /** Calls `make` so many times. */
 export const several = <Item>(count: number, make: () => Item): Item[] => Array.from({ length: count }, make);
+
+/** The victim, for a fault that takes only one node. */
+export const oneVictim = (scene: Scene): string => (scene.victim === "all" ? anyMember(scene) : scene.victim);
+
+/** Soon after the outage begins or its backlog ends, anywhere within the outage, at its end, or while the victim catches up. */
+export function anyMomentMs({ random, freeMs, fromMs, untilMs, unitMs }: Scene): number {
+  const firstMs = Math.max(fromMs, freeMs);
+  return oneOf(random, [
+    firstMs + upTo(random, unitMs, 8),
+    between(random, { min: firstMs, max: untilMs }),
+    untilMs,
+    untilMs + upTo(random, unitMs, 8),
+  ]);
+}
+
+/** A brief episode, or one that can cause an election. */
+export const episodeFrom = (fromMs: number, { random, unitMs }: Scene): Episode => ({
+  fromMs,
+  untilMs: fromMs + oneOf(random, [upTo(random, unitMs, 8), between(random, { min: unitMs >> 1, max: 2 * unitMs })]),
+});
 
 /** The operations whose names suggest that they take a snapshot. */
 export const snapshotOperationsOf = ({ operations }: Stage): string[] =>
