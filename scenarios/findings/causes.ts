@@ -162,11 +162,11 @@ function circumstanceOf(run: CheckedRun, check: string, violation: Violation): O
   // Only one member lacks this write. Its fault is found in the same way as that of a lost write.
   const losses = { total: 1, isFirst: true, count: 1, lastCall };
   const ofFaults = circumstancesIn(run.history)((faults) => faults.ofLosses({ ...violation, losses })?.faults ?? []);
-  const { signs, ofNodes } = haltEvidenceOf(run.history, violation);
-  const former = formerHaltEvidenceOf(run.history, violation).ofNodes;
+  const { signs } = haltEvidenceOf(run.history, violation);
+  const former = formerHaltEvidenceOf(run.history, violation).signs;
   return {
     ...ofFaults,
-    ...(signs !== undefined && { signs, circumstance: `(${ofNodes})`, faults: undefined }),
+    ...(signs !== undefined && { signs, circumstance: `(${signs})`, faults: undefined }),
     formerCircumstance: former === undefined ? ofFaults.formerCircumstance : `(${former})`,
   };
 }

@@ -6,12 +6,12 @@
 import type { Violation } from "../check/verdict.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { jsonText } from "../workload/json.ts";
-import { lastingEvidenceOf } from "./halts.ts";
+import { lastingSignsOf } from "./halts.ts";
 
 /** Returns the end of the cause. `faults` has the part of it that a smaller plan may lack. */
 export function disagreementEvidenceOf(history: readonly HistoryEvent[], violation: Violation) {
-  const { signs, ofNodes } = lastingEvidenceOf(history, violation);
-  if (signs !== undefined) return { circumstance: `(${ofNodes})`, signs, faults: undefined };
+  const signs = lastingSignsOf(history, violation);
+  if (signs !== undefined) return { circumstance: `(${signs})`, signs, faults: undefined };
   const endAt = history.findLastIndex((it) => it.type === "return" && violation.calls.includes(it.id));
   const deviating = deviatingMembersOf(history, violation);
   const hasRestarted = history

@@ -38,7 +38,7 @@ const wordsOfSteps: { readonly [fault: string]: string } = {
 };
 
 /** These faults only widen the moments that others must hit. Many rounds have them, so they would split most causes. */
-const slowdowns = ["slowDisk", "slowLinks"];
+const slowdowns = ["slowDisk", "slowFile", "slowLinks", "delayLink"];
 
 /** The end of a cause, and the ends that its records can have, as in `Evidence`. */
 export interface Circumstances {

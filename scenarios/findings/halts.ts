@@ -14,14 +14,9 @@ import { faultPeriodsOf } from "./fault-periods.ts";
 
 export interface HaltEvidence {
   readonly circumstance: string;
-  /** The errors that the nodes log, and the functions in which they are blocked. */
-  readonly ofNodes: string | undefined;
-  /**
-   * The errors, or else the functions. The violations of one halt share it. A node that repeats a failing step waits in
-   * another function at each moment.
-   */
+  /** What the nodes show. The violations of one halt share it. */
   readonly signs: string | undefined;
-  /** Each error of the nodes, and each function in which any node is blocked. */
+  /** Each error among them, and each function in which any node is blocked. */
   readonly haltSigns: readonly string[];
   /** Every halt can show this. */
   readonly isVague: boolean;
@@ -52,12 +47,12 @@ export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Viol
 export const formerHaltEvidenceOf = (history: readonly HistoryEvent[], violation: Violation): HaltEvidence =>
   evidenceWith(errorsSinceWrites(history, violation), history, violation);
 
-/** The evidence that the nodes still show long after the healing. */
-export function lastingEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
+/** What the nodes still show long after the healing. Undefined: they log no error then, and none is blocked. */
+export function lastingSignsOf(history: readonly HistoryEvent[], violation: Violation): string | undefined {
   const healing = history.filter((it) => it.type === "phase").find(({ phase }) => phase === "liveness");
   const errors = violation.logged?.filter(({ atMs = 0 }) => atMs > (healing?.atMs ?? 0) + reactionMs) ?? [];
   // The check `restarts` kills nodes after the healing.
-  return evidenceWith(withoutReactions(errors, history), history, violation);
+  return evidenceWith(withoutReactions(errors, history), history, violation).signs;
 }
 
 function evidenceWith(
@@ -74,14 +69,13 @@ function evidenceWith(
     ...(errors.length === 0 ? [] : [`the log says: ${errors.join("; ")}`]),
     ...(blockedIn.length === 0 ? [] : [`blocked in ${blockedIn.join(", ")}`]),
   ];
-  const [signs] = parts;
-  const ofNodes = signs && parts.join("; ");
+  const signs = parts.length === 0 ? undefined : parts.join("; ");
   const error = message ?? (hasRecovered(history, violation) ? undefined : lastingErrorIn(history));
   const isSilent = error === undefined || isSilence(error);
   const ofClients = message === undefined && !isSilent ? [`writes fail with: ${error}`] : [];
-  const words = [...ofClients, ...parts].join("; ");
+  const words = [...ofClients, ...(signs === undefined ? [] : [signs])].join("; ");
   const haltSigns = [...new Set([...ofClients, ...errors, ...own, ...others])];
-  return { circumstance: words && `(${words})`, ofNodes, signs, haltSigns, isVague: isSilent && signs === undefined };
+  return { circumstance: words && `(${words})`, signs, haltSigns, isVague: isSilent && signs === undefined };
 }
 
 /**

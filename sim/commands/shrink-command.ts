@@ -74,7 +74,9 @@ function sizeOfEarlier(file: string): number | undefined {
     return existsSync(file) ? sizeOf(readPlan(file)) : undefined;
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    process.stderr.write(`${error.message}\nshrinking starts again, and keeps that file as shrunk-before.json\n`);
+    process.stderr.write(
+      `${file} is not a valid plan; shrinking starts again, and keeps that file as shrunk-before.json\n`,
+    );
     return undefined;
   }
 }

@@ -531,6 +531,14 @@ test("an unshrunk stale read stands beside a shrunk one of another run", () => {
   ]);
 });
 
+test("an unshrunk cause is one entry, although only one of its runs shows a mechanism", () => {
+  const runs = ["a wipe", undefined].map((mechanism) => {
+    const { shrinking: _, ...summary } = shrunkRun(store().keeps().loses().killAll(), "", mechanism).summary;
+    return { summary, directory: undefined };
+  });
+  expect(causesOf(runs)).toHaveLength(1);
+});
+
 test("a run that shrinks from the cause of one bug to that of another does not merge the two bugs", () => {
   const causes = ["durable: lost-write after a power loss of all members", "durable: lost-write during a cut"] as const;
   const runs = [

@@ -30,7 +30,13 @@ export function groupsAfterShrinking(runs: readonly RunSummary[]): (cause: RunCa
       moved.set(cause.cause, group ?? `unshrunk ${symptom}`);
     }
   }
-  return (cause) => shrunkGroupOf(cause) ?? groupOfCause(cause);
+  // Only some runs of a cause may show its mechanism.
+  const mechanisms = new Map(
+    runs.flatMap(({ causes = [] }) =>
+      causes.flatMap(({ cause, mechanism }) => (mechanism ? [[cause, mechanism] as const] : [])),
+    ),
+  );
+  return (cause) => shrunkGroupOf(cause) ?? cause.mechanism ?? mechanisms.get(cause.cause) ?? cause.cause;
 }
 
 const firstCauseOf = ({ causes = [] }: RunSummary): RunCause[] => causes.slice(0, 1);

@@ -183,15 +183,10 @@ test("a halt is one cause, although the final reads fail too, and whichever call
   expect([ofWrite, ofAppend]).toEqual(Array(2).fill(["progress: no-progress (writes fail with: read-only)"]));
 });
 
-test("halts with the same errors have one mechanism, wherever their goroutines wait", () => {
-  const mechanismOf = (error: string | undefined, blocked: string) =>
-    findingsOf(haltedRun({ log: error ? [`level=error msg=${error}`] : [], blocked: [blocked] }))[0]?.mechanism;
-  expect([
-    mechanismOf("gap", "main.send"),
-    mechanismOf("gap", "main.retry"),
-    mechanismOf("checksum", "main.send"),
-    mechanismOf(undefined, "main.send"),
-  ]).toEqual(["the log says: gap", "the log says: gap", "the log says: checksum", "blocked in main.send"]);
+test("a harmless error does not join two deadlocks", () => {
+  const mechanismOf = (blocked: string) =>
+    findingsOf(haltedRun({ log: ["level=error msg=metrics"], blocked: [blocked] }))[0]?.mechanism;
+  expect(mechanismOf("main.send")).not.toBe(mechanismOf("main.reindex"));
 });
 
 test("the errors of clients are no evidence for a node that is not ready, if they have also written", () => {
