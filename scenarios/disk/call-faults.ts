@@ -96,7 +96,8 @@ class MemberFaults {
   readonly delayed = new Set<(goesOn: boolean) => void>();
 }
 
-type OnUse = (member: string, what: keyof DiskUse) => void;
+/** @param delayMs how long a delayed call waits, unless a repair comes first */
+type OnUse = (member: string, what: keyof DiskUse, delayMs?: number) => void;
 
 export class CallFaults {
   readonly #members = new Map<string, MemberFaults>();
@@ -233,7 +234,7 @@ export class CallFaults {
     if (delayMs === 0) next(true);
     else {
       if (this.#rulesFor(call).some((rule) => "delayMs" in rule && rule.delayMs > 0)) {
-        this.#onUse?.(call.member, "delayedAtMs");
+        this.#onUse?.(call.member, "delayedAtMs", delayMs);
       }
       delayed.add(end);
       this.#later(delayMs, () => end(true));

@@ -171,7 +171,7 @@ export class ProcessTimes {
     this.#pauses.push({ fromMs: this.#pausedAtMs, untilMs: this.#nowMs() });
   }
 
-  /** One of its threads sleeps from now on. It may be the one that would end the process. */
+  /** One of its threads sleeps from now on, or waits for a slow disk. It may be the one that would end the process. */
   stalled(durationMs: number): void {
     this.#pauses.push({ fromMs: this.#nowMs(), untilMs: this.#nowMs() + durationMs });
   }

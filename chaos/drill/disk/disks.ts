@@ -5,6 +5,7 @@
  */
 import type { Random } from "../../../core/index.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
+import type { Pause } from "../../../scenarios/drive/process-exit.ts";
 
 export interface Disks {
   /** Prepares the member's disk and returns the path of its data directory. Called once, before all other methods. */
@@ -38,6 +39,8 @@ export interface Disks {
    * @param log its last lines. They are the only evidence of a disk whose calls the drill does not see
    */
   failedAtMs(name: string, log: readonly string[]): number | undefined;
+  /** The periods in which a fault has delayed a call. Absent: the drill does not see the calls. */
+  delaysOf?(name: string): readonly Pause[];
   /** All members must be down. */
   close(): Promise<void>;
 }

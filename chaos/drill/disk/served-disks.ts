@@ -10,6 +10,7 @@ import { join } from "node:path";
 import type { Random } from "../../../core/index.ts";
 import { allSyncs, type CallRule, type Trap } from "../../../scenarios/disk/call-faults.ts";
 import type { DiskUse } from "../../../scenarios/disk/disk-use.ts";
+import type { Pause } from "../../../scenarios/drive/process-exit.ts";
 import type { FileSystemKind, LossKind } from "../../../scenarios/plan/hazards.ts";
 import { basicEnvironment, programFile } from "../../cluster/programs.ts";
 import type { Answer } from "../machine/abilities.ts";
@@ -41,6 +42,7 @@ export class ServedDisks implements Disks {
   readonly #traps = new Map<number, (member: string) => void>();
   #lastTrapId = 0;
   readonly #attached = new Set<string>();
+  readonly #delays: (Pause & { readonly member: string })[] = [];
   readonly #failedAtMs = new Map<string, number>();
 
   /** @throws ToolError when this machine does not allow it */
@@ -66,6 +68,7 @@ export class ServedDisks implements Disks {
     server.on("message", (message: DiskMessage) => {
       if (message.type === "done") this.#waiting.shift()?.(message.result);
       else if (message.type === "unsupported") this.unsupported.push({ ...message, atMs: performance.now() });
+      else if (message.type === "delayed") this.#delays.push(message);
       else if (message.type === "failed") this.#failedAtMs.set(message.member, message.atMs);
       else this.#traps.get(message.id)?.(message.member);
     });
@@ -107,6 +110,7 @@ export class ServedDisks implements Disks {
     this.#ask("losePower", member, { seed: random.nextUint32(), kind });
 
   useOf = (member: string): Promise<DiskUse> => this.#ask("useOf", member);
+  delaysOf = (member: string): readonly Pause[] => this.#delays.filter((it) => it.member === member);
   failedAtMs = (member: string): number | undefined => this.#failedAtMs.get(member);
 
   /** The work also succeeds on a full disk. Afterwards all files count as synced, and as unchanged. */

@@ -13,10 +13,15 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
   const { machines, server, nowMs } = world;
   let groups: readonly (readonly string[])[] = [machines.names];
   let active: readonly Outcome[] = [];
+  let paused: readonly string[] = [];
   for (const outcome of outcomes) {
     const { fault, result } = outcome;
     // An operation that has failed may have had its effect.
     if (result.skipped === true && fault.fault !== "operation") continue;
+    paused = pausedAfter(outcome, paused);
+    // Such a server needs the restart that comes with this repair, and a paused node does not get it.
+    const lacksRestart = machines.restartsAfterDiskError && result.members.some((name) => paused.includes(name));
+    if (fault.fault === "mendDisk" && lacksRestart) continue;
     if (fault.fault === "isolate" || fault.fault === "partition") {
       const sides =
         fault.fault === "partition" ? fault.groups : [machines.names.filter((it) => !result.members.includes(it))];
@@ -30,6 +35,11 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
   if (!active.every(isOver)) return [];
   const running = groups.map((group) => group.filter((name) => machines.stateOf(name) === "running"));
   return running.sort((a, b) => b.length - a.length)[0] ?? [];
+}
+
+function pausedAfter({ fault: { fault }, result: { members } }: Outcome, paused: readonly string[]): readonly string[] {
+  if (fault === "pause") return [...paused, ...members];
+  return fault === "resume" || fault === "healAll" ? paused.filter((name) => !members.includes(name)) : paused;
 }
 
 /** Whether the fault goes on disturbing in a way that neither the groups nor the states of the nodes show. */

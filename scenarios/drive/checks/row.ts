@@ -40,7 +40,7 @@ export interface NodeCheck<Needed extends keyof Means = keyof Means> extends Che
 /** What only some worlds and servers can offer. */
 export interface Means {
   /** The world starts the processes, and emits their ends. */
-  readonly machines: Pick<Machines, "names" | "stateOf" | "pause" | "resume">;
+  readonly machines: Pick<Machines, "names" | "stateOf" | "pause" | "resume" | "restartsAfterDiskError">;
   /** The world emits the events of the nodes' logs. */
   readonly logs: object;
   readonly server: AuditedServer;

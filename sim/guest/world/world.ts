@@ -133,7 +133,10 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const diskFaults = new CallFaults(
       timeline.later,
       (id, member) => this.#machines?.noticeTrap(id, member),
-      (member, what) => diskUses.note(member, what, timeline.nowMs),
+      (member, what, delayMs) => {
+        diskUses.note(member, what, timeline.nowMs);
+        if (delayMs !== undefined) this.server.nodes.find(({ name }) => name === member)?.times.stalled(delayMs);
+      },
     );
     const stage: Stage = {
       ...{ plan, random, timeline, network, diskFaults, diskUses, nowMs, logs: this.logs },

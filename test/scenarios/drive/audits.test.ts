@@ -86,6 +86,17 @@ test.each<[string, readonly PlannedFault[], readonly string[]]>([
   expect(calmNodesOf(outcomesOf(faults), clusterOf().world)).toEqual(nodes);
 });
 
+test("a node that needs a restart after a disk error is not calm if it was paused during the repair", () => {
+  const { world } = clusterOf();
+  const restarting = { ...world, machines: { ...world.machines, restartsAfterDiskError: true } };
+  const missed = [now.fillDisk("n1"), now.pause("n1"), now.mendDisk("n1"), now.resume("n1")];
+  expect([
+    calmNodesOf(outcomesOf(missed), restarting),
+    calmNodesOf(outcomesOf([...missed, now.mendDisk("n1")]), restarting),
+    calmNodesOf(outcomesOf(missed), world),
+  ]).toEqual([[], names, names]);
+});
+
 test("an operation that needs no `restore` leaves the nodes calm", () => {
   const { world } = clusterOf({ hasLastingOperations: false });
   expect(calmNodesOf(outcomesOf([now.operation("n1", "snapshot")]), world)).toEqual(names);

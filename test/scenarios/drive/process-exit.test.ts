@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import { CallFaults } from "../../../scenarios/disk/call-faults.ts";
 import { statusOfCommand } from "../../../scenarios/drive/exit.ts";
-import { type EndedProcess, type ExitReason, reasonOfExit } from "../../../scenarios/drive/process-exit.ts";
+import {
+  type EndedProcess,
+  type ExitReason,
+  ProcessTimes,
+  reasonOfExit,
+} from "../../../scenarios/drive/process-exit.ts";
 import { virtualClock } from "./virtual-clock.ts";
 
 const ended: EndedProcess = {
@@ -108,4 +113,19 @@ test("a disk reports the calls that really fail, but not those of a killed proce
   faults.detach("n1", false);
   run();
   expect(uses).toEqual(["delayedAtMs"]);
+});
+
+test("the wait for a slow disk does not use up the time for an exit", () => {
+  let nowMs = 0;
+  const times = new ProcessTimes(() => nowMs);
+  const ignore = (): undefined => undefined;
+  const faults = new CallFaults(ignore, ignore, (_member, _what, delayMs = 0) => times.stalled(delayMs));
+  faults.attach("n1");
+  faults.addRule("n1", { calls: ["sync"], file: "any", delayMs: 6_000 });
+  faults.pass({ member: "n1", call: "sync", file: "log" }, { change: ignore, end: ignore });
+  const reasonAt = (ms: number): ExitReason => {
+    nowMs = ms;
+    return reasonOfExit({ ...times.ended(), status: statusOfCommand(1), log: [], failedAtMs: 0 });
+  };
+  expect([reasonAt(6_100), reasonAt(12_000)]).toEqual(["disk", "lateExit"]);
 });

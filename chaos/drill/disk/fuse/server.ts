@@ -19,6 +19,7 @@ import { decodeRequest, requestBytesMax } from "./protocol.ts";
 export type DiskMessage =
   | { readonly type: "done"; readonly result?: unknown }
   | { readonly type: "unsupported"; readonly member: string; readonly what: string }
+  | { readonly type: "delayed"; readonly member: string; readonly fromMs: number; readonly untilMs: number }
   | { readonly type: "failed"; readonly member: string; readonly atMs: number }
   | { readonly type: "trapped"; readonly id: number; readonly member: string };
 
@@ -29,11 +30,12 @@ const uses = new DiskUses();
 const faults = new CallFaults(
   (delayMs, work) => setTimeout(work, delayMs),
   (id, member) => send({ type: "trapped", id, member }),
-  (member, what) => {
+  (member, what, delayMs) => {
     const atMs = Date.now();
     uses.note(member, what, atMs);
     // The drill must know of the failure before the member can end because of it.
     if (what === "failedAtMs") send({ type: "failed", member, atMs });
+    if (delayMs !== undefined) send({ type: "delayed", member, fromMs: atMs, untilMs: atMs + delayMs });
   },
 );
 const fileSystem = new FileSystem(members, fileSystemKind === "ext4" ? "ext4" : "posix", faults, (member, what) =>
