@@ -42,8 +42,9 @@ export const diskTraps: { readonly [Moment in DiskMoment]: Omit<Trap, "id" | "co
   fileRemoved: { when: "after", calls: ["remove"], file: "any" },
   directorySyncStarted: { when: "before", calls: ["directorySync"], file: "any" },
   synced: { when: "after", calls: ["sync"], file: "any" },
+  snapshotWriteStarted: { when: "before", calls: ["write"], file: "snapshot" },
   snapshotSyncStarted: { when: "before", calls: ["sync"], file: "snapshot" },
-  snapshotChanged: { when: "after", calls: ["create", "resize", "sync", "rename", "remove"], file: "snapshot" },
+  snapshotChanged: { when: "after", calls: ["sync", "rename", "remove"], file: "snapshot" },
 };
 
 /** A member that is held in a call cannot shut down or defragment, and stops for SIGSTOP only after the call. */

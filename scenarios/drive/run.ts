@@ -339,7 +339,7 @@ export class Run {
     logs.onLine = (node, line) => {
       if (!news.isNew(node, line, nowMs())) return;
       this.#runner?.noticeNews(node);
-      this.table?.notice("newsLogged", { member: node });
+      this.table?.notice("newLineLogged", { member: node });
     };
   }
 

@@ -34,8 +34,9 @@ const diskMoments = {
   fileRemoved: "has removed a file",
   directorySyncStarted: "starts a sync of a directory",
   synced: "has synced a file",
+  snapshotWriteStarted: "is about to write to a snapshot",
   snapshotSyncStarted: "starts a sync of a snapshot",
-  snapshotChanged: "has created, synced, renamed or removed a file of a snapshot",
+  snapshotChanged: "has synced, renamed or removed a file of a snapshot",
 } as const;
 
 /** A drill makes these requests itself, for the fault `defragment`. */
@@ -63,16 +64,11 @@ const innerMoments = {
 const hostMoments = {
   hostCalled: "is about to send bytes or to change a file",
   goroutineStalled: "has a goroutine that begins to stall",
-} as const;
-
-/** Each world that reads the logs sees this, whatever the server is. */
-const newsMoments = {
-  newsLogged: "logs a line unlike those of its last second",
+  newLineLogged: "logs a line that it has not logged in the last second",
 } as const;
 
 export const criticalMoments = {
   ...logMoments,
-  ...newsMoments,
   ...diskMoments,
   ...requestMoments,
   ...innerMoments,

@@ -21,9 +21,10 @@ import { storeFaults } from "./search/store-scenario.ts";
 /** The other moments need etcd's log or files. */
 const moments: readonly CriticalMoment[] = [
   ...fileSteps,
+  "snapshotWriteStarted",
   "snapshotSyncStarted",
   "snapshotChanged",
-  "newsLogged",
+  "newLineLogged",
   "hostCalled",
   "goroutineStalled",
 ];

@@ -83,7 +83,7 @@ function rowOfFault(name: FaultName): Row {
 }
 
 function sightOf(moment: CriticalMoment): string {
-  if (isLogMoment(moment) || moment === "newsLogged") return "in the log";
+  if (isLogMoment(moment)) return "in the log";
   if (isDiskMoment(moment)) return "as a call to the disk";
   return abilitiesAt(moment).length === 0 ? "by its own request" : "never";
 }

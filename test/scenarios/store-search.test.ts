@@ -185,6 +185,17 @@ describe("the plans of a store", () => {
     expect(countOf("takeSnapshot")).toBeGreaterThan(1.3 * countOf("move"));
   });
 
+  test("call one operation at each node within one round", () => {
+    const rolling = mixedOf(plansOf(30, { operations: ["leave"] })).filter((plan) =>
+      roundsOf(plan).some(({ fromMs, untilMs }) => {
+        const ofRound = plan.faults.filter(({ atMs }) => fromMs <= atMs && atMs < untilMs);
+        const targets = ofRound.flatMap(({ fault }) => (fault.fault === "operation" ? fault.target : []));
+        return plan.members.every(({ name }) => targets.includes(name));
+      }),
+    );
+    expect(rolling.length).toBeGreaterThan(10);
+  });
+
   test("limit their calls in a world without limits, however long its runs are", () => {
     for (const { clients } of plansOf(2, { failoverMs: 60_000 }, profiles.real))
       expect(clients.flatMap(({ calls }) => calls).length).toBeLessThan(3_000);
@@ -216,7 +227,7 @@ describe("the plans of a store", () => {
       }),
     );
     for (const kind of ["meetsWrites", "isRepeated", "followsFault", "precedesOutage"] as const)
-      expect([kind, episodes.filter((it) => it[kind]).length > episodes.length / 5]).toEqual([kind, true]);
+      expect(episodes.filter((it) => it[kind]).length, `${kind} in 30 plans`).toBeGreaterThan(60);
   });
 
   test("have no fault of exceptFaults, not even at a moment", () => {

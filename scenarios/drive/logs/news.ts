@@ -11,7 +11,7 @@ const newAfterMs = 1_000;
 /** Whether a client or an interrupt of the plan waits for such a line. */
 export const waitsForNews = ({ clients, faults }: Plan): boolean =>
   clients.some(({ followsLog }) => followsLog) ||
-  faults.some(({ fault }) => fault.fault === "interrupt" && fault.after === "newsLogged");
+  faults.some(({ fault }) => fault.fault === "interrupt" && fault.after === "newLineLogged");
 
 export class News {
   /** By node and words. */

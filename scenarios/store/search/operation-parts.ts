@@ -18,7 +18,7 @@ import {
 
 /** By the name that `features` of a plan has. */
 export const operationParts = {
-  operations: { percent: 40, stepsOf: operations },
+  operations: { percent: 50, stepsOf: operations },
   procedure: { percent: 30, stepsOf: procedure },
   unansweredOperation: { percent: 30, isClosing: true, stepsOf: unansweredOperation },
 } as const satisfies { readonly [name: string]: Part };

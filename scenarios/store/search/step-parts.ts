@@ -13,10 +13,10 @@ import { type Part, type Scene, type Step, several, snapshotOperationsOf, writes
 /** By the name that `features` of a plan has. */
 export const stepParts = {
   outageAtFileStep: { percent: 30, stepsOf: outageAtFileStep },
-  outageAtNews: { percent: 25, stepsOf: outageAtNews },
+  outageAtLogLine: { percent: 25, stepsOf: outageAtLogLine },
   outageAtSnapshot: { percent: 15, percentWithBacklog: 50, stepsOf: outageAtSnapshot },
   tornSnapshot: { percent: 15, percentWithBacklog: 25, stepsOf: tornSnapshot },
-  failedSnapshot: { percent: 5, percentWithBacklog: 15, stepsOf: failedSnapshot },
+  failedSnapshot: { percent: 10, percentWithBacklog: 20, stepsOf: failedSnapshot },
   slowSnapshots: { percent: 10, percentWithBacklog: 35, stepsOf: slowSnapshots },
   snapshotsAtReturn: { percent: 5, percentWithBacklog: 35, stepsOf: snapshotsAtReturn },
 } as const satisfies { readonly [name: string]: Part };
@@ -56,10 +56,10 @@ function outageAtFileStep(scene: Scene): Step[] {
 }
 
 /** Many steps change no file. A node may log one before it sends its messages, so the outage may wait for those. */
-function outageAtNews(scene: Scene): Step[] {
+function outageAtLogLine(scene: Scene): Step[] {
   const { random } = scene;
   const moment = {
-    after: "newsLogged",
+    after: "newLineLogged",
     count: upTo(random, 16),
     delayMs: oneOf(random, [0, upTo(random, 32)]),
   } as const;
@@ -70,7 +70,8 @@ function outageAtNews(scene: Scene): Step[] {
 function outageAtSnapshot(scene: Scene): Step[] {
   const { random, unitMs } = scene;
   const delayMs = withProbability(random, 30) ? upTo(random, unitMs >> 2) : 0;
-  return outageAt(snapshotMs(scene), { after: "snapshotChanged", count: 1 + random.below(6), delayMs }, scene);
+  const after = withProbability(random, 30) ? "snapshotWriteStarted" : "snapshotChanged";
+  return outageAt(snapshotMs(scene), { after, count: upTo(random, 6), delayMs }, scene);
 }
 
 /** Few power losses tear a file, so several nodes lose power. They mostly take their snapshots at the same entry. */
@@ -85,7 +86,8 @@ function tornSnapshot(scene: Scene): Step[] {
 
 function failedSnapshot(scene: Scene): Step[] {
   const { random, unitMs } = scene;
-  const how = { after: "snapshotChanged", count: 1 + random.below(6), forMs: unitMs >> 1 } as const;
+  const after = oneOf(random, ["snapshotWriteStarted", "snapshotSyncStarted", "snapshotChanged"]);
+  const how = { after, count: upTo(random, 3), forMs: unitMs >> 1 };
   return awaited([at(snapshotMs(scene)).interrupt({ ...how, by: "failDisk" })], scene);
 }
 

@@ -42,11 +42,16 @@ const noGo = whyNoGo();
 describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMax }, () => {
   const snapshot = at(2_000).operation("n2", "snapshot");
 
-  test.each(["snapshotSyncStarted", "snapshotChanged"] as const)("%s ignores the files of the log", async (after) => {
-    expect(await killsOf(at(0).interrupt({ after, by: "kill" }), snapshot)).toEqual(["n2 in second 2"]);
-  });
+  test.each(["snapshotWriteStarted", "snapshotSyncStarted", "snapshotChanged"] as const)(
+    "%s ignores the files of the log",
+    async (after) => {
+      expect(await killsOf(at(0).interrupt({ after, by: "kill" }), snapshot)).toEqual(["n2 in second 2"]);
+    },
+  );
 
-  test("newsLogged waits until a node logs a change", async () => {
-    expect(await killsOf(at(900).interrupt({ after: "newsLogged", by: "kill" }), snapshot)).toEqual(["n2 in second 2"]);
+  test("newLineLogged waits until a node logs a change", async () => {
+    expect(await killsOf(at(900).interrupt({ after: "newLineLogged", by: "kill" }), snapshot)).toEqual([
+      "n2 in second 2",
+    ]);
   });
 });

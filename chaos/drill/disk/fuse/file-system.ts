@@ -179,7 +179,9 @@ export class FileSystem {
       case "rename": {
         const from = { directory: directoryOf(node), name: operation.name };
         const to = { directory: directoryOf(this.#onSameDisk(known, operation.toId)), name: operation.toName };
-        await this.#call(known, "rename", { place: from }, () => tree.rename({ from, to }));
+        // The name of a temporary file may not show its kind.
+        const place = fileKindOf(pathOf({ place: from })) === "other" ? to : from;
+        await this.#call(known, "rename", { place }, () => tree.rename({ from, to }));
         return nothing;
       }
       case "unsupported":
