@@ -170,12 +170,12 @@ describe("the plans of a store", () => {
   test("end some rounds with all repairs and one outage, during which the others must take a write", () => {
     const lastOutages = mixedOf(simulated).flatMap(({ faults }) =>
       faults.filter(({ atMs, fault }, position) => {
-        const [before, repair, next] = [-1, 1, 2].map((offset) => faults[position + offset]);
+        const [before, repair] = [-1, 1].map((offset) => faults[position + offset]);
         const followsRepairs = !isRepair(fault) && before?.atMs === atMs && before.fault.fault === "restart";
-        return followsRepairs && repair?.atMs === atMs + 3_500 && next?.fault.fault === "healAll";
+        return followsRepairs && repair?.atMs === atMs + 3_500;
       }),
     );
-    expect(lastOutages.length).toBeGreaterThan(simulated.length / 4);
+    expect(lastOutages.length).toBeGreaterThan(simulated.length / 2);
   });
 
   test("prefer the operation whose name suggests a snapshot", () => {

@@ -53,8 +53,8 @@ function procedure(scene: Scene): Step[] {
 }
 
 /**
- * One node still hears the others during some operations, but they hear it late or never; or the reverse. Each operation then
- * stays half done beside uncommitted writes. It comes last, because the next election would clean up after it.
+ * Calls operations while the messages from or to one node are late or lost. An operation that needs those messages stays half
+ * done. This part comes last, because the next election would clean up after it.
  */
 function unansweredOperation(scene: Scene): Step[] {
   const { random, members, untilMs, unitMs, allows } = scene;

@@ -15,7 +15,7 @@ import { away, failoverOutageMs, type Part, type Scene, type Stage, type Step, s
 import { stepParts } from "./step-parts.ts";
 import type { Volley } from "./volleys.ts";
 
-const parts = { ...operationParts, ...faultParts, ...stepParts, ...loadParts };
+const parts = { ...loadParts, ...faultParts, ...stepParts, ...operationParts };
 type PartName = keyof typeof parts;
 
 /** All parts, in the order in which a round adds them. */
@@ -128,18 +128,13 @@ function roundOf({ by, victim, lengthMs, parts: chosen }: Choice, stage: Stage, 
   const scene: Scene = { ...stage, aim, victim, beginMs, freeMs, fromMs, untilMs: fromMs + lengthMs };
   // In real time, calls cost little, and faults come too late for calls that are aimed at them.
   const names = new Set<PartName>(pace.plansDelays ? chosen : [...chosen, "steadyLoad"]);
-  const stepsOf = (isClosing: boolean, untilMs: number): Step[] =>
-    [...names]
-      .filter((name) => "isClosing" in parts[name] === isClosing)
-      .map((name) => parts[name].stepsOf({ ...scene, untilMs, random: random.fork(name) }))
-      .filter((own) => own.every((step) => !("fault" in step) || allows(step.fault)))
-      .flat();
-  const main = [
-    ...(by === undefined ? anyFault(scene) : away(scene, { by, target: victim }, scene)),
-    ...stepsOf(false, scene.untilMs),
-  ];
-  const lastFaultMs = Math.max(scene.untilMs, ...main.filter((step) => "fault" in step).map(lastMsOf));
-  const steps = [...main, ...stepsOf(true, lastFaultMs)];
+  const steps: Step[] = by === undefined ? anyFault(scene) : away(scene, { by, target: victim }, scene);
+  for (const name of [...names].sort((a, b) => Number(isClosing(a)) - Number(isClosing(b)))) {
+    const followed = isClosing(name) ? steps.filter((step) => "fault" in step) : [];
+    const untilMs = Math.max(scene.untilMs, ...followed.map(lastMsOf));
+    const own = parts[name].stepsOf({ ...scene, untilMs, random: random.fork(name) });
+    if (own.every((step) => !("fault" in step) || allows(step.fault))) steps.push(...own);
+  }
   // The healing also undoes operations, so some rounds first give the nodes time to act on them.
   const restMs = withProbability(random, 20) ? 2 * unitMs : unitMs >> 3;
   return {
@@ -148,6 +143,8 @@ function roundOf({ by, victim, lengthMs, parts: chosen }: Choice, stage: Stage, 
     untilMs: Math.max(...steps.map(lastMsOf)) + restMs,
   };
 }
+
+const isClosing = (name: PartName): boolean => "isClosing" in parts[name];
 
 /** The calls that precede an outage need this time. */
 const leadMsMin = 220;

@@ -47,7 +47,7 @@ export interface Part {
   readonly percent: number;
   /** Its share among the rounds with a backlog, which have most of the snapshots. Absent: the same. */
   readonly percentWithBacklog?: number;
-  /** It follows the other parts, so its `untilMs` is the time of their last fault or repair. */
+  /** It follows the other parts, and the earlier closing ones. So its `untilMs` is the time of their last fault or repair. */
   readonly isClosing?: true;
   readonly stepsOf: (scene: Scene) => readonly Step[];
 }
