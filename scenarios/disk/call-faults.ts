@@ -96,8 +96,9 @@ class MemberFaults {
   readonly delayed = new Set<(goesOn: boolean) => void>();
 }
 
-/** @param delayMs how long a delayed call waits, unless a repair comes first */
-type OnUse = (member: string, what: keyof DiskUse, delayMs?: number) => void;
+type OnUse = (member: string, what: keyof DiskUse) => void;
+/** Called when a slow disk delays a call. The result is called when that call goes on in a running process. */
+type OnDelay = (member: string) => () => void;
 
 export class CallFaults {
   readonly #members = new Map<string, MemberFaults>();
@@ -107,12 +108,14 @@ export class CallFaults {
   readonly #later: Later;
   readonly #onTrap: (id: number, member: string) => void;
   readonly #onUse: OnUse | undefined;
+  readonly #onDelay: OnDelay | undefined;
 
   /**
    * @param onTrap called when `pass` holds a call
    * @param onUse called before the member learns the result of its call
    */
-  constructor(later: Later, onTrap: (id: number, member: string) => void, onUse?: OnUse) {
+  constructor(later: Later, onTrap: (id: number, member: string) => void, onUse?: OnUse, onDelay?: OnDelay) {
+    this.#onDelay = onDelay;
     this.#onUse = onUse;
     this.#later = later;
     this.#onTrap = onTrap;
@@ -226,19 +229,22 @@ export class CallFaults {
   }
 
   #wait(call: FileCall, next: (goesOn: boolean) => void): void {
-    const { delayed } = this.#of(call.member);
+    const own = this.#of(call.member);
     const delayMs = this.delayMsOf(call);
-    const end = (goesOn: boolean): void => {
-      if (delayed.delete(end)) next(goesOn);
-    };
-    if (delayMs === 0) next(true);
-    else {
-      if (this.#rulesFor(call).some((rule) => "delayMs" in rule && rule.delayMs > 0)) {
-        this.#onUse?.(call.member, "delayedAtMs", delayMs);
-      }
-      delayed.add(end);
-      this.#later(delayMs, () => end(true));
+    if (delayMs === 0) {
+      next(true);
+      return;
     }
+    const isSlow = this.#rulesFor(call).some((rule) => "delayMs" in rule && rule.delayMs > 0);
+    if (isSlow) this.#onUse?.(call.member, "delayedAtMs");
+    const endDelay = isSlow ? this.#onDelay?.(call.member) : undefined;
+    const end = (goesOn: boolean): void => {
+      if (!own.delayed.delete(end)) return;
+      if (own.isAttached) endDelay?.();
+      next(goesOn);
+    };
+    own.delayed.add(end);
+    this.#later(delayMs, () => end(true));
   }
 
   #rulesFor(call: FileCall): readonly CallRule[] {

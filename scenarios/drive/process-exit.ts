@@ -19,6 +19,8 @@ export interface EndedProcess extends Pick<Exit, "status" | "isChild" | "isTool"
   readonly endedAtMs: number;
   /** They include the stalls of its threads, and may overlap. */
   readonly pauses: readonly Pause[];
+  /** The periods in which a slow disk has delayed a call, in the order of their ends. */
+  readonly diskDelays?: readonly Pause[];
   /** The last call to its disk that has really failed. It may be that of an earlier process. */
   readonly failedAtMs: number | undefined;
   /** No fault makes calls of its disk fail any more. */
@@ -79,6 +81,8 @@ export type ExitReason = Excuse | "slowExit" | "lateExit" | "crash";
 export const stopsWithinMs = 5_000;
 /** After the repair, only an exit that was already in progress is legal. */
 export const exitTakesMsMax = 1_000;
+/** An orderly exit syncs a few files. A process that makes more slow calls than this has gone on with its work. */
+const exitCallsMax = 8;
 
 /** Whether a process has ended by a signal such as SIGABRT, a runtime error, a panic or an uncaught exception. */
 export const showsBug = (status: EndedProcess["status"], log: readonly string[]): boolean =>
@@ -135,10 +139,12 @@ export const hasFailpointPanic = (log: readonly string[]): boolean =>
   log.some((line) => line.includes("panic: failpoint panic"));
 
 /** Infinite if no call of this process has failed. A paused process cannot end, so pauses do not count. */
-function ranSinceFailureMs({ startedAtMs, endedAtMs, failedAtMs, pauses }: EndedProcess): number {
+function ranSinceFailureMs({ startedAtMs, endedAtMs, failedAtMs, pauses, diskDelays = [] }: EndedProcess): number {
   if (failedAtMs === undefined || failedAtMs < startedAtMs) return Number.POSITIVE_INFINITY;
+  const delays = diskDelays.filter(({ untilMs }) => untilMs > failedAtMs);
+  const waits = [...pauses, ...delays.slice(0, exitCallsMax)];
   let [ranMs, runsFromMs] = [0, failedAtMs];
-  for (const { fromMs, untilMs } of pauses.toSorted((a, b) => a.fromMs - b.fromMs)) {
+  for (const { fromMs, untilMs } of waits.toSorted((a, b) => a.fromMs - b.fromMs)) {
     ranMs += Math.max(0, fromMs - runsFromMs);
     runsFromMs = Math.max(runsFromMs, untilMs);
   }
@@ -150,6 +156,7 @@ export class ProcessTimes {
   readonly #nowMs: () => number;
   #startedAtMs = 0;
   #pauses: Pause[] = [];
+  #diskDelays: Pause[] = [];
   #pausedAtMs = 0;
   isDiskRepaired = true;
   isDamaged = false;
@@ -161,6 +168,7 @@ export class ProcessTimes {
   started(): void {
     this.#startedAtMs = this.#nowMs();
     this.#pauses = [];
+    this.#diskDelays = [];
   }
 
   paused(): void {
@@ -171,18 +179,24 @@ export class ProcessTimes {
     this.#pauses.push({ fromMs: this.#pausedAtMs, untilMs: this.#nowMs() });
   }
 
-  /** One of its threads sleeps from now on, or waits for a slow disk. It may be the one that would end the process. */
+  /** One of its threads sleeps from now on. It may be the one that would end the process. */
   stalled(durationMs: number): void {
     this.#pauses.push({ fromMs: this.#nowMs(), untilMs: this.#nowMs() + durationMs });
   }
 
+  /** A slow disk has delayed one of its calls until now. */
+  waitedForDisk(fromMs: number): void {
+    this.#diskDelays.push({ fromMs, untilMs: this.#nowMs() });
+  }
+
   /** The times of a process that ends now. */
-  ended(): Pick<EndedProcess, "startedAtMs" | "endedAtMs" | "pauses" | "isDiskRepaired" | "isDamaged"> {
+  ended(): Pick<EndedProcess, "startedAtMs" | "endedAtMs" | "pauses" | "diskDelays" | "isDiskRepaired" | "isDamaged"> {
     const { isDiskRepaired, isDamaged } = this;
     return {
       startedAtMs: this.#startedAtMs,
       endedAtMs: this.#nowMs(),
       pauses: this.#pauses,
+      diskDelays: this.#diskDelays,
       isDiskRepaired,
       isDamaged,
     };

@@ -67,7 +67,8 @@ const rows = {
   goroutines: {
     title: "goroutines",
     on: "none",
-    because: "only the simulator of stores and stock etcd schedules goroutines and threads",
+    because:
+      "only the simulator of stores and stock etcd schedules goroutines and threads, and can stop them at a log line",
   },
 } as const satisfies { readonly [name: string]: AbilityRow };
 

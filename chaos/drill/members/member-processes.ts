@@ -228,8 +228,8 @@ export class MemberProcesses extends LocalMembers {
       if (end.askedBy === "SIGKILL" && end.signal === "SIGKILL") return killedBy("SIGKILL");
       const log = output?.linesOf(position) ?? this.lastLog(name);
       const exit = { status: statusOf(end), program: output && programs[position], isOfWrapper: end.isOfWrapper };
-      const pauses = [...times.pauses, ...(this.disks.delaysOf?.(name) ?? [])];
-      return endOf(exit, { ...times, pauses, endedAtMs, ...this.#factsOf(name, end, log) });
+      const diskDelays = this.disks.delaysOf?.(name) ?? [];
+      return endOf(exit, { ...times, diskDelays, endedAtMs, ...this.#factsOf(name, end, log) });
     };
     this.#ends.set(name, [judged(ends[0]), ...ends.slice(1).map(judged)]);
   }

@@ -19,15 +19,17 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
     // An operation that has failed may have had its effect.
     if (result.skipped === true && fault.fault !== "operation") continue;
     paused = pausedAfter(outcome, paused);
-    // Such a server needs the restart that comes with this repair, and a paused node does not get it.
-    const lacksRestart = machines.restartsAfterDiskError && result.members.some((name) => paused.includes(name));
-    if (fault.fault === "mendDisk" && lacksRestart) continue;
     if (fault.fault === "isolate" || fault.fault === "partition") {
       const sides =
         fault.fault === "partition" ? fault.groups : [machines.names.filter((it) => !result.members.includes(it))];
       groups = groups.flatMap((group) => sides.map((side) => group.filter((name) => side.includes(name))));
     } else if (fault.fault === "healNetwork" || fault.fault === "healAll") groups = [machines.names];
-    active = active.filter((earlier) => !ends(outcome, earlier));
+    // Such a server needs the restart that comes with this repair, and a paused node does not get it.
+    const lacksRestart = (earlier: Outcome): boolean =>
+      machines.restartsAfterDiskError === true &&
+      diskErrors.includes(earlier.fault.fault) &&
+      earlier.result.members.some((name) => paused.includes(name));
+    active = active.filter((earlier) => !ends(outcome, earlier) || lacksRestart(earlier));
     if (lasts(fault, server)) active = [...active, outcome];
   }
   const isOver = ({ fault, atMs }: Outcome): boolean =>
@@ -37,9 +39,12 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
   return running.sort((a, b) => b.length - a.length)[0] ?? [];
 }
 
+const diskErrors: readonly Fault["fault"][] = ["failSync", "failFile", "fillDisk"];
+const endsOfPause: readonly Fault["fault"][] = ["resume", "healAll", "kill", "killAll"];
+
 function pausedAfter({ fault: { fault }, result: { members } }: Outcome, paused: readonly string[]): readonly string[] {
   if (fault === "pause") return [...paused, ...members];
-  return fault === "resume" || fault === "healAll" ? paused.filter((name) => !members.includes(name)) : paused;
+  return endsOfPause.includes(fault) ? paused.filter((name) => !members.includes(name)) : paused;
 }
 
 /** Whether the fault goes on disturbing in a way that neither the groups nor the states of the nodes show. */

@@ -259,7 +259,9 @@ export class Disk {
     const { timeline, faults, name, syncMs } = this.#options;
     const generation = this.#generation;
     const afterChange = this.onChange?.(change);
-    const made: FileCall = { member: name, call, file: fileKindOf(path) };
+    // Only one of the two names of a rename may show its kind.
+    const kind = fileKindOf(path);
+    const made: FileCall = { member: name, call, file: kind === "other" ? fileKindOf(change.from ?? "") : kind };
     const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
     const isSync = call === "sync" || call === "directorySync";
     const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;

@@ -133,9 +133,10 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
     const diskFaults = new CallFaults(
       timeline.later,
       (id, member) => this.#machines?.noticeTrap(id, member),
-      (member, what, delayMs) => {
-        diskUses.note(member, what, timeline.nowMs);
-        if (delayMs !== undefined) this.server.nodes.find(({ name }) => name === member)?.times.stalled(delayMs);
+      (member, what) => diskUses.note(member, what, timeline.nowMs),
+      (member) => {
+        const fromMs = timeline.nowMs;
+        return () => this.server.nodes.find(({ name }) => name === member)?.times.waitedForDisk(fromMs);
       },
     );
     const stage: Stage = {

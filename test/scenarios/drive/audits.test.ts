@@ -94,7 +94,9 @@ test("a node that needs a restart after a disk error is not calm if it was pause
     calmNodesOf(outcomesOf(missed), restarting),
     calmNodesOf(outcomesOf([...missed, now.mendDisk("n1")]), restarting),
     calmNodesOf(outcomesOf(missed), world),
-  ]).toEqual([[], names, names]);
+    calmNodesOf(outcomesOf(missed.with(0, now.slowFile("n1", { byMs: 900 }))), restarting),
+    calmNodesOf(outcomesOf(missed.toSpliced(2, 0, now.kill("n1"), now.restart("n1"))), restarting),
+  ]).toEqual([[], names, names, names, names]);
 });
 
 test("an operation that needs no `restore` leaves the nodes calm", () => {

@@ -115,17 +115,39 @@ test("a disk reports the calls that really fail, but not those of a killed proce
   expect(uses).toEqual(["delayedAtMs"]);
 });
 
-test("the wait for a slow disk does not use up the time for an exit", () => {
+/** A call fails at 0 ms. The process then makes syncs that a fault would delay for a minute, and exits. */
+function reasonAfterSyncs(syncs: number, waitsMs: number, runsMs: number, end = "repair"): ExitReason {
   let nowMs = 0;
   const times = new ProcessTimes(() => nowMs);
   const ignore = (): undefined => undefined;
-  const faults = new CallFaults(ignore, ignore, (_member, _what, delayMs = 0) => times.stalled(delayMs));
+  const faults = new CallFaults(ignore, ignore, ignore, () => {
+    const fromMs = nowMs;
+    return () => times.waitedForDisk(fromMs);
+  });
   faults.attach("n1");
-  faults.addRule("n1", { calls: ["sync"], file: "any", delayMs: 6_000 });
-  faults.pass({ member: "n1", call: "sync", file: "log" }, { change: ignore, end: ignore });
-  const reasonAt = (ms: number): ExitReason => {
-    nowMs = ms;
-    return reasonOfExit({ ...times.ended(), status: statusOfCommand(1), log: [], failedAtMs: 0 });
-  };
-  expect([reasonAt(6_100), reasonAt(12_000)]).toEqual(["disk", "lateExit"]);
+  for (let left = syncs; left > 0; left--) {
+    faults.addRule("n1", { calls: ["sync"], file: "any", delayMs: 60_000 });
+    faults.pass({ member: "n1", call: "sync", file: "log" }, { change: ignore, end: ignore });
+    nowMs += waitsMs;
+    if (end === "repair") faults.repair("n1");
+    else faults.detach("n1", true);
+  }
+  nowMs += runsMs;
+  return reasonOfExit({ ...times.ended(), status: statusOfCommand(1), log: [], failedAtMs: 0 });
+}
+
+test("the wait for a few slow calls does not use up the time for an exit", () => {
+  expect(reasonAfterSyncs(3, 6_000, 100)).toBe("disk");
+});
+
+test("a slow disk excuses no time after its repair", () => {
+  expect(reasonAfterSyncs(1, 1_000, 10_000)).toBe("lateExit");
+});
+
+test("a slow disk does not excuse a process that goes on with its work", () => {
+  expect(reasonAfterSyncs(100, 100, 0)).toBe("lateExit");
+});
+
+test("a slow call does not excuse an exit that has not waited for it", () => {
+  expect(reasonAfterSyncs(1, 10_000, 0, "exit")).toBe("lateExit");
 });

@@ -30,12 +30,15 @@ const uses = new DiskUses();
 const faults = new CallFaults(
   (delayMs, work) => setTimeout(work, delayMs),
   (id, member) => send({ type: "trapped", id, member }),
-  (member, what, delayMs) => {
+  (member, what) => {
     const atMs = Date.now();
     uses.note(member, what, atMs);
     // The drill must know of the failure before the member can end because of it.
     if (what === "failedAtMs") send({ type: "failed", member, atMs });
-    if (delayMs !== undefined) send({ type: "delayed", member, fromMs: atMs, untilMs: atMs + delayMs });
+  },
+  (member) => {
+    const fromMs = Date.now();
+    return () => send({ type: "delayed", member, fromMs, untilMs: Date.now() });
   },
 );
 const fileSystem = new FileSystem(members, fileSystemKind === "ext4" ? "ext4" : "posix", faults, (member, what) =>
