@@ -85,6 +85,8 @@ export interface RunResult<Kind = Plan> {
     readonly partsBefore: number;
     /** Set if the shrunk run shows the bug with another cause, such as one with fewer faults. */
     readonly cause?: { readonly before: string; readonly after: string };
+    /** Set if the shrunk run proves that its cause follows from this one, as a stale read from a lost write. */
+    readonly follows?: string;
   };
   /** The event at which a member of a simulated cluster broke a rule. The history ends before it. */
   readonly lastStep?: StoryStep;

@@ -118,7 +118,8 @@ export async function shrunkRunOf(
   });
   const [before, after] = [showingCauseOf(failed, failed), run].map((it) => it?.causes?.[0]?.cause);
   const changed = before !== undefined && after !== undefined && before !== after && { cause: { before, after } };
-  const shrinking = { parts: scope.sizeOf(plan), partsBefore, ...changed };
+  const follows = run?.causes?.[0]?.follows;
+  const shrinking = { parts: scope.sizeOf(plan), partsBefore, ...changed, ...(follows && { follows }) };
   const explained = repeated(run ?? failed, await explanationRunOf(plan, how), how);
   progress.clear();
   return {

@@ -547,3 +547,11 @@ test("a run that shrinks from the cause of one bug to that of another does not m
   ];
   expect(causesOf(runs).map(({ key }) => key)).toEqual(causes);
 });
+
+test("a stale read joins a lost write only if its shrunk run shows that loss behind it", () => {
+  const follows = "durable: lost-write during a cut";
+  const lost = shrunkRun(store().keeps().cut().loses(), follows);
+  const stale = shrunkRun(store().put("a").put("b").cut().get("a").finds("b"), "linearizable: stale-read after a cut");
+  const explained = { ...stale, summary: { ...stale.summary, shrinking: { ...stale.summary.shrinking, follows } } };
+  expect([causesOf([lost, stale]).length, causesOf([lost, explained]).length]).toEqual([2, 1]);
+});

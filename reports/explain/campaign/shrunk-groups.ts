@@ -11,7 +11,7 @@ import type { RunCause, RunSummary } from "../../../scenarios/run.ts";
 export function groupsAfterShrinking(runs: readonly RunSummary[]): (cause: RunCause) => string {
   const shrunk = runs.filter(({ shrinking }) => shrinking !== undefined);
   const ofShrunk = new Map(
-    shrunk.flatMap((run) => firstCauseOf(run).map((it) => [it, withoutTiming(shrunkCauseOf(it.cause, run))] as const)),
+    shrunk.flatMap((run) => firstCauseOf(run).map((it) => [it, groupOfShrunk(it, run)] as const)),
   );
   const moved = new Map([...ofShrunk].map(([cause, group]) => [groupOfCause(cause), group]));
   const shrunkGroupOf = (cause: RunCause): string | undefined =>
@@ -38,5 +38,9 @@ export function groupsAfterShrinking(runs: readonly RunSummary[]): (cause: RunCa
   );
   return (cause) => shrunkGroupOf(cause) ?? cause.mechanism ?? mechanisms.get(cause.cause) ?? cause.cause;
 }
+
+/** In a large run, a later write can hide the loss behind a stale read. */
+const groupOfShrunk = ({ cause }: RunCause, run: RunSummary): string =>
+  withoutTiming(run.shrinking?.follows ?? shrunkCauseOf(cause, run));
 
 const firstCauseOf = ({ causes = [] }: RunSummary): RunCause[] => causes.slice(0, 1);
