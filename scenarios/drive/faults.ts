@@ -91,6 +91,11 @@ export class Faults {
     this.#run.endedPhases += 1;
   };
 
+  /** Whether an interrupt waits for that moment. */
+  awaits(moment: CriticalMoment): boolean {
+    return this.#run.interrupts.awaits(moment);
+  }
+
   /** Reports a moment that the world sees without `Machines.watch`. */
   notice(moment: CriticalMoment, occasion: Occasion): void {
     const { interrupts } = this.#run;

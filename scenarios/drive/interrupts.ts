@@ -64,6 +64,10 @@ export class Interrupts {
     return this.#waiting.length > 0;
   }
 
+  awaits(moment: CriticalMoment): boolean {
+    return this.#waiting.some(({ interrupt }) => interrupt.after === moment);
+  }
+
   /** Returns the function that begins the interrupt, for a world that counts its moments elsewhere. */
   arm(interrupt: Interrupt): (occasion: Occasion) => void {
     const waiting = { interrupt, momentsLeft: interrupt.count };

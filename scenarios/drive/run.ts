@@ -22,6 +22,7 @@ import { takesWrite } from "./checks/audited.ts";
 import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
 import { nodeChecksOf } from "./checks/table.ts";
+import { ElectionWatch } from "./elections.ts";
 import type { NodeEvent } from "./events.ts";
 import { statusText } from "./exit.ts";
 import { type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
@@ -112,7 +113,12 @@ export class Run {
       const table = new Faults(faults, this.log, { ...world, makeFault });
       this.table = table;
       this.#machines = faults;
-      this.#make = (fault) => table.make(fault);
+      const elections = electionWatchOf(server, table, world);
+      this.#make = function* (fault) {
+        const result = yield* table.make(fault);
+        if (elections !== undefined && table.awaits("leaderElected")) world.launch(elections.follow());
+        return result;
+      };
     }
     this.#checks = this.#beginChecks();
   }
@@ -401,6 +407,15 @@ export class Run {
       check,
       (violation) => this.#server.advised?.(check.name, violation, this.recorder.history) ?? violation,
     );
+}
+
+function electionWatchOf({ names, audited }: Server, table: Faults, { later }: RunWorld): ElectionWatch | undefined {
+  if (audited?.leads === undefined) return undefined;
+  return new ElectionWatch({
+    ...{ names, later, leads: audited.leads, failoverMs: audited.failoverMs },
+    isAwaited: () => table.awaits("leaderElected"),
+    onElected: (member) => table.notice("leaderElected", { member }),
+  });
 }
 
 const checksCutOff = (plan: Plan, made: readonly CheckResult[]): LeftOut[] =>

@@ -24,6 +24,7 @@ const moments: readonly CriticalMoment[] = [
   "snapshotWriteStarted",
   "snapshotSyncStarted",
   "snapshotChanged",
+  "leaderElected",
   "newLineLogged",
   "hostCalled",
   "goroutineStalled",

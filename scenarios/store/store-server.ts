@@ -9,7 +9,7 @@ import { checkNamed } from "../drive/checks/table.ts";
 import type { MemberClient } from "../drive/clients/member-client.ts";
 import type { Machines, Operations } from "../drive/machines.ts";
 import type { Server } from "../drive/server.ts";
-import { all, type Work } from "../drive/work.ts";
+import { all, ready, type Work } from "../drive/work.ts";
 import type { Untested } from "../findings/untested.ts";
 import type { HistoryEvent } from "../history/history.ts";
 import { machineVersionOf } from "../plan/machine-version.ts";
@@ -92,6 +92,7 @@ export class StoreServer implements Server {
       detoursOf: (node) => this.#detoursOf(node),
       whyNotReady: (node) => this.#whyNotReady(node),
       leader: () => this.#leader(),
+      leads: (node) => (world.isRunning(node) ? this.leads(node, answerMs) : ready(undefined)),
     };
     this.#world = world;
     this.#clients = this.calledNames.map((name) => storeClient(call, names.indexOf(name), keyOf));

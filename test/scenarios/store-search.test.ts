@@ -13,7 +13,7 @@ import { roundsOf } from "../../scenarios/plan/rounds.ts";
 import { PlanSearch } from "../../scenarios/search/plan-search.ts";
 import { contractOf } from "../../scenarios/store/contract.ts";
 import type { StoreFacts } from "../../scenarios/store/facts.ts";
-import { partNames } from "../../scenarios/store/search/rounds.ts";
+import { partNames } from "../../scenarios/store/search/parts.ts";
 import { storeScenario } from "../../scenarios/store/search/store-scenario.ts";
 import { Settings } from "../../scenarios/store/settings.ts";
 import { planOnStore } from "../../scenarios/store/store-plan.ts";
@@ -61,9 +61,10 @@ const mixedOf = (plans: readonly Plan[]) => plans.filter(({ features }) => featu
 
 describe("the plans of a store", () => {
   test.each([1, 2, 5])("are valid on %i nodes, and fitting them again changes nothing", (nodes) => {
-    for (const plan of plansOf(25, { nodes, failoverMs: 100 * nodes })) {
+    const changes = { nodes, failoverMs: 100 * nodes, operations: ["snapshot", "leave"] };
+    for (const plan of plansOf(25, changes)) {
       expect(checkPlan(plan)).toMatchObject({ ok: true });
-      expect(fitted(plan, { ...facts, nodes, failoverMs: 100 * nodes })).toEqual(plan);
+      expect(fitted(plan, { ...facts, ...changes })).toEqual(plan);
     }
   });
 
@@ -84,6 +85,21 @@ describe("the plans of a store", () => {
     expect(simulated.flatMap(({ features }) => features)).toEqual(
       expect.arrayContaining(partNames.map((it) => `part/${it}`)),
     );
+  });
+
+  test.each<[Partial<StoreFacts>, string]>([
+    [{ operations: ["snapshot"] }, "catchUp emptyLogs lateAnswers migration rivals shortTerms succession unanswered"],
+    [{ has: ["read", "write"] }, "catchUp succession"],
+    [{ except: { partition: "a reason" } }, "catchUp"],
+    [{ nodes: 1 }, ""],
+  ])("with %j have the patterns %j", (changes, names) => {
+    const features = new Set(plansOf(30, changes).flatMap(({ features = [] }) => features));
+    expect(
+      [...features]
+        .flatMap((it) => it.split("pattern/")[1] ?? [])
+        .sort()
+        .join(" "),
+    ).toBe(names);
   });
 
   test("keep the faults that only the simulator has", () => {

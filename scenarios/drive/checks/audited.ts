@@ -32,6 +32,8 @@ export interface AuditedServer {
   whyNotReady(node: number): Work<string | undefined>;
   /** Returns the position of a running node that believes that it leads. */
   leader(): Work<number | undefined>;
+  /** Whether that node believes that it leads, or undefined if it does not answer. Absent: its log shows elections. */
+  readonly leads?: (node: number) => Work<boolean | undefined>;
 }
 
 /** The work of a node that others can see. */

@@ -4,23 +4,21 @@
 import { pageBytes } from "../../disk/pages.ts";
 import { briefStalls, rareStalls, sleepers, stallMsMax } from "../../generate/host-faults.ts";
 import { anyMember, anyTarget } from "../../generate/swarm.ts";
-import { gets } from "../../generate/workload/register.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import { isCrash } from "./repertoire.ts";
+import { succession } from "./election-scripts.ts";
 import {
   anyMomentMs,
-  atEachNode,
   atTarget,
   away,
   episodeFrom,
   failoverOutageMs,
   oneVictim,
   type Part,
+  restartAt,
   type Scene,
   type Step,
-  several,
   writesAround,
 } from "./scene.ts";
 import { largeWrites, newKeys, writes } from "./store-load.ts";
@@ -28,12 +26,12 @@ import { largeWrites, newKeys, writes } from "./store-load.ts";
 /** By the name that `features` of a plan has. */
 export const faultParts = {
   secondOutage: { percent: 35, stepsOf: secondOutage },
-  handovers: { percent: 30, percentWithBacklog: 15, stepsOf: handovers },
-  lastOutage: { percent: 25, isClosing: true, stepsOf: lastOutage },
-  shiftingLinks: { percent: 20, stepsOf: shiftingLinks },
+  lateRestart: { percent: 30, isClosing: true, stepsOf: lateRestart },
+  succession: { percent: 15, isClosing: true, stepsOf: succession },
+  lastOutage: { percent: 40, isClosing: true, stepsOf: lastOutage },
+  relapse: { percent: 10, stepsOf: relapse },
   diskError: { percent: 20, stepsOf: diskError },
   anyFault: { percent: 10, stepsOf: (it) => anyFault({ ...it, ...episodeFrom(anyMomentMs(it), it) }) },
-  lateRestart: { percent: 20, percentWithBacklog: 40, stepsOf: lateRestart },
   sleepers: { percent: 30, stepsOf: sleepThroughOutage },
   briefStalls: { percent: 25, stepsOf: (it) => throughout(briefStalls, it) },
   rareStalls: { percent: 10, stepsOf: (it) => throughout(rareStalls, it) },
@@ -59,28 +57,11 @@ function secondOutage(scene: Scene): Step[] {
   return [write, ...someOf(random, outages, 1).flatMap((by) => away(scene, { by, target }, episode))];
 }
 
-/**
- * Each node returns just as the next one goes. So each majority has a node that has missed the last one, and logs conflict
- * again and again. A short turn ends about when the others elect a leader.
- */
-function handovers(scene: Scene): Step[] {
-  const { random, outages, unitMs } = scene;
-  const lengthsMs = [
-    { min: unitMs >> 1, max: (5 * unitMs) >> 2 },
-    { min: unitMs, max: 2 * unitMs },
-  ] as const;
-  let nextMs = scene.untilMs;
-  return several(between(random, { min: 1, max: 4 }), () => {
-    const turn = { fromMs: nextMs, untilMs: nextMs + between(random, oneOf(random, lengthsMs)) };
-    nextMs = turn.untilMs + oneOf(random, [0, 0, upTo(random, unitMs >> 1)]);
-    const target = anyTarget({ ...scene, aim: undefined });
-    const write = { calls: 1, sources: [newKeys(1)] };
-    return [
-      ...someOf(random, outages, 1).flatMap((by) => away(scene, { by, target }, turn)),
-      ...atEachNode(scene, { ...write, fromMs: turn.fromMs + upTo(random, 32) - 2 }),
-      { ...write, fromMs: turn.untilMs - upTo(random, unitMs >> 2, 8) },
-    ];
-  }).flat();
+/** Only a restart shows what the round has left on a disk. If all nodes restart, no other can hide a loss. */
+function lateRestart(scene: Scene): Step[] {
+  const { random, victim, untilMs, unitMs } = scene;
+  const ms = untilMs + upTo(random, unitMs, 1 + (unitMs >> 3));
+  return restartAt(scene, oneOf(random, [victim, anyMember(scene), "all"]), ms);
 }
 
 /**
@@ -109,35 +90,6 @@ function lastOutage(scene: Scene): Step[] {
   });
 }
 
-/**
- * From the victim's return on, other links are cut or very slow in each turn, each in one direction. A node then hears two
- * candidates or two leaders, and gets answers that a later term has made obsolete.
- */
-function shiftingLinks(scene: Scene): Step[] {
-  const { random, members, unitMs, allows } = scene;
-  const links = members.flatMap((from) => members.flatMap((to) => (from === to ? [] : { from, to })));
-  let nextMs = scene.untilMs;
-  return several(between(random, { min: 1, max: 4 }), () => {
-    const fromMs = nextMs;
-    nextMs += between(random, { min: unitMs >> 1, max: (3 * unitMs) >> 1 });
-    const faults = someOf(random, links, Math.min(8, links.length >> 1)).map((link) => {
-      const delay = at(fromMs).delayLink({
-        ...link,
-        delayMs: between(random, { min: unitMs >> 2, max: (3 * unitMs) >> 1 }),
-      });
-      return allows(delay.fault) && withProbability(random, 70) ? delay : at(fromMs).cutOneWay(link);
-    });
-    const calls = {
-      fromMs,
-      untilMs: nextMs - upTo(random, unitMs >> 2),
-      calls: 2,
-      keys: 1,
-      sources: [gets(1), writes(1)],
-    };
-    return faults.length === 0 ? [] : [...faults, ...atEachNode(scene, calls), at(nextMs).healNetwork()];
-  }).flat();
-}
-
 /** One call fails: that of a plain write, or a later step of an election, a snapshot or a catch-up. */
 function diskError(scene: Scene): Step[] {
   const { random, freeMs, unitMs } = scene;
@@ -157,15 +109,6 @@ function fullDisk(scene: Scene): Step[] {
   const [target, episode] = [oneVictim(scene), episodeFrom(ms, scene)];
   const sources = [largeWrites(1, Math.min(valueBytesMax, 2 * pageBytes)), newKeys(1)];
   return [at(episode.fromMs).fillDisk(target), { ...episode, calls: 6, sources }, at(episode.untilMs).mendDisk(target)];
-}
-
-/** Only a restart shows what the round has left on a disk. If all nodes restart, no other can hide a loss. */
-function lateRestart(scene: Scene): Step[] {
-  const { random, outages, unitMs } = scene;
-  const fromMs = scene.untilMs + upTo(random, 2 * unitMs, 1 + (unitMs >> 3));
-  const episode = { fromMs, untilMs: fromMs + upTo(random, unitMs >> 2) };
-  const target = withProbability(random, 30) ? "all" : anyMember(scene);
-  return someOf(random, outages.filter(isCrash), 1).flatMap((by) => away(scene, { by, target }, episode));
 }
 
 /** Some event loops of the victim sleep through its outage, and then find several of their events ready. */
@@ -189,12 +132,33 @@ const throughout = (faultsOf: (scene: Scene) => readonly PlannedFault[], scene: 
     fault,
   }));
 
-/** A large server needs a small share of sites, so that its other threads go on. A small server needs a large one. */
+/**
+ * Some steps stall from before the outage, or from its end, until the victim has caught up. A large server needs a small share
+ * of sites, so that its other threads go on. A small server needs a large one.
+ */
 function stalledReturn(scene: Scene): Step[] {
-  const { random, untilMs, unitMs } = scene;
-  const byMs = Math.min(stallMsMax, between(random, { min: unitMs >> 2, max: 3 * unitMs }));
-  const how = { byMs, restMs: 8 * byMs, forMs: unitMs, percent: oneOf(random, [3, 10, 30]) };
-  return [at(untilMs).stall(oneOf(random, [anyMember(scene), "leader"]), how), { waitsUntilMs: untilMs + (byMs >> 1) }];
+  const { random, beginMs, untilMs, unitMs } = scene;
+  const [ms, endMs] = [
+    oneOf(random, [beginMs, untilMs]),
+    untilMs + between(random, { min: unitMs >> 2, max: 2 * unitMs }),
+  ];
+  const byMs = Math.min(stallMsMax, endMs - ms);
+  const how = { byMs, restMs: 8 * byMs, forMs: unitMs >> 1, percent: oneOf(random, [3, 10, 30]) };
+  const target = oneOf(random, [oneVictim(scene), oneVictim(scene), "leader"]);
+  return [at(ms).stall(target, how), ...writesAround(scene, ms + 8), { waitsUntilMs: endMs }];
+}
+
+/** The victim catches up over narrow links, until it or the leader fails again. A transfer then ends between two chunks. */
+function relapse(scene: Scene): Step[] {
+  const { random, outages, untilMs, unitMs } = scene;
+  const victim = oneVictim(scene);
+  const episode = episodeFrom(untilMs + between(random, { min: unitMs >> 4, max: unitMs }), scene);
+  const target = oneOf(random, [victim, "leader"]);
+  return [
+    at(untilMs).slowLinks(victim, { delayMs: unitMs >> 4, bytesPerSecond: upTo(random, 100_000, 10_000) }),
+    ...someOf(random, outages, 1).flatMap((by) => away(scene, { by, target }, episode)),
+    at(episode.untilMs).healNetwork(),
+  ];
 }
 
 /** The old requests on these connections arrive after the newer ones that have replaced them. */

@@ -3,24 +3,24 @@
  * each other must share a round.
  */
 import { at } from "../../plan/timeline.ts";
-import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { between, oneOf, shuffled, someOf, upTo, withProbability } from "../../random-values.ts";
 import {
   anyMomentMs,
   away,
   episodeFrom,
   oneVictim,
   type Part,
+  restartAt,
   type Scene,
   type Step,
   several,
+  snapshotOperationsOf,
   writesAround,
 } from "./scene.ts";
 
 /** By the name that `features` of a plan has. */
 export const operationParts = {
-  operations: { percent: 50, stepsOf: operations },
-  procedure: { percent: 30, stepsOf: procedure },
-  unansweredOperation: { percent: 30, isClosing: true, stepsOf: unansweredOperation },
+  operations: { percent: 75, stepsOf: operations },
 } as const satisfies { readonly [name: string]: Part };
 
 /** A second call of an operation meets what the first has left. An outage may follow while it is half done. */
@@ -40,39 +40,64 @@ function operations(scene: Scene): Step[] {
   });
 }
 
-/** Operations at one node after the other, as in a migration. They can leave so few voters that each of them is needed. */
-function procedure(scene: Scene): Step[] {
-  const { random, members, beginMs, fromMs, untilMs, unitMs } = scene;
+/**
+ * Calls operations at one node after the other, which can leave so few voters that each is needed. The victim may miss the
+ * later ones. A crash then forces an election among nodes that know different members.
+ */
+export function migration(scene: Scene): Step[] {
+  const { random, members, victim, fromMs, untilMs, unitMs } = scene;
   const names = someOf(random, scene.operations, oneOf(random, [1, 2, 3]));
-  const firstMs = oneOf(random, [beginMs, Math.min(untilMs, fromMs + unitMs), untilMs]);
-  const gapMs = upTo(random, unitMs >> 2, 8);
-  const calls = someOf(random, members, between(random, { min: 2, max: 5 })).flatMap((target, turn) =>
-    someOf(random, names, 1).map((name) => at(firstMs + turn * gapMs).operation(target, name)),
-  );
-  return [...calls, ...calls.slice(-1).flatMap(({ atMs }) => writesAround(scene, atMs))];
+  const targets = shuffled(random, members).slice(0, between(random, { min: 2, max: 5 }));
+  const gapMs = Math.floor((untilMs - fromMs) / targets.length);
+  const faultMs = fromMs + gapMs * random.below(targets.length);
+  const faults = [at(faultMs).isolate(victim), at(faultMs).slowLinks("all", { delayMs: upTo(random, unitMs >> 3) })];
+  return [
+    ...someOf(random, faults, oneOf(random, [0, 1, 1, 2])),
+    ...targets.flatMap((target, turn) =>
+      someOf(random, names, 1).map((name) => at(fromMs + turn * gapMs).operation(target, name)),
+    ),
+    ...writesAround(scene, untilMs - gapMs),
+    ...restartAt(scene, oneOf(random, ["leader", "all"]), untilMs),
+  ];
+}
+
+/** Calls operations while the messages from or to the victim are late or lost. One that needs them stays half done. */
+export function unanswered(scene: Scene): Step[] {
+  const { random, members, victim, beginMs, fromMs, untilMs, unitMs, allows } = scene;
+  const [isMute, isCut] = [withProbability(random, 60), withProbability(random, 50)];
+  const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 1 });
+  const faults = members.flatMap((other) => {
+    const link = isMute ? { from: victim, to: other } : { from: other, to: victim };
+    const delay = at(fromMs).delayLink({ ...link, delayMs });
+    return other === victim ? [] : isCut || !allows(delay.fault) ? at(fromMs).cutOneWay(link) : delay;
+  });
+  const callsFrom = (ms: number, count: number): Step[] =>
+    someOf(random, scene.operations, count).map((name) =>
+      at(ms + upTo(random, unitMs >> 2, 8)).operation(oneOf(random, [victim, ...someOf(random, members, 1)]), name),
+    );
+  return [
+    ...callsFrom(beginMs, random.below(3)),
+    ...faults,
+    ...callsFrom(fromMs, 2),
+    ...[fromMs + 4, fromMs + (unitMs >> 1)].flatMap((ms) => writesAround(scene, ms)),
+    ...(withProbability(random, 50) ? restartAt(scene, oneOf(random, [victim, "all"]), untilMs) : []),
+  ];
 }
 
 /**
- * Calls operations while the messages from or to one node are late or lost. An operation that needs those messages stays half
- * done. This part comes last, because the next election would clean up after it.
+ * Each node takes a snapshot, perhaps twice, and no write follows. It must then start and vote with an empty log, and refuse
+ * the victim, which has missed the last writes.
  */
-function unansweredOperation(scene: Scene): Step[] {
-  const { random, members, untilMs, unitMs, allows } = scene;
-  const fromMs = untilMs + unitMs;
-  const [isMute, isCut] = [withProbability(random, 60), withProbability(random, 50)];
-  const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 1 });
-  return someOf(random, members, scene.operations.length > 0 ? 1 : 0).flatMap((node) => {
-    const links = members.flatMap((other) =>
-      other === node ? [] : isMute ? { from: node, to: other } : { from: other, to: node },
-    );
-    const faults = links.map((link) => {
-      const delay = at(fromMs).delayLink({ ...link, delayMs });
-      return isCut || !allows(delay.fault) ? at(fromMs).cutOneWay(link) : delay;
-    });
-    const calls = someOf(random, scene.operations, 3).map((name) =>
-      at(fromMs + upTo(random, unitMs >> 2, 8)).operation(oneOf(random, [node, ...someOf(random, members, 1)]), name),
-    );
-    const writes = [fromMs + 4, fromMs + (unitMs >> 1)].flatMap((ms) => writesAround(scene, ms));
-    return [...faults, ...calls, ...writes, { waitsUntilMs: fromMs + unitMs }];
-  });
+export function emptyLogs(scene: Scene): Step[] {
+  const { random, members, victim, fromMs, untilMs, unitMs } = scene;
+  const cutMs = untilMs - (unitMs >> 3);
+  return [
+    at(fromMs).isolate(victim),
+    ...[fromMs + 4, cutMs - (unitMs >> 3)].flatMap((ms) => writesAround(scene, ms)),
+    ...someOf(random, snapshotOperationsOf(scene), 1).flatMap((name) =>
+      [...members, ...someOf(random, members, 1)].map((target) => at(cutMs).operation(target, name)),
+    ),
+    at(untilMs).healNetwork(),
+    ...restartAt(scene, oneOf(random, ["all", "all", "leader"]), untilMs + oneOf(random, [0, 0, unitMs >> 1])),
+  ];
 }

@@ -79,6 +79,7 @@ export function repertoireOf(store: StoreFacts, profile: WorldProfile, damaged: 
 /** Whether the file of the store allows the fault. */
 export function isPromised(fault: Fault, store: StoreFacts): boolean {
   if (excepts(store, fault.fault)) return false;
+  if (fault.fault === "interrupt" && fault.after === "leaderElected" && !store.has.includes("isLeader")) return false;
   if (fault.fault === "interrupt") return isPromised(faultsOfInterrupt(fault, fault.target).fault, store);
   if (fault.fault === "damageDisk") return store.survivesDamage?.includes(fault.how) === true;
   if (fault.fault === "operation") return store.operations?.includes(fault.name) === true;

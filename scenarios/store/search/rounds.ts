@@ -1,34 +1,17 @@
 /*
- * The rounds of a run. Each has one outage, chooses each further part at random, and ends at a checkpoint. So any two
- * parts can meet, and each round begins with a healthy cluster.
+ * The rounds of a run. Each has one outage or pattern, chooses each further part at random, and ends at a checkpoint. So any
+ * two parts can meet, and each round begins with a healthy cluster.
  */
-import type { Outage } from "../../generate/outages.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, someOf, upTo, withProbability } from "../../random-values.ts";
-import { anyFault, faultParts } from "./fault-parts.ts";
-import { loadParts } from "./load-parts.ts";
-import { operationParts } from "./operation-parts.ts";
+import { anyFault } from "./fault-parts.ts";
+import { type Choice, type PartName, partNames, parts } from "./parts.ts";
+import { anyPattern } from "./patterns.ts";
 import { isCrash } from "./repertoire.ts";
-import { away, failoverOutageMs, type Part, type Scene, type Stage, type Step, several } from "./scene.ts";
-import { stepParts } from "./step-parts.ts";
+import { away, failoverOutageMs, type Scene, type Stage, type Step, several } from "./scene.ts";
 import type { Volley } from "./volleys.ts";
-
-const parts = { ...loadParts, ...faultParts, ...stepParts, ...operationParts };
-type PartName = keyof typeof parts;
-
-/** All parts, in the order in which a round adds them. */
-export const partNames = Object.keys(parts).filter((name): name is PartName => name in parts);
-
-/** What distinguishes one round from another. */
-export interface Choice {
-  /** Undefined: an episode of any class of faults takes the place of the outage. */
-  readonly by: Outage | undefined;
-  readonly victim: string;
-  readonly lengthMs: number;
-  readonly parts: readonly PartName[];
-}
 
 /** The faults and calls of some rounds. */
 export interface Rounds {
@@ -37,9 +20,12 @@ export interface Rounds {
   readonly untilMs: number;
 }
 
-/** Returns a round with a random outage and random parts. */
+/** Returns a round with a pattern and few random parts, or with a random outage and many. */
 export function anyChoice(stage: Stage): Choice {
   const { random, outages, unitMs, pace } = stage;
+  const pattern = anyPattern(stage);
+  if (pattern !== undefined)
+    return { ...pattern, parts: [...pattern.parts, ...anyParts(stage).filter(() => withProbability(random, 12))] };
   const [by] = someOf(random, outages, withProbability(random, 80) ? 1 : 0);
   const hitsAll = by !== undefined && isCrash(by) && withProbability(random, 20);
   const victim = hitsAll ? "all" : withProbability(random, 35) ? "leader" : anyMember(stage);
@@ -58,13 +44,8 @@ export function anyChoice(stage: Stage): Choice {
   return { by, victim, lengthMs: (hitsAll ? briefMs : neededMs) + waitMs, parts: chosen };
 }
 
-function anyParts({ random }: Stage): PartName[] {
-  const hasBacklog = withProbability(random, parts.backlog.percent);
-  return partNames.filter((name) => {
-    const { percent, percentWithBacklog = percent }: Part = parts[name];
-    return name === "backlog" ? hasBacklog : withProbability(random, hasBacklog ? percentWithBacklog : percent);
-  });
-}
+const anyParts = ({ random }: Stage): PartName[] =>
+  partNames.filter((name) => withProbability(random, parts[name].percent));
 
 /** Cuts off, pauses, shuts down and kills the leader. */
 export function failovers({ outages, unitMs }: Stage): Choice[] {
@@ -118,33 +99,33 @@ export function inRounds(choices: readonly Choice[], stage: Stage, firstMs: numb
   return rounds;
 }
 
-function roundOf({ by, victim, lengthMs, parts: chosen }: Choice, stage: Stage, beginMs: number): Rounds {
+function roundOf(choice: Choice, stage: Stage, beginMs: number): Rounds {
+  const { by, script = anyFault, victim, lengthMs, parts: chosen } = choice;
   const { random, members, unitMs, pace, allows } = stage;
   const fromMs = beginMs + Math.max(leadMsMin, unitMs >> 2);
   const aim = members.includes(victim) ? victim : undefined;
   const sparesBacklog =
     chosen.includes("backlog") && victim !== "all" && members.length > 1 && withProbability(random, 80);
-  const freeMs = sparesBacklog ? fromMs + ((3 * unitMs) >> 1) : beginMs;
+  const freeMs = sparesBacklog ? fromMs + Math.min(lengthMs, (3 * unitMs) >> 1) : beginMs;
   const scene: Scene = { ...stage, aim, victim, beginMs, freeMs, fromMs, untilMs: fromMs + lengthMs };
   // In real time, calls cost little, and faults come too late for calls that are aimed at them.
   const names = new Set<PartName>(pace.plansDelays ? chosen : [...chosen, "steadyLoad"]);
-  const steps: Step[] = by === undefined ? anyFault(scene) : away(scene, { by, target: victim }, scene);
-  for (const name of [...names].sort((a, b) => Number(isClosing(a)) - Number(isClosing(b)))) {
-    const followed = isClosing(name) ? steps.filter((step) => "fault" in step) : [];
+  const isAllowed = (step: Step): boolean => !("fault" in step) || allows(step.fault);
+  const steps: Step[] = by === undefined ? script(scene).filter(isAllowed) : away(scene, { by, target: victim }, scene);
+  for (const name of partNames.filter((it) => names.has(it))) {
+    const followed = "isClosing" in parts[name] ? steps.filter((step) => !("calls" in step)) : [];
     const untilMs = Math.max(scene.untilMs, ...followed.map(lastMsOf));
     const own = parts[name].stepsOf({ ...scene, untilMs, random: random.fork(name) });
-    if (own.every((step) => !("fault" in step) || allows(step.fault))) steps.push(...own);
+    if (own.every(isAllowed)) steps.push(...own);
   }
   // The healing also undoes operations, so some rounds first give the nodes time to act on them.
   const restMs = withProbability(random, 20) ? 2 * unitMs : unitMs >> 3;
   return {
     faults: steps.filter((step) => "fault" in step),
     volleys: steps.filter((step) => "calls" in step),
-    untilMs: Math.max(...steps.map(lastMsOf)) + restMs,
+    untilMs: Math.max(scene.untilMs, ...steps.map(lastMsOf)) + restMs,
   };
 }
-
-const isClosing = (name: PartName): boolean => "isClosing" in parts[name];
 
 /** The calls that precede an outage need this time. */
 const leadMsMin = 220;

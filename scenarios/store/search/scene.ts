@@ -9,8 +9,8 @@ import type { OperationSource } from "../../generate/workload/source.ts";
 import { isRole } from "../../plan/fault-fields.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
-import { between, oneOf, upTo } from "../../random-values.ts";
-import type { Repertoire } from "./repertoire.ts";
+import { between, oneOf, shuffled, someOf, upTo } from "../../random-values.ts";
+import { isCrash, type Repertoire } from "./repertoire.ts";
 import { newKeys, writes } from "./store-load.ts";
 import type { Volley } from "./volleys.ts";
 
@@ -45,9 +45,7 @@ export type Step = PlannedFault | Volley | Wait;
 export interface Part {
   /** The share of the rounds that have it. */
   readonly percent: number;
-  /** Its share among the rounds with a backlog, which have most of the snapshots. Absent: the same. */
-  readonly percentWithBacklog?: number;
-  /** It follows the other parts, and the earlier closing ones. So its `untilMs` is the time of their last fault or repair. */
+  /** It follows the other parts, and the earlier closing ones. So its `untilMs` is the end of their last fault or wait. */
   readonly isClosing?: true;
   readonly stepsOf: (scene: Scene) => readonly Step[];
 }
@@ -103,4 +101,16 @@ export function away({ members }: Stage, how: { by: Outage; target: string }, ep
   const faults = (target === "all" ? members : [target]).flatMap((each) => outageOf(by, each, episode).slice(0, 1));
   // A role may belong to another node by the time of the repair.
   return [...faults, ...outageOf(by, "all", episode).slice(1)];
+}
+
+/** A crash and an immediate start. A run without crashes gets nothing. */
+export const restartAt = (stage: Stage, target: string, fromMs: number): PlannedFault[] =>
+  someOf(stage.random, stage.outages.filter(isCrash), 1).flatMap((by) =>
+    away(stage, { by, target }, { fromMs, untilMs: fromMs + 1 }),
+  );
+
+/** Splits the other nodes in half. In a cluster of odd size, each half needs that node for a majority. */
+export function sidesOf({ random, members }: Stage, pivot: string): [string[], string[]] {
+  const others = shuffled(random, members).filter((name) => name !== pivot);
+  return [others.slice(0, members.length >> 1), others.slice(members.length >> 1)];
 }

@@ -8,17 +8,18 @@ import type { Interrupt, PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import { isCrash } from "./repertoire.ts";
-import { type Part, type Scene, type Step, several, snapshotOperationsOf, writesAround } from "./scene.ts";
+import { oneVictim, type Part, type Scene, type Step, several, snapshotOperationsOf, writesAround } from "./scene.ts";
 
 /** By the name that `features` of a plan has. */
 export const stepParts = {
   outageAtFileStep: { percent: 30, stepsOf: outageAtFileStep },
   outageAtLogLine: { percent: 25, stepsOf: outageAtLogLine },
-  outageAtSnapshot: { percent: 15, percentWithBacklog: 50, stepsOf: outageAtSnapshot },
-  tornSnapshot: { percent: 15, percentWithBacklog: 25, stepsOf: tornSnapshot },
-  failedSnapshot: { percent: 10, percentWithBacklog: 20, stepsOf: failedSnapshot },
-  slowSnapshots: { percent: 10, percentWithBacklog: 35, stepsOf: slowSnapshots },
-  snapshotsAtReturn: { percent: 5, percentWithBacklog: 35, stepsOf: snapshotsAtReturn },
+  outageAtSnapshot: { percent: 25, stepsOf: outageAtSnapshot },
+  tornSnapshot: { percent: 15, stepsOf: tornSnapshot },
+  failedSnapshot: { percent: 10, stepsOf: failedSnapshot },
+  slowSnapshots: { percent: 10, stepsOf: slowSnapshots },
+  snapshotsAtReturn: { percent: 10, stepsOf: snapshotsAtReturn },
+  overtakenSnapshot: { percent: 5, stepsOf: overtakenSnapshot },
 } as const satisfies { readonly [name: string]: Part };
 
 type Moment = Pick<Interrupt, "after" | "count" | "delayMs">;
@@ -111,4 +112,16 @@ function snapshotsAtReturn(scene: Scene): Step[] {
       return [...writesAround(scene, ms - 16), at(ms).operation(target, name)];
     }),
   );
+}
+
+/** The victim begins a slow snapshot of its old state as it returns. The newer snapshot of the leader is then saved first. */
+function overtakenSnapshot(scene: Scene): Step[] {
+  const { random, untilMs, unitMs } = scene;
+  const [target, ms] = [oneVictim(scene), untilMs - 64];
+  const how = { call: oneOf(random, ["sync", "rename"]), file: "snapshot" } as const;
+  return someOf(random, snapshotOperationsOf(scene), 1).flatMap((name) => [
+    at(ms).slowFile(target, { ...how, byMs: unitMs }),
+    at(ms).operation(target, name),
+    ...awaited([at(untilMs).slowFile(target, { ...how, byMs: 1 })], scene),
+  ]);
 }

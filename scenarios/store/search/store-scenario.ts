@@ -14,6 +14,7 @@ import { excepts } from "../contract.ts";
 import { largestValueBytesOf } from "../data-limits.ts";
 import type { StoreFacts } from "../facts.ts";
 import { contention } from "./contention.ts";
+import type { Choice } from "./parts.ts";
 import { isCrash, type Repertoire, repertoireOf } from "./repertoire.ts";
 import { anyChoice, failovers, inRounds, restarts } from "./rounds.ts";
 import { type Stage, several } from "./scene.ts";
@@ -83,7 +84,8 @@ function outlineOf(variant: Random, { varied = {} }: StoreFacts) {
 
 function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, repertoire: Repertoire): Variant {
   const { turn, settings } = outlineOf(random, store);
-  const shape = { ...oneOf(random, loadShapes), valueBytes: oneOf(random, [0, 0, 1_000]) };
+  const valueBytes = turn === kinds.restarts ? 1_000 : oneOf(random, [0, 0, 1_000]);
+  const shape = { ...oneOf(random, loadShapes), valueBytes };
   // A restart cures what is wrong in a process, and costs time. Therefore a quarter of the runs have no crash as an outage.
   const gentle = repertoire.outages.filter((by) => !isCrash(by));
   const isGentle = turn === kinds.mixed && gentle.includes("isolate") && withProbability(random, 25);
@@ -112,13 +114,18 @@ function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, rep
     link: stage.link,
     faults,
     workload: workloadOf(volleys, shape, store),
-    features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(({ parts }) => parts.map((name) => `part/${name}`)))],
+    features: [`rounds/${turn.name}`, ...new Set(choices.flatMap(featuresOf))],
     audits: auditsOf(random.fork("audits"), profile, store, turn === kinds.failovers).filter(
       (name) => !excepts(store, name),
     ),
     durationMs: { sim: untilMs, real: untilMs },
   };
 }
+
+const featuresOf = ({ pattern, parts }: Choice): string[] => [
+  ...(pattern === undefined ? [] : [`pattern/${pattern}`]),
+  ...parts.map((name) => `part/${name}`),
+];
 
 /** Restarts and idle time cost as much as some rounds, so few runs have them. Only the simulator has "idle". */
 const auditsOf = (

@@ -1,5 +1,5 @@
 /*
- * Interrupts that wait for the snapshots and the log lines of a store, on the planted server small-raft.
+ * Interrupts that wait for the snapshots, the elections and the log lines of a store, on the planted server small-raft.
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -48,6 +48,17 @@ describe.skipIf(noGo)(`with Go${noGo ? ` (${noGo})` : ""}`, { timeout: buildMsMa
       expect(await killsOf(at(0).interrupt({ after, by: "kill" }), snapshot)).toEqual(["n2 in second 2"]);
     },
   );
+
+  test("leaderElected waits for the successor of the leader", async () => {
+    const waiting = at(0).interrupt({ after: "leaderElected", by: "kill" });
+    const [first, second, ...rest] = await killsOf(waiting, at(1_000).kill("leader"));
+    expect([first, second, rest]).toEqual([
+      expect.stringMatching(/second 1$/),
+      expect.stringMatching(/second [12]$/),
+      [],
+    ]);
+    expect(second?.slice(0, 2)).not.toBe(first?.slice(0, 2));
+  });
 
   test("newLineLogged waits until a node logs a change", async () => {
     expect(await killsOf(at(900).interrupt({ after: "newLineLogged", by: "kill" }), snapshot)).toEqual([

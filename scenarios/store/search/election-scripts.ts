@@ -1,0 +1,105 @@
+/*
+ * Sequences of faults that test the safety rules of elections. Each can take the place of a round's outage.
+ */
+import { electionPollMs } from "../../drive/elections.ts";
+import { anyMember } from "../../generate/swarm.ts";
+import { gets } from "../../generate/workload/register.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { isCrash } from "./repertoire.ts";
+import { atEachNode, atTarget, restartAt, type Scene, type Step, several, sidesOf } from "./scene.ts";
+import { newKeys, writes } from "./store-load.ts";
+
+/** Two sides that cannot hear each other compete for the victim's vote. Its answers are late, and it restarts after the first. */
+export function rivals(scene: Scene): Step[] {
+  const { random, victim, outages, fromMs, untilMs, unitMs } = scene;
+  const sides = sidesOf(scene, victim);
+  const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 2 });
+  // The first sync or log line of an election is that of a candidate.
+  const moment = { after: oneOf(random, ["synced", "newLineLogged"]), delayMs: 16 + random.below(delayMs + 48) };
+  return [
+    ...restartAt(scene, "leader", fromMs),
+    at(fromMs).partition(...sides.map((side) => [victim, ...side])),
+    ...sides.flat().map((to) => at(fromMs).delayLink({ from: victim, to, delayMs })),
+    ...someOf(random, outages.filter(isCrash), 1).map((by) =>
+      at(fromMs + (unitMs >> 2)).interrupt({ ...moment, by, target: victim, forMs: 1 }),
+    ),
+    ...atEachNode(scene, {
+      fromMs: fromMs + unitMs,
+      untilMs: untilMs - (unitMs >> 1),
+      calls: 2,
+      sources: [newKeys(1)],
+    }),
+  ];
+}
+
+/**
+ * Three leaders in a row are cut off, as in figure 8 of the Raft paper. The first two keep entries that no other node has. The
+ * third spreads some of its old entries, and the second can then return to overwrite them.
+ */
+export function shortTerms(scene: Scene): Step[] {
+  const { random, operations, fromMs, untilMs, unitMs } = scene;
+  // The first messages of a leader must still be in flight when the run learns of its election.
+  const linkMs = electionPollMs(unitMs);
+  const secondMs = fromMs + between(random, { min: unitMs, max: (3 * unitMs) >> 1 });
+  const thirdMs = untilMs - ((5 * unitMs) >> 2);
+  const cutOffNext = (ms: number, delayMs: number): Step[] => [
+    at(ms).slowLinks("all", { delayMs: linkMs }),
+    at(ms).interrupt({ after: "leaderElected", by: "isolate", delayMs, forMs: untilMs - ms }),
+  ];
+  const write = { calls: 1, keys: 1, sources: [writes(1)] };
+  return [
+    ...[fromMs, secondMs, thirdMs].flatMap((ms) => [at(ms).healNetwork(), at(ms).isolate("leader")]),
+    ...cutOffNext(fromMs, 0),
+    ...cutOffNext(secondMs, between(random, { min: linkMs, max: 8 * linkMs })),
+    ...several(oneOf(random, [1, 6]), () => atEachNode(scene, { ...write, fromMs: fromMs + 4 })).flat(),
+    ...atEachNode(scene, { ...write, fromMs: secondMs - upTo(random, unitMs >> 3, 8) }),
+    ...someOf(random, operations, oneOf(random, [0, 0, 1])).map((name) => at(fromMs + 4).operation("leader", name)),
+    ...atEachNode(scene, { fromMs: untilMs, calls: 1, keys: 1, sources: [gets(1)] }),
+  ];
+}
+
+/** The answers to the leader's last messages arrive after its successor has taken writes. They must not confirm a read. */
+export function lateAnswers(scene: Scene): Step[] {
+  const { random, members, fromMs, untilMs, unitMs } = scene;
+  const sentMs = fromMs - between(random, { min: unitMs >> 4, max: unitMs >> 2 });
+  const readMs = sentMs + untilMs - fromMs;
+  const one = { keys: 1, calls: 2 };
+  return [
+    ...members.map((from) => at(sentMs).delayLink({ from, to: "leader", delayMs: untilMs - fromMs })),
+    ...members.map((to) => at(fromMs).cutOneWay({ from: "leader", to })),
+    ...atEachNode(scene, {
+      ...one,
+      fromMs: readMs - (unitMs >> 3),
+      untilMs: readMs - (unitMs >> 5),
+      sources: [writes(1)],
+    }),
+    ...atEachNode(scene, { ...one, fromMs: readMs, untilMs, sources: [gets(1)] }),
+  ];
+}
+
+/**
+ * The victim helps one side to commit writes, and then joins the other side, perhaps after a crash. Only the victim has those
+ * writes there, so it must have kept them, and it must become the leader.
+ */
+export function succession(scene: Scene): Step[] {
+  const { random, unitMs, allows } = scene;
+  const pivot = anyMember(scene);
+  const [first, second] = sidesOf(scene, pivot);
+  if (second.length === 0) return [];
+  const fromMs = scene.untilMs + upTo(random, unitMs >> 1, 32);
+  const swapMs = fromMs + oneOf(random, [upTo(random, unitMs >> 2, 64), (5 * unitMs) >> 2]);
+  // With a slow disk, the crash falls between an early acknowledgement and its sync.
+  const slow = [at(swapMs - 64).slowDisk(pivot, oneOf(random, [8, 100, 100])), at(swapMs).slowDisk(pivot, 0)];
+  const outages = scene.outages.includes("powerLoss") ? (["powerLoss"] as const) : scene.outages;
+  const crash = [...restartAt({ ...scene, outages }, pivot, swapMs), ...slow.filter(({ fault }) => allows(fault))];
+  return [
+    at(fromMs).partition([pivot, ...first], second),
+    ...atTarget(scene, pivot, { fromMs: swapMs - upTo(random, 64, 16), calls: 3, sources: [newKeys(1)] }),
+    at(swapMs).healNetwork(),
+    at(swapMs).partition(first, [pivot, ...second]),
+    ...(withProbability(random, 60) ? crash : []),
+    ...atEachNode(scene, { fromMs: swapMs + ((5 * unitMs) >> 2), calls: 2, sources: [gets(2), writes(1)] }),
+    { waitsUntilMs: swapMs + ((3 * unitMs) >> 1) },
+  ];
+}

@@ -1,0 +1,74 @@
+/*
+ * The rounds that aim at one family of bugs. Such a bug needs three or four faults in one order, and nearly any further fault
+ * spoils that order. So a pattern has few random parts, which also makes it cheaper than another round.
+ */
+import { anyMember } from "../../generate/swarm.ts";
+import { at } from "../../plan/timeline.ts";
+import { between, oneOf, someOf } from "../../random-values.ts";
+import { lateAnswers, rivals, shortTerms, succession } from "./election-scripts.ts";
+import { emptyLogs, migration, unanswered } from "./operation-parts.ts";
+import type { Choice } from "./parts.ts";
+import { type Stage, several, snapshotOperationsOf } from "./scene.ts";
+
+interface Pattern extends Pick<Choice, "script"> {
+  readonly name: string;
+  /** Its share of all rounds, if it fits. */
+  readonly percent: number;
+  /** The range of its length, in multiples of `unitMs`. */
+  readonly units: readonly [number, number];
+  readonly fits: (stage: Stage) => boolean;
+  readonly choose?: (stage: Stage) => Partial<Choice>;
+}
+
+const hasOperations = ({ operations }: Stage): boolean => operations.length > 0;
+const hasSnapshots = (stage: Stage): boolean => snapshotOperationsOf(stage).length > 0;
+const hasElections = ({ members, outages }: Stage): boolean => members.length >= 3 && outages.includes("isolate");
+const showsElections = (stage: Stage): boolean =>
+  hasElections(stage) && stage.allows(at(0).interrupt({ after: "leaderElected", by: "isolate" }).fault);
+const hasLateVotes = (stage: Stage): boolean =>
+  showsElections(stage) && stage.allows(at(0).delayLink({ from: "n1", to: "n2", delayMs: 1 }).fault);
+const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 && outages.length > 0;
+
+/** `features` of a plan has their names. */
+export const patterns: readonly Pattern[] = [
+  { name: "rivals", percent: 6, units: [2, 2.5], fits: hasLateVotes, script: rivals },
+  { name: "shortTerms", percent: 8, units: [4, 4.5], fits: showsElections, script: shortTerms },
+  { name: "lateAnswers", percent: 4, units: [0.6, 1.5], fits: hasLateVotes, script: lateAnswers },
+  { name: "succession", percent: 6, units: [0, 0], fits: hasElections, script: succession },
+  { name: "catchUp", percent: 20, units: [1.6, 2], fits: hasPeers, choose: catchUp },
+  { name: "emptyLogs", percent: 6, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
+  { name: "migration", percent: 8, units: [0.1, 1.2], fits: hasOperations, script: migration },
+  { name: "unanswered", percent: 8, units: [0.6, 1.2], fits: hasOperations, script: unanswered },
+];
+
+/** Returns undefined for a round without a pattern. */
+export function anyPattern(stage: Stage): Choice | undefined {
+  const { random, unitMs } = stage;
+  const pattern = patterns.flatMap((it) => several(it.percent, () => it))[random.below(100)];
+  if (!pattern?.fits(stage)) return undefined;
+  const { name, units, script, choose } = pattern;
+  const lengthMs = between(random, { min: Math.ceil(units[0] * unitMs), max: Math.ceil(units[1] * unitMs) });
+  return { pattern: name, by: undefined, script, victim: anyMember(stage), lengthMs, parts: [], ...choose?.(stage) };
+}
+
+/** A node needs a snapshot, and one fault disturbs it. A restart or a term as the leader then shows what the node has kept. */
+function catchUp({ random, outages }: Stage): Partial<Choice> {
+  const twist = oneOf<Choice["parts"]>(random, [
+    ["outageAtSnapshot"],
+    ["outageAtSnapshot", "slowSnapshots"],
+    ["tornSnapshot"],
+    ["failedSnapshot"],
+    ["overtakenSnapshot", "lateRestart"],
+    ["snapshotsAtReturn", "slowSnapshots"],
+    ["snapshotsAtReturn", "slowLinks"],
+    ["operations"],
+    ["relapse"],
+    ["relapse", "snapshotsAtReturn"],
+    [oneOf(random, ["sleepers", "stalledReturn"])],
+    [oneOf(random, ["burst", "largeValues"])],
+  ]);
+  const end = someOf(random, ["lateRestart", "lateRestart", "succession"] as const, oneOf(random, [0, 1, 1, 2]));
+  // A node that is only cut off can take snapshots and writes of its own.
+  const [by] = someOf(random, [...outages, ...outages.filter((it) => it === "isolate").flatMap((it) => [it, it])], 1);
+  return { by, parts: ["backlog", "eachSide", "missedDelete", ...twist, ...end] };
+}
