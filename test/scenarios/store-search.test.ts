@@ -202,7 +202,7 @@ describe("the plans of a store", () => {
   });
 
   test("call one operation at each node within one round", () => {
-    const rolling = mixedOf(plansOf(30, { operations: ["leave"] })).filter((plan) =>
+    const rolling = mixedOf(plansOf(60, { operations: ["leave"] })).filter((plan) =>
       roundsOf(plan).some(({ fromMs, untilMs }) => {
         const ofRound = plan.faults.filter(({ atMs }) => fromMs <= atMs && atMs < untilMs);
         const targets = ofRound.flatMap(({ fault }) => (fault.fault === "operation" ? fault.target : []));

@@ -13,14 +13,15 @@ import { newKeys, writes } from "./store-load.ts";
 /** Two sides that cannot hear each other compete for the victim's vote. Its answers are late, and it restarts after the first. */
 export function rivals(scene: Scene): Step[] {
   const { random, victim, outages, fromMs, untilMs, unitMs } = scene;
-  const sides = sidesOf(scene, victim);
+  const [first, second] = sidesOf(scene, victim);
+  const cuts = (some: string[], others: string[]) => some.flatMap((from) => others.map((to) => ({ from, to })));
   const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 2 });
   // The first sync or log line of an election is that of a candidate.
   const moment = { after: oneOf(random, ["synced", "newLineLogged"]), delayMs: 16 + random.below(delayMs + 48) };
   return [
     ...restartAt(scene, "leader", fromMs),
-    at(fromMs).partition(...sides.map((side) => [victim, ...side])),
-    ...sides.flat().map((to) => at(fromMs).delayLink({ from: victim, to, delayMs })),
+    ...[...cuts(first, second), ...cuts(second, first)].map((link) => at(fromMs).cutOneWay(link)),
+    ...[...first, ...second].map((to) => at(fromMs).delayLink({ from: victim, to, delayMs })),
     ...someOf(random, outages.filter(isCrash), 1).map((by) =>
       at(fromMs + (unitMs >> 2)).interrupt({ ...moment, by, target: victim, forMs: 1 }),
     ),

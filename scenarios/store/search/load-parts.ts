@@ -14,7 +14,7 @@ export const loadParts = {
   commits: { percent: 60, stepsOf: commits },
   backlog: { percent: 35, stepsOf: backlog },
   burst: { percent: 10, stepsOf: burst },
-  largeValues: { percent: 6, stepsOf: largeValues },
+  largeValues: { percent: 10, stepsOf: largeValues },
   missedDelete: { percent: 40, stepsOf: missedDelete },
   readsAtReturn: { percent: 30, stepsOf: readsAtReturn },
   lastReads: { percent: 30, isClosing: true, stepsOf: lastReads },
@@ -79,7 +79,7 @@ function besideVictim({ random, members, victim }: Scene): { readonly home?: num
 function burst(scene: Scene): Step[] {
   const { random, victim, fromMs } = scene;
   const write = { fromMs: fromMs + oneOf(random, [1, 4, -upTo(random, 16)]), calls: 1, sources: [writes(1)] };
-  const calls = withProbability(random, 5)
+  const calls = withProbability(random, 12)
     ? between(random, { min: 150, max: 300 })
     : between(random, { min: 8, max: 48 });
   return several(calls, () => atTarget(scene, victim, write))
@@ -87,11 +87,14 @@ function burst(scene: Scene): Step[] {
     .slice(0, calls);
 }
 
-/** A few of the largest values give all later rounds a large state. */
+/** A few of the largest values give all later rounds a large state. A victim that misses some gets them in one batch. */
 function largeValues(scene: Scene): Step[] {
-  const { random, beginMs, untilMs, valueBytesMax } = scene;
-  const sources = [largeWrites(1, valueBytesMax)];
-  return [{ fromMs: beginMs, untilMs: oneOf(random, [beginMs, untilMs]), calls: 3, sources, ...besideVictim(scene) }];
+  const { random, beginMs, fromMs, untilMs, valueBytesMax } = scene;
+  const large = { sources: [largeWrites(1, valueBytesMax)], ...besideVictim(scene) };
+  return [
+    { ...large, fromMs: beginMs, calls: 1 },
+    { ...large, fromMs: oneOf(random, [beginMs, (fromMs + untilMs) >> 1]), calls: 3 },
+  ];
 }
 
 /** Writes a key before the outage, and deletes it shortly before the victim returns. */
