@@ -1,9 +1,8 @@
 /*
  * Short searches of the example `raft-kv`, and of its copies with a planted mistake. `.ci/run` runs this file.
  *
- * The example is not free of bugs: searches find four in its library, and three have kept plans here. The sixth run of the
- * search meets one, as raft-kv-snapshot-loop.json does. The runs that hold only show that the findings below come from the
- * planted mistakes, and that ordinary faults raise no false alarm.
+ * The example is not free of bugs: searches find four in its library, and three have kept plans here. The runs that hold only
+ * show that the findings below come from the planted mistakes, and that ordinary faults raise no false alarm.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -24,8 +24,10 @@ export interface Conditions {
 export class RunChecks {
   readonly #observers: ReadonlyMap<NodeCheck, Observer>;
   readonly #exceptions: readonly Untested[];
+  readonly #hasRounds: boolean;
 
   constructor(run: CheckedRun, conditions: Conditions) {
+    this.#hasRounds = conditions.audits.includes("checkpoints");
     this.#exceptions = conditions.exceptions;
     this.#observers = new Map(
       (conditions.rows ?? nodeChecks).filter(this.isWanted).map((row) => [row, observerOf(row, run, conditions)]),
@@ -65,6 +67,7 @@ export class RunChecks {
 
   *afterFinalReads(): Work<readonly string[]> {
     for (const observer of this.#observers.values()) {
+      if (yield* this.#isStuck()) break;
       const restarted = observer.afterFinalReads ? yield* observer.afterFinalReads() : [];
       if (restarted.length > 0) return restarted;
     }
@@ -73,11 +76,20 @@ export class RunChecks {
 
   /** Ends with the first violation, because the later rows would measure its effects. */
   *afterPlan(end: RunEnd): Work {
+    if (yield* this.#isStuck()) return;
     for (const observer of this.#observers.values()) {
       if (observer.afterPlan === undefined) continue;
       yield* observer.afterPlan();
       if (observer.conclude(end).type === "violated") return;
     }
+  }
+
+  /**
+   * Restarts would destroy the evidence of a stuck cluster, and `idle` would report its loop as a second bug. A plan without
+   * rounds still gets them, as when it was recorded.
+   */
+  *#isStuck(): Work<boolean> {
+    return this.#hasRounds && !(yield* this.mayGoOn());
   }
 
   /** Returns a result for each check of nodes, or the reason why it was not tested. */

@@ -8,7 +8,8 @@ import { calmNodesOf } from "../../../scenarios/drive/checks/calm-nodes.ts";
 import { resultsOf } from "../../../scenarios/drive/checks/conclusion.ts";
 import { MajorityAudit } from "../../../scenarios/drive/checks/majority.ts";
 import { RestartAudit } from "../../../scenarios/drive/checks/restarts.ts";
-import type { AuditWorld } from "../../../scenarios/drive/checks/row.ts";
+import { type AuditWorld, lacksInRealTime } from "../../../scenarios/drive/checks/row.ts";
+import { RunChecks } from "../../../scenarios/drive/checks/run-checks.ts";
 import type { Outcome } from "../../../scenarios/drive/fault-effect.ts";
 import { atOnce, launch, ready, sleep, type Work } from "../../../scenarios/drive/work.ts";
 import type { PlannedFault } from "../../../scenarios/plan/faults.ts";
@@ -273,4 +274,17 @@ describe("the audit of restarts", () => {
   test("spares a store that need not survive a kill", () => {
     expect(audit({ survivesKills: false })).toEqual({ made: [], checks: [] });
   });
+});
+
+test.each([
+  [["checkpoints"], "no leader", false],
+  [["checkpoints"], undefined, true],
+  [[], "no leader", true],
+])("with the further audits %j and the write error %s, the run restarts nodes: %s", (further, error, restarts) => {
+  const { world, clock, made } = clusterOf({ writeAt: () => ready(error) });
+  const offers = { ...world, ...lacksInRealTime, logs: {} };
+  const checks = new RunChecks(world, { offers, audits: ["majority", "restarts", ...further], exceptions: [] });
+  launch(checks.afterFinalReads());
+  clock.run();
+  expect(made.length > 0).toBe(restarts);
 });
