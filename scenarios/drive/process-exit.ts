@@ -141,14 +141,22 @@ export const hasFailpointPanic = (log: readonly string[]): boolean =>
 /** Infinite if no call of this process has failed. A paused process cannot end, so pauses do not count. */
 function ranSinceFailureMs({ startedAtMs, endedAtMs, failedAtMs, pauses, diskDelays = [] }: EndedProcess): number {
   if (failedAtMs === undefined || failedAtMs < startedAtMs) return Number.POSITIVE_INFINITY;
-  const delays = diskDelays.filter(({ untilMs }) => untilMs > failedAtMs);
-  const waits = [...pauses, ...delays.slice(0, exitCallsMax)];
+  const waits = [...pauses, ...delaysOfExit(diskDelays.filter(({ untilMs }) => untilMs > failedAtMs))];
   let [ranMs, runsFromMs] = [0, failedAtMs];
   for (const { fromMs, untilMs } of waits.toSorted((a, b) => a.fromMs - b.fromMs)) {
     ranMs += Math.max(0, fromMs - runsFromMs);
     runsFromMs = Math.max(runsFromMs, untilMs);
   }
   return ranMs + Math.max(0, endedAtMs - runsFromMs);
+}
+
+/** The delays up to the longest series of calls that an exit may make. Parallel calls count as one. */
+function delaysOfExit(delays: readonly Pause[]): Pause[] {
+  let [calls, endMs] = [0, Number.NEGATIVE_INFINITY];
+  return delays.filter(({ fromMs, untilMs }) => {
+    if (fromMs >= endMs) [calls, endMs] = [calls + 1, untilMs];
+    return calls <= exitCallsMax;
+  });
 }
 
 /** Collects the times that the rule needs, for the processes of one member. */

@@ -151,3 +151,8 @@ test("a slow disk does not excuse a process that goes on with its work", () => {
 test("a slow call does not excuse an exit that has not waited for it", () => {
   expect(reasonAfterSyncs(1, 10_000, 0, "exit")).toBe("lateExit");
 });
+
+test("parallel slow calls count as one", () => {
+  const diskDelays = [...Array(20).fill({ fromMs: 0, untilMs: 1_000 }), { fromMs: 1_000, untilMs: 9_000 }];
+  expect(reasonOfExit({ ...ended, startedAtMs: 0, failedAtMs: 0, endedAtMs: 9_000, diskDelays })).toBe("disk");
+});
