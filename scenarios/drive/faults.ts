@@ -6,7 +6,9 @@
 import type { Fault, FaultName, FaultOf, FaultTarget } from "../plan/faults.ts";
 import type { CriticalMoment } from "../plan/moments.ts";
 import { type MembershipFault, memberChangeOf, namesOf } from "../session/operator.ts";
+import type { AuditedServer } from "./checks/audited.ts";
 import { damage } from "./disk-damage.ts";
+import { ElectionWatch } from "./elections.ts";
 import { statusText } from "./exit.ts";
 import { type FaultResult, phaseEnded, skipped, terminateWithinMs } from "./fault-effect.ts";
 import { type FaultLog, skippedFault } from "./fault-log.ts";
@@ -30,6 +32,8 @@ import { atOnce, computed, ready, Turns, type Work } from "./work.ts";
 
 /** What the table needs for the faults that it begins itself. */
 export interface TableWorld extends Pick<InterruptWorld, "nowMs" | "later"> {
+  /** With `leads`, the table sees the elections itself. */
+  readonly server?: Pick<AuditedServer, "leads" | "failoverMs"> | undefined;
   /** It must lead to `Faults.make`. */
   readonly makeFault: (fault: Fault) => Work<unknown>;
   /** Absent: the run goes on at once after a missed time limit. */
@@ -44,6 +48,7 @@ interface Run {
   readonly machines: Machines;
   readonly log: FaultLog;
   readonly interrupts: Interrupts;
+  readonly elections: ElectionWatch | undefined;
   /** The members that have had neither a failing disk nor a shutdown since a healing. */
   readonly healed: Set<string>;
   readonly damaged: Set<string>;
@@ -62,15 +67,35 @@ export class Faults {
   readonly #refusing = new Set<string>();
 
   constructor(machines: Machines, log: FaultLog, world: TableWorld) {
-    const { nowMs, later, launch, makeFault } = world;
+    const { nowMs, later, launch, makeFault, server } = world;
     const interrupts = new Interrupts({
       ...{ nowMs, later },
       makeFault: (fault, done) => launch(makeFault(fault), done),
       nameOf: (target, answer) => launch(memberNow(target, machines), answer),
       record: (interrupt, { member, ...result }) => log.record(interrupt, { members: [member], ...result }),
     });
+    const elections =
+      server?.leads &&
+      new ElectionWatch({
+        names: machines.names,
+        failoverMs: server.failoverMs,
+        later,
+        leads: server.leads,
+        isAwaited: () => interrupts.awaits("leaderElected"),
+        onElected: (member) => this.notice("leaderElected", { member }),
+      });
     const members = { healed: new Set<string>(), damaged: new Set<string>(), failing: new Set<string>() };
-    this.#run = { world, machines, log, interrupts, ...members, isCut: false, turns: new Turns(), endedPhases: 0 };
+    this.#run = {
+      world,
+      machines,
+      log,
+      interrupts,
+      elections,
+      ...members,
+      isCut: false,
+      turns: new Turns(),
+      endedPhases: 0,
+    };
   }
 
   /** The faults of a plan come one after the other. Those of interrupts come at any time. */
@@ -90,11 +115,6 @@ export class Faults {
   readonly endPhase = (): void => {
     this.#run.endedPhases += 1;
   };
-
-  /** Whether an interrupt waits for that moment. */
-  awaits(moment: CriticalMoment): boolean {
-    return this.#run.interrupts.awaits(moment);
-  }
 
   /** Reports a moment that the world sees without `Machines.watch`. */
   notice(moment: CriticalMoment, occasion: Occasion): void {
@@ -302,7 +322,12 @@ const rows: { readonly [Name in FaultName]: Row<FaultOf<Name>> } = {
       return machines.own.stall === undefined ? lacking() : ready(undefined);
     }),
   failpoint: onMember((name, fault, { machines }) => machines.own.failpoint?.(name, fault) ?? lacking()),
-  interrupt: (fault, { machines, interrupts }) => described(machines.watch(fault, interrupts.arm(fault)), undefined),
+  *interrupt(fault, { machines, interrupts, elections, world }) {
+    const begin = interrupts.arm(fault);
+    if (fault.after === "leaderElected" && elections !== undefined) world.launch(elections.follow());
+    else yield* machines.watch(fault, begin);
+    return undefined;
+  },
 
   addMember: changeMembers,
   removeMember: changeMembers,

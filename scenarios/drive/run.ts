@@ -22,7 +22,6 @@ import { takesWrite } from "./checks/audited.ts";
 import type { Offers, RunEnd } from "./checks/row.ts";
 import { RunChecks } from "./checks/run-checks.ts";
 import { nodeChecksOf } from "./checks/table.ts";
-import { ElectionWatch } from "./elections.ts";
 import type { NodeEvent } from "./events.ts";
 import { statusText } from "./exit.ts";
 import { type FaultResult, faultEventOf, skipped } from "./fault-effect.ts";
@@ -110,15 +109,10 @@ export class Run {
     if (typeof faults === "function") this.#make = (fault) => this.log.observe(fault, faults(fault));
     else {
       const makeFault: MakeFault = (fault) => world.track?.(this.makeFault(fault)) ?? this.makeFault(fault);
-      const table = new Faults(faults, this.log, { ...world, makeFault });
+      const table = new Faults(faults, this.log, { ...world, makeFault, server: server.audited });
       this.table = table;
       this.#machines = faults;
-      const elections = electionWatchOf(server, table, world);
-      this.#make = function* (fault) {
-        const result = yield* table.make(fault);
-        if (elections !== undefined && table.awaits("leaderElected")) world.launch(elections.follow());
-        return result;
-      };
+      this.#make = (fault) => table.make(fault);
     }
     this.#checks = this.#beginChecks();
   }
@@ -407,15 +401,6 @@ export class Run {
       check,
       (violation) => this.#server.advised?.(check.name, violation, this.recorder.history) ?? violation,
     );
-}
-
-function electionWatchOf({ names, audited }: Server, table: Faults, { later }: RunWorld): ElectionWatch | undefined {
-  if (audited?.leads === undefined) return undefined;
-  return new ElectionWatch({
-    ...{ names, later, leads: audited.leads, failoverMs: audited.failoverMs },
-    isAwaited: () => table.awaits("leaderElected"),
-    onElected: (member) => table.notice("leaderElected", { member }),
-  });
 }
 
 const checksCutOff = (plan: Plan, made: readonly CheckResult[]): LeftOut[] =>

@@ -92,7 +92,7 @@ export class StoreServer implements Server {
       detoursOf: (node) => this.#detoursOf(node),
       whyNotReady: (node) => this.#whyNotReady(node),
       leader: () => this.#leader(),
-      leads: (node) => (world.isRunning(node) ? this.leads(node, answerMs) : ready(undefined)),
+      leads: (node) => (world.isRunning(node) ? this.leads(node, callMsOf(store.limits)) : ready(undefined)),
     };
     this.#world = world;
     this.#clients = this.calledNames.map((name) => storeClient(call, names.indexOf(name), keyOf));

@@ -39,7 +39,7 @@ export function groupsAfterShrinking(runs: readonly RunSummary[]): (cause: RunCa
   return (cause) => shrunkGroupOf(cause) ?? cause.mechanism ?? mechanisms.get(cause.cause) ?? cause.cause;
 }
 
-/** In a large run, a later write can hide the loss behind a stale read. */
+/** The cause of the shrunk run, or its origin there. In a large run, a later write can hide the loss behind a stale read. */
 const groupOfShrunk = ({ cause }: RunCause, run: RunSummary): string =>
   withoutTiming(run.shrinking?.follows ?? shrunkCauseOf(cause, run));
 

@@ -10,27 +10,33 @@ import { isCrash } from "./repertoire.ts";
 import { atEachNode, atTarget, restartAt, type Scene, type Step, several, sidesOf } from "./scene.ts";
 import { newKeys, writes } from "./store-load.ts";
 
-/** Two sides that cannot hear each other compete for the victim's vote. Its answers are late, and it restarts after the first. */
+const linksOf = (some: readonly string[], others: readonly string[]) =>
+  some.flatMap((from) => others.map((to) => ({ from, to })));
+
+/**
+ * Two sides that cannot hear each other compete for the victim's vote. It either restarts while its first vote is in flight, or
+ * that vote arrives a whole term late.
+ */
 export function rivals(scene: Scene): Step[] {
   const { random, victim, outages, fromMs, untilMs, unitMs } = scene;
   const [first, second] = sidesOf(scene, victim);
-  const cuts = (some: string[], others: string[]) => some.flatMap((from) => others.map((to) => ({ from, to })));
   const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 2 });
   // The first sync or log line of an election is that of a candidate.
   const moment = { after: oneOf(random, ["synced", "newLineLogged"]), delayMs: 16 + random.below(delayMs + 48) };
+  const restart = someOf(random, outages.filter(isCrash), 1).flatMap((by) => [
+    ...linksOf([victim], [...first, ...second]).map((link) => at(fromMs).delayLink({ ...link, delayMs })),
+    at(fromMs + (unitMs >> 2)).interrupt({ ...moment, by, target: victim, forMs: 1 }),
+  ]);
+  const lateVote = first.flatMap((name) => [
+    at(fromMs).delayLink({ from: victim, to: name, delayMs: 6 * delayMs }),
+    at(fromMs + unitMs).cutOneWay({ from: name, to: victim }),
+  ]);
+  const written = { fromMs: fromMs + unitMs, untilMs: untilMs - (unitMs >> 2) };
   return [
     ...restartAt(scene, "leader", fromMs),
-    ...[...cuts(first, second), ...cuts(second, first)].map((link) => at(fromMs).cutOneWay(link)),
-    ...[...first, ...second].map((to) => at(fromMs).delayLink({ from: victim, to, delayMs })),
-    ...someOf(random, outages.filter(isCrash), 1).map((by) =>
-      at(fromMs + (unitMs >> 2)).interrupt({ ...moment, by, target: victim, forMs: 1 }),
-    ),
-    ...atEachNode(scene, {
-      fromMs: fromMs + unitMs,
-      untilMs: untilMs - (unitMs >> 1),
-      calls: 2,
-      sources: [newKeys(1)],
-    }),
+    ...[...linksOf(first, second), ...linksOf(second, first)].map((link) => at(fromMs).cutOneWay(link)),
+    ...(withProbability(random, 70) ? restart : lateVote),
+    ...atEachNode(scene, { ...written, calls: 3, sources: [newKeys(1)] }),
   ];
 }
 
@@ -46,7 +52,8 @@ export function shortTerms(scene: Scene): Step[] {
   const thirdMs = untilMs - ((5 * unitMs) >> 2);
   const cutOffNext = (ms: number, delayMs: number): Step[] => [
     at(ms).slowLinks("all", { delayMs: linkMs }),
-    at(ms).interrupt({ after: "leaderElected", by: "isolate", delayMs, forMs: untilMs - ms }),
+    // The next turn ends this cut. Its own repair would also end later cuts, so it must not come before the checkpoint.
+    at(ms).interrupt({ after: "leaderElected", by: "isolate", delayMs, forMs: 20 * unitMs }),
   ];
   const write = { calls: 1, keys: 1, sources: [writes(1)] };
   return [
@@ -65,17 +72,13 @@ export function lateAnswers(scene: Scene): Step[] {
   const { random, members, fromMs, untilMs, unitMs } = scene;
   const sentMs = fromMs - between(random, { min: unitMs >> 4, max: unitMs >> 2 });
   const readMs = sentMs + untilMs - fromMs;
-  const one = { keys: 1, calls: 2 };
+  const written = { fromMs: readMs - (unitMs >> 3), untilMs: readMs - (unitMs >> 5) };
   return [
     ...members.map((from) => at(sentMs).delayLink({ from, to: "leader", delayMs: untilMs - fromMs })),
     ...members.map((to) => at(fromMs).cutOneWay({ from: "leader", to })),
-    ...atEachNode(scene, {
-      ...one,
-      fromMs: readMs - (unitMs >> 3),
-      untilMs: readMs - (unitMs >> 5),
-      sources: [writes(1)],
-    }),
-    ...atEachNode(scene, { ...one, fromMs: readMs, untilMs, sources: [gets(1)] }),
+    ...atEachNode(scene, { ...written, keys: 1, calls: 2, sources: [writes(1)] }),
+    // One read waits for the late answers, and one follows them.
+    ...[readMs, untilMs].flatMap((ms) => atEachNode(scene, { fromMs: ms, keys: 1, calls: 1, sources: [gets(1)] })),
   ];
 }
 

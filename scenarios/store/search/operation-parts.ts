@@ -64,7 +64,7 @@ export function migration(scene: Scene): Step[] {
 /** Calls operations while the messages from or to the victim are late or lost. One that needs them stays half done. */
 export function unanswered(scene: Scene): Step[] {
   const { random, members, victim, beginMs, fromMs, untilMs, unitMs, allows } = scene;
-  const [isMute, isCut] = [withProbability(random, 60), withProbability(random, 50)];
+  const [isMute, isCut] = [withProbability(random, 50), withProbability(random, 60)];
   const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 1 });
   const faults = members.flatMap((other) => {
     const link = isMute ? { from: victim, to: other } : { from: other, to: victim };
@@ -73,14 +73,19 @@ export function unanswered(scene: Scene): Step[] {
   });
   const callsFrom = (ms: number, count: number): Step[] =>
     someOf(random, scene.operations, count).map((name) =>
-      at(ms + upTo(random, unitMs >> 2, 8)).operation(oneOf(random, [victim, ...someOf(random, members, 1)]), name),
+      at(ms + upTo(random, unitMs >> 3, 8)).operation(oneOf(random, [victim, ...someOf(random, members, 1)]), name),
     );
   return [
     ...callsFrom(beginMs, random.below(3)),
     ...faults,
     ...callsFrom(fromMs, 2),
     ...[fromMs + 4, fromMs + (unitMs >> 1)].flatMap((ms) => writesAround(scene, ms)),
-    ...(withProbability(random, 50) ? restartAt(scene, oneOf(random, [victim, "all"]), untilMs) : []),
+    // After an early repair, no election cleans up.
+    ...oneOf(random, [
+      [at(fromMs + (unitMs >> 2)).healNetwork()],
+      isMute ? restartAt(scene, oneOf(random, [victim, "all"]), untilMs) : [at(fromMs + (unitMs >> 3)).healNetwork()],
+      [],
+    ]),
   ];
 }
 

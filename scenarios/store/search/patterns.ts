@@ -8,6 +8,7 @@ import { between, oneOf, someOf } from "../../random-values.ts";
 import { lateAnswers, rivals, shortTerms, succession } from "./election-scripts.ts";
 import { emptyLogs, migration, unanswered } from "./operation-parts.ts";
 import type { Choice } from "./parts.ts";
+import { isCrash } from "./repertoire.ts";
 import { type Stage, several, snapshotOperationsOf } from "./scene.ts";
 
 interface Pattern extends Pick<Choice, "script"> {
@@ -25,18 +26,19 @@ const hasSnapshots = (stage: Stage): boolean => snapshotOperationsOf(stage).leng
 const hasElections = ({ members, outages }: Stage): boolean => members.length >= 3 && outages.includes("isolate");
 const showsElections = (stage: Stage): boolean =>
   hasElections(stage) && stage.allows(at(0).interrupt({ after: "leaderElected", by: "isolate" }).fault);
-const hasLateVotes = (stage: Stage): boolean =>
+const hasLateAnswers = (stage: Stage): boolean =>
   showsElections(stage) && stage.allows(at(0).delayLink({ from: "n1", to: "n2", delayMs: 1 }).fault);
+const hasRivals = (stage: Stage): boolean => hasLateAnswers(stage) && stage.outages.some(isCrash);
 const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 && outages.length > 0;
 
 /** `features` of a plan has their names. */
 export const patterns: readonly Pattern[] = [
-  { name: "rivals", percent: 6, units: [2, 2.5], fits: hasLateVotes, script: rivals },
+  { name: "rivals", percent: 10, units: [2, 2.8], fits: hasRivals, script: rivals },
   { name: "shortTerms", percent: 8, units: [4, 4.5], fits: showsElections, script: shortTerms },
-  { name: "lateAnswers", percent: 4, units: [0.6, 1.5], fits: hasLateVotes, script: lateAnswers },
+  { name: "lateAnswers", percent: 4, units: [0.6, 1.5], fits: hasLateAnswers, script: lateAnswers },
   { name: "succession", percent: 6, units: [0, 0], fits: hasElections, script: succession },
-  { name: "catchUp", percent: 20, units: [1.6, 2], fits: hasPeers, choose: catchUp },
-  { name: "emptyLogs", percent: 6, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
+  { name: "catchUp", percent: 18, units: [1.6, 2], fits: hasPeers, choose: catchUp },
+  { name: "emptyLogs", percent: 5, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
   { name: "migration", percent: 8, units: [0.1, 1.2], fits: hasOperations, script: migration },
   { name: "unanswered", percent: 8, units: [0.6, 1.2], fits: hasOperations, script: unanswered },
 ];
@@ -62,6 +64,7 @@ function catchUp({ random, outages }: Stage): Partial<Choice> {
     ["snapshotsAtReturn", "slowSnapshots"],
     ["snapshotsAtReturn", "slowLinks"],
     ["operations"],
+    ["operations", "sleepers"],
     ["relapse"],
     ["relapse", "snapshotsAtReturn"],
     [oneOf(random, ["sleepers", "stalledReturn"])],
