@@ -12,7 +12,7 @@ import { largeWrites, newKeys, passingKeys, writes } from "./store-load.ts";
 export const loadParts = {
   eachSide: { percent: 80, stepsOf: eachSide },
   commits: { percent: 60, stepsOf: commits },
-  backlog: { percent: 35, stepsOf: backlog },
+  backlog: { percent: 45, stepsOf: backlog },
   burst: { percent: 10, stepsOf: burst },
   largeValues: { percent: 10, stepsOf: largeValues },
   missedDelete: { percent: 40, stepsOf: missedDelete },

@@ -20,7 +20,7 @@ import {
 
 /** By the name that `features` of a plan has. */
 export const operationParts = {
-  operations: { percent: 75, stepsOf: operations },
+  operations: { percent: 80, stepsOf: operations },
 } as const satisfies { readonly [name: string]: Part };
 
 /** A second call of an operation meets what the first has left. An outage may follow while it is half done. */

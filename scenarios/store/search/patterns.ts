@@ -33,14 +33,14 @@ const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 &&
 
 /** `features` of a plan has their names. */
 export const patterns: readonly Pattern[] = [
-  { name: "rivals", percent: 10, units: [2, 2.8], fits: hasRivals, script: rivals },
-  { name: "shortTerms", percent: 8, units: [4, 4.5], fits: showsElections, script: shortTerms },
-  { name: "lateAnswers", percent: 4, units: [0.6, 1.5], fits: hasLateAnswers, script: lateAnswers },
-  { name: "succession", percent: 6, units: [0, 0], fits: hasElections, script: succession },
-  { name: "catchUp", percent: 18, units: [1.6, 2], fits: hasPeers, choose: catchUp },
-  { name: "emptyLogs", percent: 5, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
+  { name: "rivals", percent: 8, units: [2, 2.8], fits: hasRivals, script: rivals },
+  { name: "shortTerms", percent: 6, units: [4, 4.5], fits: showsElections, script: shortTerms },
+  { name: "lateAnswers", percent: 3, units: [0.6, 1.5], fits: hasLateAnswers, script: lateAnswers },
+  { name: "succession", percent: 4, units: [0, 0], fits: hasElections, script: succession },
+  { name: "catchUp", percent: 13, units: [1.6, 2], fits: hasPeers, choose: catchUp },
+  { name: "emptyLogs", percent: 3, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
   { name: "migration", percent: 8, units: [0.1, 1.2], fits: hasOperations, script: migration },
-  { name: "unanswered", percent: 8, units: [0.6, 1.2], fits: hasOperations, script: unanswered },
+  { name: "unanswered", percent: 5, units: [0.6, 1.2], fits: hasOperations, script: unanswered },
 ];
 
 /** Returns undefined for a round without a pattern. */

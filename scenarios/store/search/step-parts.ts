@@ -16,7 +16,7 @@ export const stepParts = {
   outageAtLogLine: { percent: 25, stepsOf: outageAtLogLine },
   outageAtSnapshot: { percent: 25, stepsOf: outageAtSnapshot },
   tornSnapshot: { percent: 15, stepsOf: tornSnapshot },
-  failedSnapshot: { percent: 10, stepsOf: failedSnapshot },
+  failedSnapshot: { percent: 20, stepsOf: failedSnapshot },
   slowSnapshots: { percent: 10, stepsOf: slowSnapshots },
   snapshotsAtReturn: { percent: 10, stepsOf: snapshotsAtReturn },
   overtakenSnapshot: { percent: 5, stepsOf: overtakenSnapshot },
