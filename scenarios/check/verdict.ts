@@ -52,8 +52,6 @@ export interface Violation extends BrokenRule, Pick<Anomaly, "cycle" | "argument
   readonly blockedIn?: readonly string[];
   /** The same for the nodes other than `member`, to which it may have passed its call. */
   readonly othersBlockedIn?: readonly string[];
-  /** Those of both lists in which no goroutine has stayed. */
-  readonly brieflyIn?: readonly string[];
   /** Other bugs can have the same `identity`, so no recorded cause excuses the violation. */
   readonly isVague?: true;
   /** When a member broke an assertion or recovered from a panic. */

@@ -71,7 +71,7 @@ export interface WorldFindings {
   /** Returns the functions in which a node is blocked. Only the simulator knows them. */
   readonly blockedIn?: (name: string) => readonly string[];
   readonly installedSnapshots?: number | undefined;
-  /** Adds evidence to violations, or withdraws those that this world cannot prove because the machine was too busy. */
+  /** Withdraws the violations that this world cannot prove, for example because the machine was too busy. */
   readonly revise?: (checks: readonly CheckResult[]) => readonly CheckResult[];
 }
 

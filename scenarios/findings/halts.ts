@@ -35,19 +35,12 @@ const reactionMs = 1_000;
  * For a lack of progress, or a final read without an answer. The symptom of the second has its error already. An error
  * that a fault explains is evidence only if there is no other, and shrinking need not keep it.
  */
-export function haltEvidenceOf(history: readonly HistoryEvent[], found: Violation): HaltEvidence {
-  const violation = withoutBriefWaits(found);
+export function haltEvidenceOf(history: readonly HistoryEvent[], violation: Violation): HaltEvidence {
   const wroteMs = violation.rule === "no-progress" ? acknowledgedWritesOf(history).at(-1)?.atMs : undefined;
   // The whole cluster has not halted because of an error that is much older than its last write.
   const errors = errorsSinceWrites(history, violation).filter((it) => timeOf(it) > (wroteMs ?? 0) - reactionMs);
   const strong = evidenceWith(withoutReactions(errors, history), history, violation);
   return strong.isVague ? { ...evidenceWith(errors, history, violation), haltSigns: strong.haltSigns } : strong;
-}
-
-function withoutBriefWaits(violation: Violation): Violation {
-  const { blockedIn = [], othersBlockedIn = [], brieflyIn = [] } = violation;
-  const lasts = (name: string): boolean => !brieflyIn.includes(name);
-  return { ...violation, blockedIn: blockedIn.filter(lasts), othersBlockedIn: othersBlockedIn.filter(lasts) };
 }
 
 /** The evidence that earlier releases have recorded. It has every error since the last write at its node. */

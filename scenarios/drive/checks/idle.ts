@@ -74,7 +74,7 @@ class IdleAudit implements Observer {
       violations: this.#violations,
       judged: this.#judged,
       evidence: "without clients, each node became as quiet as before the faults",
-      lack: "the run did not end with a cluster whose nodes all serve",
+      lack: "the run did not end with a cluster whose nodes all serve, or it was stuck earlier",
     });
   }
 

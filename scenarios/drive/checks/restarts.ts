@@ -41,7 +41,7 @@ export class RestartAudit implements Observer {
       violations: this.#violations,
       judged: this.#ready + this.#violations.length,
       evidence: "each node was ready again after a restart",
-      lack: "the run did not end with a cluster whose nodes all serve",
+      lack: "the run did not end with a cluster whose nodes all serve, or it was stuck earlier",
     });
   }
 

@@ -14,7 +14,6 @@ export function resultOfWorld(world: GuestWorld): Omit<RunResult, "wallMs"> {
     ofHistory: checksOfHistory(world),
     ofWorld: run.isComplete ? [] : [unknownResult(runCompleteCheck, 0, obstacle)],
     blockedIn: world.blockedIn,
-    revise: world.briefWaits.noteIn,
     installedSnapshots: world.installedSnapshots,
   });
   const { digest, events, atMs } = ending;

@@ -25,7 +25,6 @@ import { SimRandom } from "../../random.ts";
 import { Network } from "../machine/net/network.ts";
 import type { Address } from "../machine/net/socket.ts";
 import { type Route, Timeline } from "../machine/timeline.ts";
-import { BriefWaits } from "./brief-waits.ts";
 import { blockedFunctionsOf, type StuckProcess } from "./goroutines.ts";
 import { activityMeterOf } from "./inspection/activity.ts";
 import { LeakSearch, type LeakWorld } from "./inspection/leaks.ts";
@@ -99,10 +98,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
   isStopped = false;
   /** The rules whose time limits it has missed, in their order. */
   readonly missedRules: string[] = [];
-  readonly briefWaits = new BriefWaits(
-    (delayMs, work) => this.timeline.later(delayMs, work),
-    () => this.server.names.flatMap(this.blockedIn),
-  );
   overrun: Overrun | undefined;
   readonly #untilMs: number | undefined;
   readonly #onProgress: WorldOptions["onProgress"];
@@ -274,8 +269,6 @@ export class GuestWorld<Described extends GuestServer = GuestServer> implements 
 
   *#missed(limit: MissedLimit, runsOnAfter: string | undefined): Work {
     this.missedRules.push(limit.rule);
-    // Further events would change the runs of plans from before the rounds.
-    if (this.plan.audits?.includes("checkpoints")) this.briefWaits.sampleFor(limit.rule);
     if (limit.rule !== runsOnAfter) return;
     this.server.takeSlowCallMs?.();
     const overrun = yield* runOn(limit, { nowMs: this.nowMs, later: this.timeline.later });
