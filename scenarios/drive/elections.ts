@@ -28,12 +28,12 @@ export class ElectionWatch {
     this.#world = world;
   }
 
-  /** Returns when no interrupt waits any more. A further call reports no election twice. */
+  /** Polls the nodes until no interrupt waits. It skips the nodes that an earlier call still polls. */
   *follow(): Work {
     yield* all(this.#world.names.map((name, node) => this.#followNode(name, node)));
   }
 
-  /** A claim is new only after a denial. A paused leader, for example, gives no answer and then repeats its claim. */
+  /** Only a change from false to true is an election. A paused leader gives no answer, and then answers true again. */
   *#followNode(name: string, node: number): Work {
     const { leads, isAwaited, onElected, later, failoverMs } = this.#world;
     if (this.#followed.has(name)) return;

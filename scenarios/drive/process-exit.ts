@@ -150,7 +150,7 @@ function ranSinceFailureMs({ startedAtMs, endedAtMs, failedAtMs, pauses, diskDel
   return ranMs + Math.max(0, endedAtMs - runsFromMs);
 }
 
-/** The delays up to the longest series of calls that an exit may make. Parallel calls count as one. */
+/** Returns the delays of the first `exitCallsMax` calls. Parallel calls count as one. */
 function delaysOfExit(delays: readonly Pause[]): Pause[] {
   let [calls, endMs] = [0, Number.NEGATIVE_INFINITY];
   return delays.filter(({ fromMs, untilMs }) => {

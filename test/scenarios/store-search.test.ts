@@ -186,9 +186,9 @@ describe("the plans of a store", () => {
   test("end some rounds with all repairs and one outage, during which the others must take a write", () => {
     const lastOutages = mixedOf(simulated).flatMap(({ faults }) =>
       faults.filter(({ atMs, fault }, position) => {
-        const [before, repair] = [-1, 1].map((offset) => faults[position + offset]);
+        const [before, repair, next] = [-1, 1, 2].map((offset) => faults[position + offset]);
         const followsRepairs = !isRepair(fault) && before?.atMs === atMs && before.fault.fault === "restart";
-        return followsRepairs && repair?.atMs === atMs + 3_500;
+        return followsRepairs && repair?.atMs === atMs + 3_500 && next?.fault.fault === "healAll";
       }),
     );
     expect(lastOutages.length).toBeGreaterThan(simulated.length / 2);

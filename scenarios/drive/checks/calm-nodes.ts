@@ -24,7 +24,7 @@ export function calmNodesOf(outcomes: readonly Outcome[], world: AuditWorld): re
         fault.fault === "partition" ? fault.groups : [machines.names.filter((it) => !result.members.includes(it))];
       groups = groups.flatMap((group) => sides.map((side) => group.filter((name) => side.includes(name))));
     } else if (fault.fault === "healNetwork" || fault.fault === "healAll") groups = [machines.names];
-    // Such a server needs the restart that comes with this repair, and a paused node does not get it.
+    // Some servers need a restart after a disk error. The repair of the disk does not restart a paused node.
     const lacksRestart = (earlier: Outcome): boolean =>
       machines.restartsAfterDiskError === true &&
       diskErrors.includes(earlier.fault.fault) &&

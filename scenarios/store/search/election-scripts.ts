@@ -52,7 +52,7 @@ export function shortTerms(scene: Scene): Step[] {
   const thirdMs = untilMs - ((5 * unitMs) >> 2);
   const cutOffNext = (ms: number, delayMs: number): Step[] => [
     at(ms).slowLinks("all", { delayMs: linkMs }),
-    // The next turn ends this cut. Its own repair would also end later cuts, so it must not come before the checkpoint.
+    // The interrupt's repair would heal all links, so `forMs` outlasts the round. The next `healNetwork` ends this cut.
     at(ms).interrupt({ after: "leaderElected", by: "isolate", delayMs, forMs: 20 * unitMs }),
   ];
   const write = { calls: 1, keys: 1, sources: [writes(1)] };

@@ -2,6 +2,7 @@
  * The ways in which a round calls the operations of a store file. Each checkpoint undoes them, so operations that build on
  * each other must share a round.
  */
+import { linksBetween } from "../../drive/machines.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, shuffled, someOf, upTo, withProbability } from "../../random-values.ts";
 import {
@@ -66,10 +67,9 @@ export function unanswered(scene: Scene): Step[] {
   const { random, members, victim, beginMs, fromMs, untilMs, unitMs, allows } = scene;
   const [isMute, isCut] = [withProbability(random, 50), withProbability(random, 60)];
   const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 1 });
-  const faults = members.flatMap((other) => {
-    const link = isMute ? { from: victim, to: other } : { from: other, to: victim };
+  const faults = linksBetween(members, (from, to) => (isMute ? from : to) === victim).map((link) => {
     const delay = at(fromMs).delayLink({ ...link, delayMs });
-    return other === victim ? [] : isCut || !allows(delay.fault) ? at(fromMs).cutOneWay(link) : delay;
+    return isCut || !allows(delay.fault) ? at(fromMs).cutOneWay(link) : delay;
   });
   const callsFrom = (ms: number, count: number): Step[] =>
     someOf(random, scene.operations, count).map((name) =>
@@ -80,7 +80,7 @@ export function unanswered(scene: Scene): Step[] {
     ...faults,
     ...callsFrom(fromMs, 2),
     ...[fromMs + 4, fromMs + (unitMs >> 1)].flatMap((ms) => writesAround(scene, ms)),
-    // After an early repair, no election cleans up.
+    // An early repair avoids an election, which would end the half-done operation.
     ...oneOf(random, [
       [at(fromMs + (unitMs >> 2)).healNetwork()],
       isMute ? restartAt(scene, oneOf(random, [victim, "all"]), untilMs) : [at(fromMs + (unitMs >> 3)).healNetwork()],

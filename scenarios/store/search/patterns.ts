@@ -32,7 +32,7 @@ const hasRivals = (stage: Stage): boolean => hasLateAnswers(stage) && stage.outa
 const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 && outages.length > 0;
 
 /** `features` of a plan has their names. */
-export const patterns: readonly Pattern[] = [
+const patterns: readonly Pattern[] = [
   { name: "rivals", percent: 8, units: [2, 2.8], fits: hasRivals, script: rivals },
   { name: "shortTerms", percent: 6, units: [4, 4.5], fits: showsElections, script: shortTerms },
   { name: "lateAnswers", percent: 3, units: [0.6, 1.5], fits: hasLateAnswers, script: lateAnswers },

@@ -43,7 +43,7 @@ export type Step = PlannedFault | Volley | Wait;
 
 /** Something that a round can have beside its outage. A round leaves it out if the store cannot have one of its faults. */
 export interface Part {
-  /** The share of the rounds that have it. */
+  /** Its share of the rounds without a pattern. */
   readonly percent: number;
   /** It follows the other parts, and the earlier closing ones. So its `untilMs` is the end of their last fault or wait. */
   readonly isClosing?: true;

@@ -259,9 +259,10 @@ export class Disk {
     const { timeline, faults, name, syncMs } = this.#options;
     const generation = this.#generation;
     const afterChange = this.onChange?.(change);
-    // Only one of the two names of a rename may show its kind.
+    // If the new name of a rename does not show the kind of the file, the old name may.
     const kind = fileKindOf(path);
-    const made: FileCall = { member: name, call, file: kind === "other" ? fileKindOf(change.from ?? "") : kind };
+    const file = kind === "other" && change.from !== undefined ? fileKindOf(change.from) : kind;
+    const made: FileCall = { member: name, call, file };
     const spreadUs = Math.floor((syncMs.max - syncMs.min) * 1_000);
     const isSync = call === "sync" || call === "directorySync";
     const latencyNs = isSync ? Math.ceil(syncMs.min * nsPerMs) + this.#syncRandom.below(spreadUs + 1) * nsPerUs : 0;
