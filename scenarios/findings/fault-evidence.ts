@@ -182,6 +182,15 @@ export class FaultEvidence {
 /** Equal for causes that differ only in whether their fault has ended just before the harm. */
 export const withoutTiming = (cause: string): string => cause.replaceAll(" during ", " after ");
 
+const phrasesOf = (cause: string): string[] => withoutTiming(cause).split(/(?: and)? after /);
+
+/** For example "a cut" and "an operation". */
+export const faultsNamedBy = (cause: string): string[] => phrasesOf(cause).slice(1);
+
+/** Whether both causes have the same symptom, and the first names at least one fault of the second, but no other. */
+export const namesFewerFaults = (cause: string, other: string): boolean =>
+  faultsNamedBy(cause).length > 0 && phrasesOf(cause).every((phrase) => phrasesOf(other).includes(phrase));
+
 const listed = (...words: readonly (string | undefined)[]): string[] =>
   [...new Set(words)].filter((it) => it !== undefined);
 

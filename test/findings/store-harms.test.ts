@@ -500,7 +500,9 @@ function shrunkRun(history: ReturnType<typeof store>, after: string, mechanism?:
 test.each([
   ["during a cut", 1],
   ["after a cut", 1],
+  ["during a cut and after a power loss of all members", 1],
   ["after a pause", 2],
+  ["during a pause and after an operation", 2],
 ])("losses of two mechanisms that shrink to one during a cut and one %s are %i entries", (words, entries) => {
   const runs = [
     shrunkRun(store().keeps().loses().killOne(), "durable: lost-write during a cut", "one"),
@@ -529,6 +531,14 @@ test("an unshrunk stale read stands beside a shrunk one of another run", () => {
     { key: stale, harms: ["linearizable: stale-read during a pause (s 1)"] },
     { key: lost, harms: [] },
   ]);
+});
+
+test.each([
+  ["cut", 1],
+  ["pause", 2],
+] as const)("a loss during a cut and an unshrunk stale read during a %s are %i entries", (fault, entries) => {
+  const history = store().keeps().cut().loses().heal().keeps().put("a").put("b")[fault]().get("a").finds("b");
+  expect(causesOf([shrunkRun(history, "durable: lost-write during a cut")])).toHaveLength(entries);
 });
 
 test("an unshrunk cause is one entry, although only one of its runs shows a mechanism", () => {
