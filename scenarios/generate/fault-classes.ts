@@ -79,7 +79,7 @@ const ofFaults: { readonly [Name in FaultName]?: Partial<ClassRow> | string } = 
   wipeDisk: ofStateLoss,
   damageLog: ofStateLoss,
   damageDisk: "a store file names the kinds of damage; see disk-damage.ts",
-  lagConnections: "only the search of stores has it; see repertoire.ts",
+  lagConnections: "only the search of stores has it; see fault-parts.ts",
   operation: "a store file names its operations",
   changeRelease: ofReleases,
   enableDowngrade: ofReleases,

@@ -88,7 +88,10 @@ describe("the plans of a store", () => {
   });
 
   test.each<[Partial<StoreFacts>, string]>([
-    [{ operations: ["snapshot"] }, "catchUp emptyLogs lateAnswers migration rivals shortTerms succession unanswered"],
+    [
+      { operations: ["snapshot"] },
+      "catchUp emptyLogs handover lateAnswers migration rivals shortTerms splitVote succession unanswered",
+    ],
     [{ has: ["read", "write"] }, "catchUp succession"],
     [{ except: { partition: "a reason" } }, "catchUp"],
     [{ nodes: 1 }, ""],
@@ -210,6 +213,23 @@ describe("the plans of a store", () => {
       }),
     );
     expect(rolling.length).toBeGreaterThan(10);
+  });
+
+  test("prefer the operation whose name suggests a removal", () => {
+    const countOf = (name: string): number =>
+      faultsOf(plansOf(30, { operations: ["move", name] })).filter((it) => "name" in it && it.name === name).length;
+    expect(countOf("removeNode")).toBeGreaterThan(countOf("inspectNode"));
+  });
+
+  test("ask for a snapshot in most rounds in which a fault waits for one", () => {
+    const rounds = plansOf(30, { operations: ["snapshot", "a", "b", "c", "d"] }).flatMap((plan) =>
+      roundsOf(plan).map(({ fromMs, untilMs }) =>
+        plan.faults.flatMap(({ atMs, fault }) => (fromMs <= atMs && atMs < untilMs ? fault : [])),
+      ),
+    );
+    const waiting = rounds.filter((faults) => faults.some((it) => "after" in it && it.after.startsWith("snapshot")));
+    const asking = waiting.filter((faults) => faults.some((it) => "name" in it && it.name === "snapshot"));
+    expect(asking.length).toBeGreaterThan(0.8 * waiting.length);
   });
 
   test("limit their calls in a world without limits, however long its runs are", () => {

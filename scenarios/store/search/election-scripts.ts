@@ -2,16 +2,24 @@
  * Sequences of faults that test the safety rules of elections. Each can take the place of a round's outage.
  */
 import { electionPollMs } from "../../drive/elections.ts";
+import { linksBetween } from "../../drive/machines.ts";
 import { anyMember } from "../../generate/swarm.ts";
 import { gets } from "../../generate/workload/register.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import { isCrash } from "./repertoire.ts";
-import { atEachNode, atTarget, restartAt, type Scene, type Step, several, sidesOf } from "./scene.ts";
+import {
+  atEachNode,
+  atTarget,
+  away,
+  failoverOutageMs,
+  restartAt,
+  type Scene,
+  type Step,
+  several,
+  sidesOf,
+} from "./scene.ts";
 import { newKeys, writes } from "./store-load.ts";
-
-const linksOf = (some: readonly string[], others: readonly string[]) =>
-  some.flatMap((from) => others.map((to) => ({ from, to })));
 
 /**
  * Two sides that cannot hear each other compete for the victim's vote. It either restarts while its first vote is in flight, or
@@ -20,11 +28,12 @@ const linksOf = (some: readonly string[], others: readonly string[]) =>
 export function rivals(scene: Scene): Step[] {
   const { random, victim, outages, fromMs, untilMs, unitMs } = scene;
   const [first, second] = sidesOf(scene, victim);
+  const crossing = linksBetween([...first, ...second], (from, to) => first.includes(from) !== first.includes(to));
   const delayMs = between(random, { min: unitMs >> 3, max: unitMs >> 2 });
   // The first sync or log line of an election is that of a candidate.
   const moment = { after: oneOf(random, ["synced", "newLineLogged"]), delayMs: 16 + random.below(delayMs + 48) };
   const restart = someOf(random, outages.filter(isCrash), 1).flatMap((by) => [
-    ...linksOf([victim], [...first, ...second]).map((link) => at(fromMs).delayLink({ ...link, delayMs })),
+    ...[...first, ...second].map((to) => at(fromMs).delayLink({ from: victim, to, delayMs })),
     at(fromMs + (unitMs >> 2)).interrupt({ ...moment, by, target: victim, forMs: 1 }),
   ]);
   const lateVote = first.flatMap((name) => [
@@ -34,10 +43,22 @@ export function rivals(scene: Scene): Step[] {
   const written = { fromMs: fromMs + unitMs, untilMs: untilMs - (unitMs >> 2) };
   return [
     ...restartAt(scene, "leader", fromMs),
-    ...[...linksOf(first, second), ...linksOf(second, first)].map((link) => at(fromMs).cutOneWay(link)),
+    ...crossing.map((link) => at(fromMs).cutOneWay(link)),
     ...(withProbability(random, 70) ? restart : lateVote),
     ...atEachNode(scene, { ...written, calls: 3, sources: [newKeys(1)] }),
   ];
+}
+
+/** Slow links let the first elections without the leader end in a split vote. The next one must succeed. */
+export function splitVote(scene: Scene): Step[] {
+  const { random, outages, fromMs, untilMs, unitMs } = scene;
+  // The repair of the links would also end an isolation.
+  const ways = outages.filter((by) => by === "pause" || isCrash(by));
+  return someOf(random, ways, 1).flatMap((by) => [
+    ...away(scene, { by, target: "leader" }, { fromMs, untilMs: untilMs + failoverOutageMs(unitMs) }),
+    at(fromMs).slowLinks("all", { delayMs: between(random, { min: unitMs >> 3, max: unitMs >> 2 }) }),
+    at(untilMs).healNetwork(),
+  ]);
 }
 
 /**

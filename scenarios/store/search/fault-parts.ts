@@ -2,11 +2,11 @@
  * The faults that a round can add to its outage, each with the calls that it needs.
  */
 import { pageBytes } from "../../disk/pages.ts";
-import { briefStalls, rareStalls, sleepers, stallMsMax } from "../../generate/host-faults.ts";
+import { briefStalls, laggingConnections, rareStalls, sleepers, stallMsMax } from "../../generate/host-faults.ts";
 import { anyMember, anyTarget } from "../../generate/swarm.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
-import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
+import { between, oneOf, someOf, upTo } from "../../random-values.ts";
 import { succession } from "./election-scripts.ts";
 import {
   anyMomentMs,
@@ -25,23 +25,25 @@ import { largeWrites, newKeys, writes } from "./store-load.ts";
 
 /** By the name that `features` of a plan has. */
 export const faultParts = {
-  secondOutage: { percent: 35, stepsOf: secondOutage },
-  lateRestart: { percent: 30, isClosing: true, stepsOf: lateRestart },
+  secondOutage: { percent: 55, stepsOf: secondOutage },
+  lateRestart: { percent: 45, isClosing: true, stepsOf: lateRestart },
   succession: { percent: 15, isClosing: true, stepsOf: succession },
-  lastOutage: { percent: 40, isClosing: true, stepsOf: lastOutage },
-  relapse: { percent: 10, stepsOf: relapse },
-  diskError: { percent: 30, stepsOf: diskError },
-  anyFault: { percent: 10, stepsOf: (it) => anyFault({ ...it, ...episodeFrom(anyMomentMs(it), it) }) },
-  sleepers: { percent: 40, stepsOf: sleepThroughOutage },
-  briefStalls: { percent: 25, stepsOf: (it) => throughout(briefStalls, it) },
-  rareStalls: { percent: 10, stepsOf: (it) => throughout(rareStalls, it) },
-  stalledReturn: { percent: 20, stepsOf: stalledReturn },
-  laggingConnections: { percent: 15, stepsOf: laggingConnections },
-  slowLinks: { percent: 20, stepsOf: slowLinks },
-  slowDisks: { percent: 20, stepsOf: slowDisks },
-  stalledDisk: { percent: 15, stepsOf: stalledDisk },
-  fullDisk: { percent: 10, stepsOf: fullDisk },
+  lastOutage: { percent: 20, isClosing: true, stepsOf: lastOutage },
+  relapse: { percent: 15, stepsOf: relapse },
+  diskError: { percent: 45, stepsOf: diskError },
+  anyFault: { percent: 20, stepsOf: (it) => anyFault({ ...it, ...anyEpisode(it) }) },
+  sleepers: { percent: 55, stepsOf: sleepThroughOutage },
+  briefStalls: { percent: 40, stepsOf: (it) => throughout(briefStalls, it) },
+  rareStalls: { percent: 15, stepsOf: (it) => throughout(rareStalls, it) },
+  stalledReturn: { percent: 30, stepsOf: stalledReturn },
+  laggingConnections: { percent: 25, stepsOf: (it) => laggingConnections.generate(anyEpisode(it), it) },
+  slowLinks: { percent: 35, stepsOf: slowLinks },
+  slowDisks: { percent: 30, stepsOf: slowDisks },
+  stalledDisk: { percent: 25, stepsOf: stalledDisk },
+  fullDisk: { percent: 15, stepsOf: fullDisk },
 } as const satisfies { readonly [name: string]: Part };
+
+const anyEpisode = (scene: Scene) => episodeFrom(anyMomentMs(scene), scene);
 
 /** An episode of any class of faults. It mostly hits the victim. */
 export function anyFault(scene: Scene): Step[] {
@@ -51,7 +53,7 @@ export function anyFault(scene: Scene): Step[] {
 
 function secondOutage(scene: Scene): Step[] {
   const { random, outages, members } = scene;
-  const episode = episodeFrom(anyMomentMs(scene), scene);
+  const episode = anyEpisode(scene);
   const target = oneOf(random, [oneVictim(scene), "leader", ...someOf(random, members, 1)]);
   const write = { fromMs: episode.fromMs + upTo(random, 32) - 4, calls: 1, sources: [newKeys(1)] };
   return [write, ...someOf(random, outages, 1).flatMap((by) => away(scene, { by, target }, episode))];
@@ -77,17 +79,10 @@ function lastOutage(scene: Scene): Step[] {
     at(fromMs).restart("all"),
   ];
   const target = anyTarget({ ...scene, aim: undefined });
-  return someOf(random, ways, 1).flatMap((by) => {
-    // Slow links let the first election end in a split vote. Their repair would also end an isolation.
-    const slow = at(fromMs).slowLinks("all", { delayMs: unitMs >> 2 });
-    const splitsVote = by !== "isolate" && allows(slow.fault) && withProbability(random, 50);
-    const calmMs = splitsVote ? fromMs + 2 * unitMs : fromMs;
-    return [
-      ...repairs.filter(({ fault }) => allows(fault)),
-      ...away(scene, { by, target }, { fromMs, untilMs: calmMs + failoverOutageMs(unitMs) }),
-      ...(splitsVote ? [slow, at(calmMs).healNetwork()] : []),
-    ];
-  });
+  return someOf(random, ways, 1).flatMap((by) => [
+    ...repairs.filter(({ fault }) => allows(fault)),
+    ...away(scene, { by, target }, { fromMs, untilMs: fromMs + failoverOutageMs(unitMs) }),
+  ]);
 }
 
 /** One call fails: that of a plain write, or a later step of an election, a snapshot or a catch-up. */
@@ -158,16 +153,6 @@ function relapse(scene: Scene): Step[] {
     at(untilMs).slowLinks(victim, { delayMs: unitMs >> 4, bytesPerSecond: upTo(random, 100_000, 10_000) }),
     ...someOf(random, outages, 1).flatMap((by) => away(scene, { by, target }, episode)),
     at(episode.untilMs).healNetwork(),
-  ];
-}
-
-/** The old requests on these connections arrive after the newer ones that have replaced them. */
-function laggingConnections(scene: Scene): Step[] {
-  const { random, unitMs } = scene;
-  const ms = anyMomentMs(scene);
-  return [
-    at(ms).lagConnections(anyMember(scene), { percent: oneOf(random, [30, 60, 100]) }),
-    at(ms + between(random, { min: unitMs >> 1, max: 3 * unitMs })).healNetwork(),
   ];
 }
 

@@ -5,19 +5,28 @@
 import { gets } from "../../generate/workload/register.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import { atEachNode, atTarget, type Part, type Scene, type Step, several, snapshotOperationsOf } from "./scene.ts";
+import {
+  atEachNode,
+  atTarget,
+  type Part,
+  type Scene,
+  type Step,
+  several,
+  snapshotOperationsOf,
+  snapshotsAt,
+} from "./scene.ts";
 import { largeWrites, newKeys, passingKeys, writes } from "./store-load.ts";
 
 /** By the name that `features` of a plan has. */
 export const loadParts = {
-  eachSide: { percent: 80, stepsOf: eachSide },
-  commits: { percent: 60, stepsOf: commits },
-  backlog: { percent: 45, stepsOf: backlog },
+  eachSide: { percent: 90, stepsOf: eachSide },
+  commits: { percent: 85, stepsOf: commits },
+  backlog: { percent: 60, stepsOf: backlog },
   burst: { percent: 10, stepsOf: burst },
   largeValues: { percent: 10, stepsOf: largeValues },
-  missedDelete: { percent: 40, stepsOf: missedDelete },
-  readsAtReturn: { percent: 30, stepsOf: readsAtReturn },
-  lastReads: { percent: 30, isClosing: true, stepsOf: lastReads },
+  missedDelete: { percent: 55, stepsOf: missedDelete },
+  readsAtReturn: { percent: 45, stepsOf: readsAtReturn },
+  lastReads: { percent: 40, isClosing: true, stepsOf: lastReads },
   readsAfterNews: { percent: 15, stepsOf: readsAfterNews },
   steadyLoad: { percent: 1, stepsOf: steadyLoad },
 } as const satisfies { readonly [name: string]: Part };
@@ -47,18 +56,19 @@ function commits({ random, fromMs, sources }: Scene): Step[] {
  */
 function backlog(scene: Scene): Step[] {
   const { random, victim, members, operations, beginMs, fromMs, untilMs, unitMs } = scene;
-  const named = snapshotOperationsOf(scene);
-  const takesSnapshot = named.length > 0 && withProbability(random, 75);
-  const cuts = takesSnapshot ? someOf(random, named, 1) : someOf(random, operations, random.below(2));
+  const takesSnapshot = snapshotOperationsOf(scene).length > 0 && withProbability(random, 75);
   const calls = oneOf(random, takesSnapshot ? [4, 8, 14] : [8, 14, 20]);
   const sources = [writes(12), newKeys(1)];
   const electedMs = fromMs + Math.min(unitMs, untilMs - fromMs);
   const firstMs = victim === "all" || members.length === 1 ? beginMs : electedMs;
   const cutMs = between(random, { min: (electedMs + untilMs) >> 1, max: untilMs });
+  // The election may still go on, so each node that can win it cuts its log.
+  const others = members.filter((name) => name !== victim);
+  const guesses = someOf(random, operations, random.below(2)).map((name) => at(cutMs).operation("leader", name));
   const caughtUpMs = untilMs + upTo(random, 2 * unitMs, unitMs >> 2);
   return [
     ...several(3, () => ({ fromMs: firstMs, calls, sources, ...besideVictim(scene) })),
-    ...cuts.map((name) => at(cutMs).operation("leader", name)),
+    ...(takesSnapshot ? snapshotsAt(scene, others, cutMs) : guesses),
     {
       fromMs: untilMs - upTo(random, unitMs >> 2),
       untilMs: caughtUpMs,
@@ -79,7 +89,7 @@ function besideVictim({ random, members, victim }: Scene): { readonly home?: num
 function burst(scene: Scene): Step[] {
   const { random, victim, fromMs } = scene;
   const write = { fromMs: fromMs + oneOf(random, [1, 4, -upTo(random, 16)]), calls: 1, sources: [writes(1)] };
-  const calls = withProbability(random, 12)
+  const calls = withProbability(random, 20)
     ? between(random, { min: 150, max: 300 })
     : between(random, { min: 8, max: 48 });
   return several(calls, () => atTarget(scene, victim, write))

@@ -7,25 +7,21 @@ import { at } from "../../plan/timeline.ts";
 import { between, oneOf, shuffled, someOf, upTo, withProbability } from "../../random-values.ts";
 import {
   anyMomentMs,
+  atEachNode,
   away,
   episodeFrom,
   oneVictim,
-  type Part,
   restartAt,
   type Scene,
   type Step,
   several,
-  snapshotOperationsOf,
+  snapshotsAt,
   writesAround,
 } from "./scene.ts";
-
-/** By the name that `features` of a plan has. */
-export const operationParts = {
-  operations: { percent: 80, stepsOf: operations },
-} as const satisfies { readonly [name: string]: Part };
+import { newKeys } from "./store-load.ts";
 
 /** A second call of an operation meets what the first has left. An outage may follow while it is half done. */
-function operations(scene: Scene): Step[] {
+export function operations(scene: Scene): Step[] {
   const { random, fromMs, unitMs } = scene;
   return someOf(random, scene.operations, oneOf(random, [1, 2, 3])).flatMap((name) => {
     const target = oneOf(random, [oneVictim(scene), oneVictim(scene), ...someOf(random, scene.members, 2), "leader"]);
@@ -41,24 +37,42 @@ function operations(scene: Scene): Step[] {
   });
 }
 
+/** The words with which store files name an operation that takes away the vote of its node. */
+const removalNames = /remove|leave|demote|decommission|evict|retire|kick/i;
+
 /**
- * Calls operations at one node after the other, which can leave so few voters that each is needed. The victim may miss the
- * later ones. A crash then forces an election among nodes that know different members.
+ * Calls operations at one node after the other. They are mostly removals, which leave so few voters that each is needed. The
+ * first node may miss the later ones. An election then follows among nodes that know different members.
  */
 export function migration(scene: Scene): Step[] {
-  const { random, members, victim, fromMs, untilMs, unitMs } = scene;
-  const names = someOf(random, scene.operations, oneOf(random, [1, 2, 3]));
-  const targets = shuffled(random, members).slice(0, between(random, { min: 2, max: 5 }));
+  const { random, members, operations, fromMs, untilMs, unitMs } = scene;
+  const removals = operations.filter((name) => removalNames.test(name));
+  const usual = someOf(random, removals.length > 0 && withProbability(random, 75) ? removals : operations, 1);
+  const [missing = scene.victim, ...others] = shuffled(random, members);
+  const targets = [missing, ...others].slice(0, between(random, { min: 2, max: 5 }));
   const gapMs = Math.floor((untilMs - fromMs) / targets.length);
-  const faultMs = fromMs + gapMs * random.below(targets.length);
-  const faults = [at(faultMs).isolate(victim), at(faultMs).slowLinks("all", { delayMs: upTo(random, unitMs >> 3) })];
+  const faultMs = fromMs + gapMs * random.below(2);
+  const faults = [
+    at(faultMs).isolate(oneOf(random, [missing, missing, scene.victim])),
+    at(faultMs).slowLinks("all", { delayMs: upTo(random, gapMs >> 1, 1 + (gapMs >> 3)) }),
+  ];
   return [
-    ...someOf(random, faults, oneOf(random, [0, 1, 1, 2])),
-    ...targets.flatMap((target, turn) =>
-      someOf(random, names, 1).map((name) => at(fromMs + turn * gapMs).operation(target, name)),
-    ),
-    ...writesAround(scene, untilMs - gapMs),
-    ...restartAt(scene, oneOf(random, ["leader", "all"]), untilMs),
+    ...someOf(random, faults, oneOf(random, [0, 1, 1])),
+    ...targets.flatMap((target, turn) => {
+      const names = withProbability(random, turn === 0 ? 50 : 15) ? operations : usual;
+      return someOf(random, names, 1).map((name) => at(fromMs + turn * gapMs).operation(target, name));
+    }),
+    ...[untilMs - gapMs, untilMs - 16].flatMap((ms) => writesAround(scene, ms)),
+    ...oneOf(random, [
+      restartAt(scene, "all", untilMs),
+      restartAt(scene, oneOf(random, ["leader", "all"]), untilMs),
+      // The removed nodes must not form a second cluster.
+      [
+        at(untilMs).healNetwork(),
+        at(untilMs).isolate("leader"),
+        ...atEachNode(scene, { fromMs: untilMs + ((3 * unitMs) >> 1), calls: 2, sources: [newKeys(1)] }),
+      ],
+    ]),
   ];
 }
 
@@ -99,9 +113,7 @@ export function emptyLogs(scene: Scene): Step[] {
   return [
     at(fromMs).isolate(victim),
     ...[fromMs + 4, cutMs - (unitMs >> 3)].flatMap((ms) => writesAround(scene, ms)),
-    ...someOf(random, snapshotOperationsOf(scene), 1).flatMap((name) =>
-      [...members, ...someOf(random, members, 1)].map((target) => at(cutMs).operation(target, name)),
-    ),
+    ...snapshotsAt(scene, [...members, ...someOf(random, members, 1)], cutMs),
     at(untilMs).healNetwork(),
     ...restartAt(scene, oneOf(random, ["all", "all", "leader"]), untilMs + oneOf(random, [0, 0, unitMs >> 1])),
   ];

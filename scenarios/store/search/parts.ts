@@ -4,11 +4,11 @@
 import type { Outage } from "../../generate/outages.ts";
 import { faultParts } from "./fault-parts.ts";
 import { loadParts } from "./load-parts.ts";
-import { operationParts } from "./operation-parts.ts";
+import { operations } from "./operation-parts.ts";
 import type { Part } from "./scene.ts";
 import { stepParts } from "./step-parts.ts";
 
-export const parts = { ...loadParts, ...faultParts, ...stepParts, ...operationParts };
+export const parts = { ...loadParts, ...faultParts, ...stepParts, operations: { percent: 85, stepsOf: operations } };
 export type PartName = keyof typeof parts;
 
 /** In the order in which a round adds them. */

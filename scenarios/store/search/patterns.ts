@@ -5,7 +5,7 @@
 import { anyMember } from "../../generate/swarm.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf } from "../../random-values.ts";
-import { lateAnswers, rivals, shortTerms, succession } from "./election-scripts.ts";
+import { lateAnswers, rivals, shortTerms, splitVote, succession } from "./election-scripts.ts";
 import { emptyLogs, migration, unanswered } from "./operation-parts.ts";
 import type { Choice } from "./parts.ts";
 import { isCrash } from "./repertoire.ts";
@@ -33,13 +33,15 @@ const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 &&
 
 /** `features` of a plan has their names. */
 const patterns: readonly Pattern[] = [
-  { name: "rivals", percent: 8, units: [2, 2.8], fits: hasRivals, script: rivals },
+  { name: "rivals", percent: 6, units: [2, 2.8], fits: hasRivals, script: rivals },
+  { name: "splitVote", percent: 2, units: [1.5, 3], fits: showsElections, script: splitVote },
   { name: "shortTerms", percent: 6, units: [4, 4.5], fits: showsElections, script: shortTerms },
   { name: "lateAnswers", percent: 3, units: [0.6, 1.5], fits: hasLateAnswers, script: lateAnswers },
   { name: "succession", percent: 4, units: [0, 0], fits: hasElections, script: succession },
+  { name: "handover", percent: 3, units: [0.5, 2.5], fits: showsElections, choose: handover },
   { name: "catchUp", percent: 13, units: [1.6, 2], fits: hasPeers, choose: catchUp },
-  { name: "emptyLogs", percent: 3, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
-  { name: "migration", percent: 8, units: [0.1, 1.2], fits: hasOperations, script: migration },
+  { name: "emptyLogs", percent: 2, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
+  { name: "migration", percent: 6, units: [0.3, 1.5], fits: hasOperations, script: migration },
   { name: "unanswered", percent: 5, units: [0.6, 1.2], fits: hasOperations, script: unanswered },
 ];
 
@@ -53,14 +55,18 @@ export function anyPattern(stage: Stage): Choice | undefined {
   return { pattern: name, by: undefined, script, victim: anyMember(stage), lengthMs, parts: [], ...choose?.(stage) };
 }
 
+/** A node returns just as another goes. Most other rounds have operations or stalls, which excuse a lack of progress. */
+function handover({ random, outages }: Stage): Partial<Choice> {
+  return { by: someOf(random, outages, 1)[0], parts: ["commits", "eachSide", "lastOutage"] };
+}
+
 /** A node needs a snapshot, and one fault disturbs it. A restart or a term as the leader then shows what the node has kept. */
 function catchUp({ random, outages }: Stage): Partial<Choice> {
-  const twist = oneOf<Choice["parts"]>(random, [
+  const twists: Choice["parts"][] = [
     ["outageAtSnapshot"],
     ["outageAtSnapshot", "slowSnapshots"],
     ["tornSnapshot"],
     ["failedSnapshot"],
-    ["overtakenSnapshot", "lateRestart"],
     ["snapshotsAtReturn", "slowSnapshots"],
     ["snapshotsAtReturn", "slowLinks"],
     ["operations"],
@@ -69,7 +75,8 @@ function catchUp({ random, outages }: Stage): Partial<Choice> {
     ["relapse", "snapshotsAtReturn"],
     [oneOf(random, ["sleepers", "stalledReturn"])],
     [oneOf(random, ["burst", "largeValues"])],
-  ]);
+  ];
+  const twist = someOf(random, twists, oneOf(random, [1, 2])).flat();
   const end = someOf(random, ["lateRestart", "lateRestart", "succession"] as const, oneOf(random, [0, 1, 1, 2]));
   // A node that is only cut off can take snapshots and writes of its own.
   const [by] = someOf(random, [...outages, ...outages.filter((it) => it === "isolate").flatMap((it) => [it, it])], 1);

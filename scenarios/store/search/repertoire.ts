@@ -9,7 +9,6 @@ import {
   sequenceClasses,
   singleClasses,
 } from "../../generate/fault-classes.ts";
-import { laggingConnections } from "../../generate/host-faults.ts";
 import { bridges, type Outage, powerLossesAfterErrors } from "../../generate/outages.ts";
 import type { FaultClass } from "../../generate/sequence.ts";
 import type { DamageKind } from "../../plan/fault-fields.ts";
@@ -28,10 +27,7 @@ const canHave = (store: StoreFacts, kind: StoreFault): boolean =>
   survives(store, kind) && (store.nodes > 1 || (kind !== "partition" && kind !== "slowLinks"));
 
 /** The classes that only stores get. */
-const ownRows: ClassRows = {
-  lagConnections: { kind: "slowLinks", needs: "oneWayDelay", faults: laggingConnections },
-  bridges: { kind: "partition", needs: "cut", faults: bridges },
-};
+const ownRows: ClassRows = { bridges: { kind: "partition", needs: "cut", faults: bridges } };
 const ofPowerLosses: ClassRows = {
   powerLossesAfterErrors: { kind: "failingDisk", needs: "failingSync", faults: powerLossesAfterErrors },
 };

@@ -25,7 +25,7 @@ export function anyChoice(stage: Stage): Choice {
   const { random, outages, unitMs, pace } = stage;
   const pattern = anyPattern(stage);
   if (pattern !== undefined)
-    return { ...pattern, parts: [...pattern.parts, ...anyParts(stage).filter(() => withProbability(random, 12))] };
+    return { ...pattern, parts: [...pattern.parts, ...anyParts(stage).filter(() => withProbability(random, 10))] };
   const [by] = someOf(random, outages, withProbability(random, 80) ? 1 : 0);
   const hitsAll = by !== undefined && isCrash(by) && withProbability(random, 20);
   const victim = hitsAll ? "all" : withProbability(random, 35) ? "leader" : anyMember(stage);
@@ -104,10 +104,10 @@ function roundOf(choice: Choice, stage: Stage, beginMs: number): Rounds {
   const { random, members, unitMs, pace, allows } = stage;
   const fromMs = beginMs + Math.max(leadMsMin, unitMs >> 2);
   const aim = members.includes(victim) ? victim : undefined;
-  const sparesBacklog =
-    chosen.includes("backlog") && victim !== "all" && members.length > 1 && withProbability(random, 80);
+  const hasBacklog = chosen.includes("backlog");
+  const sparesBacklog = hasBacklog && victim !== "all" && members.length > 1 && withProbability(random, 80);
   const freeMs = sparesBacklog ? fromMs + Math.min(lengthMs, (3 * unitMs) >> 1) : beginMs;
-  const scene: Scene = { ...stage, aim, victim, beginMs, freeMs, fromMs, untilMs: fromMs + lengthMs };
+  const scene: Scene = { ...stage, aim, victim, hasBacklog, beginMs, freeMs, fromMs, untilMs: fromMs + lengthMs };
   // In real time, calls cost little, and faults come too late for calls that are aimed at them.
   const names = new Set<PartName>(pace.plansDelays ? chosen : [...chosen, "steadyLoad"]);
   const isAllowed = (step: Step): boolean => !("fault" in step) || allows(step.fault);

@@ -9,6 +9,7 @@ import type { OperationSource } from "../../generate/workload/source.ts";
 import { isRole } from "../../plan/fault-fields.ts";
 import type { PlannedFault } from "../../plan/faults.ts";
 import type { GenerationContext } from "../../plan/scenario.ts";
+import { at } from "../../plan/timeline.ts";
 import { between, oneOf, shuffled, someOf, upTo } from "../../random-values.ts";
 import { isCrash, type Repertoire } from "./repertoire.ts";
 import { newKeys, writes } from "./store-load.ts";
@@ -27,6 +28,7 @@ export interface Stage extends GenerationContext, Repertoire {
 export interface Scene extends Stage, Episode {
   /** The cluster is healthy from then until the outage. */
   readonly beginMs: number;
+  readonly hasBacklog: boolean;
   /** The parts disturb further nodes only from then on, because a backlog needs a majority. */
   readonly freeMs: number;
   /** A name, "leader" or "all". */
@@ -76,6 +78,12 @@ export const episodeFrom = (fromMs: number, { random, unitMs }: Scene): Episode 
 /** The operations whose names suggest that they take a snapshot. */
 export const snapshotOperationsOf = ({ operations }: Stage): string[] =>
   operations.filter((name) => snapshotNames.test(name));
+
+/** Asks each of these nodes for a snapshot, if the store has such an operation. */
+export const snapshotsAt = (stage: Stage, targets: readonly string[], ms: number): PlannedFault[] =>
+  someOf(stage.random, snapshotOperationsOf(stage), 1).flatMap((name) =>
+    targets.map((target) => at(ms).operation(target, name)),
+  );
 
 /** The check `majority` demands a write during an outage of this length. */
 export const failoverOutageMs = (unitMs: number): number => (7 * unitMs) >> 1;

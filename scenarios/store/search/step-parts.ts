@@ -8,18 +8,17 @@ import type { Interrupt, PlannedFault } from "../../plan/faults.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
 import { isCrash } from "./repertoire.ts";
-import { oneVictim, type Part, type Scene, type Step, several, snapshotOperationsOf, writesAround } from "./scene.ts";
+import { type Part, type Scene, type Step, several, snapshotsAt, writesAround } from "./scene.ts";
 
 /** By the name that `features` of a plan has. */
 export const stepParts = {
-  outageAtFileStep: { percent: 30, stepsOf: outageAtFileStep },
-  outageAtLogLine: { percent: 25, stepsOf: outageAtLogLine },
-  outageAtSnapshot: { percent: 25, stepsOf: outageAtSnapshot },
-  tornSnapshot: { percent: 15, stepsOf: tornSnapshot },
-  failedSnapshot: { percent: 20, stepsOf: failedSnapshot },
-  slowSnapshots: { percent: 10, stepsOf: slowSnapshots },
-  snapshotsAtReturn: { percent: 10, stepsOf: snapshotsAtReturn },
-  overtakenSnapshot: { percent: 5, stepsOf: overtakenSnapshot },
+  outageAtFileStep: { percent: 45, stepsOf: outageAtFileStep },
+  outageAtLogLine: { percent: 40, stepsOf: outageAtLogLine },
+  outageAtSnapshot: { percent: 35, stepsOf: atSnapshot(outageAtSnapshot) },
+  tornSnapshot: { percent: 20, stepsOf: atSnapshot(tornSnapshot) },
+  failedSnapshot: { percent: 30, stepsOf: atSnapshot(failedSnapshot) },
+  slowSnapshots: { percent: 15, stepsOf: atSnapshot(slowSnapshots) },
+  snapshotsAtReturn: { percent: 15, stepsOf: snapshotsAtReturn },
 } as const satisfies { readonly [name: string]: Part };
 
 type Moment = Pick<Interrupt, "after" | "count" | "delayMs">;
@@ -28,8 +27,17 @@ type Moment = Pick<Interrupt, "after" | "count" | "delayMs">;
 const electionOrReturnMs = ({ random, freeMs, fromMs, untilMs, unitMs }: Scene): number =>
   oneOf(random, [Math.max(freeMs, fromMs + (unitMs >> 2)), untilMs]);
 
-/** Until the victim returns, nodes write their own snapshots. The next one is probably that which the victim receives. */
-const snapshotMs = ({ random, freeMs, untilMs }: Scene): number => oneOf(random, [freeMs, untilMs]);
+/**
+ * Until the victim returns, nodes write their own snapshots. The next one is probably that which the victim receives. A round
+ * without a backlog asks for snapshots, or the faults would wait in vain.
+ */
+function atSnapshot(faultsAt: (ms: number, scene: Scene) => Step[]): Part["stepsOf"] {
+  return (scene) => {
+    const { random, members, hasBacklog, freeMs, untilMs } = scene;
+    const ms = oneOf(random, [freeMs, untilMs]);
+    return [...faultsAt(ms, scene), ...snapshotsAt(scene, hasBacklog ? [] : members, ms + 64)];
+  };
+}
 
 /** The healing ends each wait for a step, so the round leaves time for the step and for some of its consequences. */
 const awaited = (faults: readonly PlannedFault[], { unitMs }: Scene): Step[] =>
@@ -68,34 +76,33 @@ function outageAtLogLine(scene: Scene): Step[] {
 }
 
 /** With a delay, the outage meets the steps that follow a snapshot, such as the cut of the log and the next append. */
-function outageAtSnapshot(scene: Scene): Step[] {
+function outageAtSnapshot(ms: number, scene: Scene): Step[] {
   const { random, unitMs } = scene;
   const delayMs = withProbability(random, 30) ? upTo(random, unitMs >> 2) : 0;
   const after = withProbability(random, 30) ? "snapshotWriteStarted" : "snapshotChanged";
-  return outageAt(snapshotMs(scene), { after, count: upTo(random, 6), delayMs }, scene);
+  return outageAt(ms, { after, count: upTo(random, 6), delayMs }, scene);
 }
 
 /** Few power losses tear a file, so several nodes lose power. They mostly take their snapshots at the same entry. */
-function tornSnapshot(scene: Scene): Step[] {
+function tornSnapshot(ms: number, scene: Scene): Step[] {
   const { random, outages, unitMs } = scene;
-  const [ms, forMs] = [snapshotMs(scene), upTo(random, unitMs >> 2, 4)];
+  const forMs = upTo(random, unitMs >> 2, 4);
   const losses = several(outages.includes("powerLoss") ? 3 : 0, () =>
     at(ms).interrupt({ after: "snapshotSyncStarted", by: "powerLoss", count: 1 + random.below(4), forMs }),
   );
   return awaited(losses, scene);
 }
 
-function failedSnapshot(scene: Scene): Step[] {
+function failedSnapshot(ms: number, scene: Scene): Step[] {
   const { random, unitMs } = scene;
   const after = oneOf(random, ["snapshotWriteStarted", "snapshotSyncStarted", "snapshotChanged"]);
   const how = { after, count: upTo(random, 3), forMs: unitMs >> 1 };
-  return awaited([at(snapshotMs(scene)).interrupt({ ...how, by: "failDisk" })], scene);
+  return awaited([at(ms).interrupt({ ...how, by: "failDisk" })], scene);
 }
 
 /** Each snapshot takes as long as that of a large state, while the log keeps its pace. */
-function slowSnapshots(scene: Scene): Step[] {
+function slowSnapshots(ms: number, scene: Scene): Step[] {
   const { random, members, untilMs, unitMs } = scene;
-  const ms = snapshotMs(scene);
   const how = { call: oneOf(random, ["sync", "rename"]), file: "snapshot" } as const;
   return [
     ...members.map((name) => at(ms).slowFile(name, { ...how, byMs: upTo(random, 2 * unitMs, 1 + (unitMs >> 3)) })),
@@ -106,22 +113,8 @@ function slowSnapshots(scene: Scene): Step[] {
 /** A new snapshot competes with the one that the victim needs, at its sender or at the victim itself. */
 function snapshotsAtReturn(scene: Scene): Step[] {
   const { random, untilMs, unitMs } = scene;
-  return someOf(random, snapshotOperationsOf(scene), 1).flatMap((name) =>
-    [anyMember(scene), "leader"].flatMap((target) => {
-      const ms = untilMs + upTo(random, unitMs >> 1, 2);
-      return [...writesAround(scene, ms - 16), at(ms).operation(target, name)];
-    }),
-  );
-}
-
-/** The victim begins a slow snapshot of its old state as it returns. The newer snapshot of the leader is then saved first. */
-function overtakenSnapshot(scene: Scene): Step[] {
-  const { random, untilMs, unitMs } = scene;
-  const [target, ms] = [oneVictim(scene), untilMs - 64];
-  const how = { call: oneOf(random, ["sync", "rename"]), file: "snapshot" } as const;
-  return someOf(random, snapshotOperationsOf(scene), 1).flatMap((name) => [
-    at(ms).slowFile(target, { ...how, byMs: unitMs }),
-    at(ms).operation(target, name),
-    ...awaited([at(untilMs).slowFile(target, { ...how, byMs: 1 })], scene),
-  ]);
+  return [anyMember(scene), "leader"].flatMap((target) => {
+    const ms = untilMs + upTo(random, unitMs >> 1, 2);
+    return snapshotsAt(scene, [target], ms).flatMap((it) => [...writesAround(scene, ms - 16), it]);
+  });
 }
