@@ -90,6 +90,14 @@ class Store {
     return this;
   }
 
+  /** The network is healed between the last call and its answer. */
+  healsBeforeAnswer(): this {
+    const [answer, repair] = this.heal().#events.splice(-2);
+    for (const [afterMs, event] of [repair, answer].entries())
+      if (event !== undefined) this.#events.push(Object.assign(event, { atMs: 2_000 * this.#step + afterMs }));
+    return this;
+  }
+
   /** Both writes are in flight at once. */
   putBoth(first: string, second: string): this {
     const events = this.put(first).put(second).#events;
@@ -478,6 +486,11 @@ test("a long line is cut between words", () => {
     expect(short.split(" ").filter((word) => !line.split(" ").includes(word))).toEqual(["…"]);
   }
   expect(shortened("x".repeat(200), 100)).toBe(`${"x".repeat(60)} … ${"x".repeat(35)}`);
+});
+
+test("a lost write names the cut in which it was sent, although its answer follows the repair", () => {
+  const { findings } = store().keeps().cut().loses().healsBeforeAnswer().keeps().end();
+  expect(findings.map(({ cause }) => cause)).toEqual(["durable: lost-write during a cut"]);
 });
 
 /** A run of a campaign whose first cause has shrunk to `after`. */
