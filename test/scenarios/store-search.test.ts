@@ -93,7 +93,8 @@ describe("the plans of a store", () => {
       "catchUp emptyLogs handover lateAnswers migration rivals shortTerms splitVote succession unanswered",
     ],
     [{ has: ["read", "write"] }, "catchUp succession"],
-    [{ except: { partition: "a reason" } }, "catchUp"],
+    [{ except: { partition: "a reason" } }, "catchUp handover splitVote"],
+    [{ except: { interrupt: "a reason", slowLinks: "a reason" } }, "catchUp handover succession"],
     [{ nodes: 1 }, ""],
   ])("with %j have the patterns %j", (changes, names) => {
     const features = new Set(plansOf(30, changes).flatMap(({ features = [] }) => features));

@@ -7,7 +7,7 @@ import { anyMember } from "../../generate/swarm.ts";
 import { gets } from "../../generate/workload/register.ts";
 import { at } from "../../plan/timeline.ts";
 import { between, oneOf, someOf, upTo, withProbability } from "../../random-values.ts";
-import { isCrash } from "./repertoire.ts";
+import { isCrash, stopsProcess } from "./repertoire.ts";
 import {
   atEachNode,
   atTarget,
@@ -53,8 +53,7 @@ export function rivals(scene: Scene): Step[] {
 export function splitVote(scene: Scene): Step[] {
   const { random, outages, fromMs, untilMs, unitMs } = scene;
   // The repair of the links would also end an isolation.
-  const ways = outages.filter((by) => by === "pause" || isCrash(by));
-  return someOf(random, ways, 1).flatMap((by) => [
+  return someOf(random, outages.filter(stopsProcess), 1).flatMap((by) => [
     ...away(scene, { by, target: "leader" }, { fromMs, untilMs: untilMs + failoverOutageMs(unitMs) }),
     at(fromMs).slowLinks("all", { delayMs: between(random, { min: unitMs >> 3, max: unitMs >> 2 }) }),
     at(untilMs).healNetwork(),

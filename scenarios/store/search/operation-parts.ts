@@ -66,10 +66,11 @@ export function migration(scene: Scene): Step[] {
     ...oneOf(random, [
       restartAt(scene, "all", untilMs),
       restartAt(scene, oneOf(random, ["leader", "all"]), untilMs),
-      // The removed nodes must not form a second cluster.
+      // The removed nodes must not form a second cluster, not even after a restart.
       [
         at(untilMs).healNetwork(),
         at(untilMs).isolate("leader"),
+        ...oneOf(random, [[], restartAt(scene, "all", untilMs)]),
         ...atEachNode(scene, { fromMs: untilMs + ((3 * unitMs) >> 1), calls: 2, sources: [newKeys(1)] }),
       ],
     ]),

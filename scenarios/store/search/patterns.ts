@@ -8,7 +8,7 @@ import { between, oneOf, someOf } from "../../random-values.ts";
 import { lateAnswers, rivals, shortTerms, splitVote, succession } from "./election-scripts.ts";
 import { emptyLogs, migration, unanswered } from "./operation-parts.ts";
 import type { Choice } from "./parts.ts";
-import { isCrash } from "./repertoire.ts";
+import { isCrash, stopsProcess } from "./repertoire.ts";
 import { type Stage, several, snapshotOperationsOf } from "./scene.ts";
 
 interface Pattern extends Pick<Choice, "script"> {
@@ -29,16 +29,20 @@ const showsElections = (stage: Stage): boolean =>
 const hasLateAnswers = (stage: Stage): boolean =>
   showsElections(stage) && stage.allows(at(0).delayLink({ from: "n1", to: "n2", delayMs: 1 }).fault);
 const hasRivals = (stage: Stage): boolean => hasLateAnswers(stage) && stage.outages.some(isCrash);
+const hasFailover = ({ members, outages, knowsLeader }: Stage): boolean =>
+  members.length >= 3 && knowsLeader && outages.some((by) => by !== "clogLinks");
+const hasSplitVotes = (stage: Stage): boolean =>
+  hasFailover(stage) && stage.outages.some(stopsProcess) && stage.allows(at(0).slowLinks("all", { delayMs: 1 }).fault);
 const hasPeers = ({ members, outages }: Stage): boolean => members.length > 1 && outages.length > 0;
 
 /** `features` of a plan has their names. */
 const patterns: readonly Pattern[] = [
   { name: "rivals", percent: 6, units: [2, 2.8], fits: hasRivals, script: rivals },
-  { name: "splitVote", percent: 2, units: [1.5, 3], fits: showsElections, script: splitVote },
+  { name: "splitVote", percent: 2, units: [1.5, 3], fits: hasSplitVotes, script: splitVote },
   { name: "shortTerms", percent: 6, units: [4, 4.5], fits: showsElections, script: shortTerms },
   { name: "lateAnswers", percent: 3, units: [0.6, 1.5], fits: hasLateAnswers, script: lateAnswers },
   { name: "succession", percent: 4, units: [0, 0], fits: hasElections, script: succession },
-  { name: "handover", percent: 3, units: [0.5, 2.5], fits: showsElections, choose: handover },
+  { name: "handover", percent: 3, units: [0.5, 2.5], fits: hasFailover, choose: handover },
   { name: "catchUp", percent: 13, units: [1.6, 2], fits: hasPeers, choose: catchUp },
   { name: "emptyLogs", percent: 2, units: [0.3, 1.5], fits: hasSnapshots, script: emptyLogs },
   { name: "migration", percent: 6, units: [0.3, 1.5], fits: hasOperations, script: migration },

@@ -55,6 +55,8 @@ const outageShares: readonly Outage[] = (
 
 /** Whether the outage ends the process. */
 export const isCrash = (by: Outage): boolean => by === "kill" || by === "powerLoss" || by === "terminate";
+/** Whether the outage leaves the network alone. */
+export const stopsProcess = (by: Outage): boolean => by === "pause" || isCrash(by);
 
 /** @param damaged the only node whose files get damage, because the damaged nodes must stay a minority */
 export function repertoireOf(store: StoreFacts, profile: WorldProfile, damaged: string): Repertoire {

@@ -105,6 +105,7 @@ function variantOf(random: Random, profile: WorldProfile, store: StoreFacts, rep
     unitMs: failoverMsOf(store),
     sources: [...shape.sources, ...(withProbability(random, 50) ? [deletes(4)] : [])],
     valueBytesMax: largestValueBytesOf(store),
+    knowsLeader: store.has.includes("isLeader"),
   };
   const own = turn.choicesOf(stage);
   const choices = own.length > 0 ? own : anyChoices(stage);
