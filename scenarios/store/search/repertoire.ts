@@ -55,7 +55,7 @@ const outageShares: readonly Outage[] = (
 
 /** Whether the outage ends the process. */
 export const isCrash = (by: Outage): boolean => by === "kill" || by === "powerLoss" || by === "terminate";
-/** Whether the outage leaves the network alone. */
+/** Whether the outage pauses or ends the process. */
 export const stopsProcess = (by: Outage): boolean => by === "pause" || isCrash(by);
 
 /** @param damaged the only node whose files get damage, because the damaged nodes must stay a minority */
