@@ -12,6 +12,7 @@ import { printable } from "../log/identity.ts";
 import type { RunCause, RunResult } from "../run.ts";
 import { watchCircumstanceOf } from "./circumstances.ts";
 import { Consequences, continuesWatch } from "./consequences.ts";
+import { isOfDeviatingNode } from "./disagreements.ts";
 import { circumstancesIn } from "./fault-evidence.ts";
 import { formerHaltEvidenceOf, haltEvidenceOf, isSameHalt } from "./halts.ts";
 import { mechanismOf } from "./mechanisms.ts";
@@ -76,7 +77,8 @@ export function findingsOf(run: CheckedRun): Finding[] {
       told.push(violation);
       if (continues) continue;
       const evidence = { check, violation, ...circumstanceOf(run, check, violation) };
-      const origin = others.find((earlier) => followsFrom(evidence, earlier));
+      const origin =
+        others.find((earlier) => followsFrom(evidence, earlier)) ?? deviationBehind(evidence, ofStore, run);
       others.push({ ...evidence, ...(origin && { origin }) });
     }
   }
@@ -101,6 +103,15 @@ const followsFrom = ({ violation: { heldBy }, haltSigns }: Evidence, earlier: Ev
   heldBy === undefined
     ? haltSigns !== undefined && earlier.check === "progress"
     : earlier.violation.identity === heldBy;
+
+/** A node whose state differs from that of the others often fails its final reads too. */
+function deviationBehind({ check, violation, signs }: Evidence, ofStore: readonly Evidence[], run: CheckedRun) {
+  if (check !== "final-reads" || signs !== undefined) return undefined;
+  const found = ofStore.find(
+    (it) => it.violation.rule === "nodes-disagree" && isOfDeviatingNode(run.history, it.violation, violation),
+  );
+  return found?.origin ?? found;
+}
 
 /**
  * Returns the cause with which a smaller plan shows the same bug. A cause can name faults and signs of a halt that the bug

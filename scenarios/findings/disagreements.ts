@@ -21,6 +21,12 @@ export function disagreementEvidenceOf(history: readonly HistoryEvent[], violati
   return { circumstance, faults: hasRestarted ? [circumstance] : [] };
 }
 
+/** Whether a node that breaks the condition is also the one that has given a wrong answer, or none. */
+export function isOfDeviatingNode(history: readonly HistoryEvent[], condition: Violation, read: Violation): boolean {
+  const call = history.filter((it) => it.type === "call").find(({ id }) => id === read.calls.at(-1));
+  return deviatingMembersOf(history, condition).some((name) => name === (read.member ?? call?.member));
+}
+
 /** The members with a falsy answer, or else those whose answer no majority shares. */
 export function deviatingMembersOf(history: readonly HistoryEvent[], { calls: shown }: Violation): string[] {
   const calls = new Map<number | undefined, { readonly member: string; readonly question: string }>();

@@ -10,7 +10,7 @@ import { unreported } from "../history/operations.ts";
 import { conditions } from "../workload/conditions/conditions.ts";
 import { storeWorkloads } from "../workload/index.ts";
 import { type FailedRun, StoreOnset, type WatchCircumstance } from "./circumstances.ts";
-import { disagreementEvidenceOf } from "./disagreements.ts";
+import { disagreementEvidenceOf, isOfDeviatingNode } from "./disagreements.ts";
 import { type Circumstances, circumstancesIn, FaultEvidence } from "./fault-evidence.ts";
 import { refusedWriteOf } from "./refused-writes.ts";
 
@@ -128,17 +128,25 @@ function findingsByTimes(run: CheckedRun): StoreFinding[] {
       .filter((it) => needsFault || !followsFault(it))
       .map((evidence) => ({ check: "linearizable", ...evidence, recordedAs: staleAs })),
   ];
+  const reads = answers.map((finding): StoreFinding => {
+    const origin = lossShownBy(run, finding.violation, lost);
+    return origin === undefined ? finding : { ...finding, origin };
+  });
   return [
     ...lost,
-    ...answers.map((finding) => {
-      const origin = lossShownBy(run, finding.violation, lost);
-      return origin === undefined ? finding : { ...finding, origin };
-    }),
+    ...reads,
     ...violationsOf(run, "replicas")
       .slice(0, 1)
       .map((violation) => own("replicas", violation, { circumstance: "" })),
-    ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)),
+    ...storeWorkloads.flatMap(({ name }) => findingsOfWorkload(run, name, ask)).map((it) => afterReads(run, it, reads)),
   ];
+}
+
+/** A disagreement without signs says less about a bug than a wrong answer of the same node. */
+function afterReads({ history }: CheckedRun, finding: StoreFinding, reads: readonly StoreFinding[]): StoreFinding {
+  if (finding.violation.rule !== "nodes-disagree" || finding.signs !== undefined) return finding;
+  const read = reads.find(({ violation }) => isOfDeviatingNode(history, finding.violation, violation));
+  return read === undefined ? finding : { ...finding, origin: read.origin ?? read };
 }
 
 /** A refusal is wrong whichever fault has led to it, and the read that reveals it can come many faults later. */

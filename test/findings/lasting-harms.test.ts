@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { KnownCauses } from "../../reports/files/known-causes.ts";
 import { KnownFailures } from "../../reports/files/known-failures.ts";
+import { foundAnswer } from "../../scenarios/check/formats/foreign.ts";
 import { resultOf, type Violation } from "../../scenarios/check/verdict.ts";
 import { findingsOf, sameBugIn } from "../../scenarios/findings/causes.ts";
 import { FaultEvidence } from "../../scenarios/findings/fault-evidence.ts";
@@ -79,6 +80,34 @@ test("nodes that disagree get the cause of a lasting error, or else of a restart
     "conditions: nodes-disagree at state after a restart of the deviating node",
     "conditions: nodes-disagree at state without a restart of the deviating node",
   ]);
+});
+
+test.each([
+  ["n2", [], true],
+  ["n1", [], false],
+  ["n2", [lasting], false],
+])("a failed final read at %s with the errors %j follows from the deviation of n2: %s", (member, logged, follows) => {
+  const run = disagreement("n2");
+  const violation = { rule: "final-reads", text: "", calls: [], watches: [], member, message: "busy", logged };
+  const [deviation, read] = findingsOf({
+    ...run,
+    checks: [...run.checks, resultOf("final-reads", [violation], 1, "")],
+  });
+  expect(read).toMatchObject({ check: "final-reads", follows: follows ? deviation?.cause : undefined });
+});
+
+test.each([
+  ["n2", true],
+  ["n1", false],
+])("the deviation of n2 follows from a stale read at %s: %s", (member, follows) => {
+  const { history, checks } = disagreement("n2");
+  const stale = answered(21_000, member, { op: "range", key: "k" }, foundAnswer("k", undefined));
+  const violation = { rule: "stale-read", text: "", calls: [3_000, 21_000], watches: [] };
+  const [read, deviation] = findingsOf({
+    history: [...history, ...stale],
+    checks: [...checks, resultOf("linearizable", [violation], 1, "")],
+  });
+  expect(deviation).toMatchObject({ check: "conditions", follows: follows ? read?.cause : undefined });
 });
 
 test.each([
