@@ -125,13 +125,15 @@ export class FaultEvidence {
     if (wiping !== undefined)
       return { firstMs, lastMs, during: [], crashes: [wiping], next: undefined, faults: listed(this.wipe) };
     const slackMs = crashes.length === 0 ? lagMs : 0;
-    // The answer to a write during a fault can arrive just after its repair.
-    const sentMs = this.isOfRecords ? firstMs : (this.#calledMs.get(first) ?? firstMs);
-    const during = this.#periods.filter((period) => {
-      if (isOutage(period)) return period.fromMs < (this.#calledMs.get(first) ?? 0) && lastMs <= period.toMs;
-      const overlaps = period.fromMs <= lastMs && sentMs <= period.toMs;
-      return overlaps && period.fromMs - slackMs <= firstMs && lastMs <= period.toMs + slackMs;
-    });
+    const periodsSince = (sinceMs: number) =>
+      this.#periods.filter((period) => {
+        if (isOutage(period)) return period.fromMs < (this.#calledMs.get(first) ?? 0) && lastMs <= period.toMs;
+        const overlaps = period.fromMs <= lastMs && sinceMs <= period.toMs;
+        return overlaps && period.fromMs - slackMs <= firstMs && lastMs <= period.toMs + slackMs;
+      });
+    // The answer to a write can arrive just after the repair of its fault. That fault counts only if no other fits.
+    const isExplained = this.isOfRecords || periodsSince(firstMs).length > 0;
+    const during = periodsSince(isExplained ? firstMs : (this.#calledMs.get(first) ?? firstMs));
     const isSurvived = (period: FaultPeriod): boolean => near.some(({ event }) => event.atMs === period.fromMs);
     const follows = (period: FaultPeriod): boolean =>
       fromMs <= period.fromMs && period.fromMs <= keptMs && !isSurvived(period);
