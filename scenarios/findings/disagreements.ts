@@ -21,7 +21,7 @@ export function disagreementEvidenceOf(history: readonly HistoryEvent[], violati
   return { circumstance, faults: hasRestarted ? [circumstance] : [] };
 }
 
-/** Whether a node that breaks the condition is also the one that has given a wrong answer, or none. */
+/** Whether the wrong or failed read went to a node that breaks the condition. */
 export function isOfDeviatingNode(history: readonly HistoryEvent[], condition: Violation, read: Violation): boolean {
   const call = history.filter((it) => it.type === "call").find(({ id }) => id === read.calls.at(-1));
   return deviatingMembersOf(history, condition).some((name) => name === (read.member ?? call?.member));

@@ -132,8 +132,9 @@ export class FaultEvidence {
         return overlaps && period.fromMs - slackMs <= firstMs && lastMs <= period.toMs + slackMs;
       });
     // The answer to a write can arrive just after the repair of its fault. That fault counts only if no other fits.
-    const isExplained = this.isOfRecords || periodsSince(firstMs).length > 0;
-    const during = periodsSince(isExplained ? firstMs : (this.#calledMs.get(first) ?? firstMs));
+    const atAnswer = periodsSince(firstMs);
+    const during =
+      this.isOfRecords || atAnswer.length > 0 ? atAnswer : periodsSince(this.#calledMs.get(first) ?? firstMs);
     const isSurvived = (period: FaultPeriod): boolean => near.some(({ event }) => event.atMs === period.fromMs);
     const follows = (period: FaultPeriod): boolean =>
       fromMs <= period.fromMs && period.fromMs <= keptMs && !isSurvived(period);
@@ -188,7 +189,7 @@ export const withoutTiming = (cause: string): string => cause.replaceAll(" durin
 
 const phrasesOf = (cause: string): string[] => withoutTiming(cause).split(/(?: and)? after /);
 
-/** For example "a cut" and "an operation". */
+/** Returns the faults in the text of a cause, such as "a cut" and "an operation". */
 export const faultsNamedBy = (cause: string): string[] => phrasesOf(cause).slice(1);
 
 /** Whether both causes have the same symptom, and the first names at least one fault of the second, but no other. */

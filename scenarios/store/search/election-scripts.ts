@@ -52,7 +52,7 @@ export function rivals(scene: Scene): Step[] {
 /** Slow links let the first elections without the leader end in a split vote. The next one must succeed. */
 export function splitVote(scene: Scene): Step[] {
   const { random, outages, fromMs, untilMs, unitMs } = scene;
-  // The repair of the links would also end an isolation.
+  // The leader is stopped and not isolated, because `healNetwork` would end an isolation too early.
   return someOf(random, outages.filter(stopsProcess), 1).flatMap((by) => [
     ...away(scene, { by, target: "leader" }, { fromMs, untilMs: untilMs + failoverOutageMs(unitMs) }),
     at(fromMs).slowLinks("all", { delayMs: between(random, { min: unitMs >> 3, max: unitMs >> 2 }) }),

@@ -59,12 +59,12 @@ export function anyPattern(stage: Stage): Choice | undefined {
   return { pattern: name, by: undefined, script, victim: anyMember(stage), lengthMs, parts: [], ...choose?.(stage) };
 }
 
-/** A node returns just as another goes. Most other rounds have operations or stalls, which excuse a lack of progress. */
+/** A node returns just as another goes. The round has few parts, because operations and stalls can suspend `majority`. */
 function handover({ random, outages }: Stage): Partial<Choice> {
   return { by: someOf(random, outages, 1)[0], parts: ["commits", "eachSide", "lastOutage"] };
 }
 
-/** A node needs a snapshot, and one fault disturbs it. A restart or a term as the leader then shows what the node has kept. */
+/** A few parts disturb a node that needs a snapshot. A restart or a term as the leader then shows what it has kept. */
 function catchUp({ random, outages }: Stage): Partial<Choice> {
   const twists: Choice["parts"][] = [
     ["outageAtSnapshot"],

@@ -22,6 +22,7 @@ export interface Stage extends GenerationContext, Repertoire {
   /** The usual calls of this run. */
   readonly sources: readonly OperationSource[];
   readonly valueBytesMax: number;
+  /** The store file has `isLeader`. */
   readonly knowsLeader: boolean;
 }
 
